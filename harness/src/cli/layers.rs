@@ -107,7 +107,7 @@ fn scenario_options(matches: &ArgMatches) -> Option<&'static [(&'static str, &'s
     let test = matches.subcommand_matches("test")?;
     let schedule = test.get_one::<PathBuf>("schedule")?;
     let scenario = scenarios::find(scenarios::name(schedule)?)?;
-    Some(scenario.options)
+    Some(&scenario.options)
 }
 
 struct Sources<'a> {

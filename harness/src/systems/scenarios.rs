@@ -1,13 +1,14 @@
 //! Scenarios: named fault schedules that repeat a situation which tests one rule of a system.
 //!
 //! Each is an ordinary schedule file, `cluster/systems/SYSTEM/scenarios/NAME.json`, with a line in
-//! [`ALL`]. That line also has what a schedule does not know: the planted bugs that the scenario
+//! this file. That line also has what a schedule does not know: the planted bugs that the scenario
 //! reveals, its control, and the options for which it was written.
 
 use std::path::Path;
+use std::sync::LazyLock;
 
 /// A named schedule.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Scenario {
     /// The system whose messages it matches.
     pub system: &'static str,
@@ -19,180 +20,123 @@ pub struct Scenario {
     /// The scenario that differs only in what causes the violation, and must find none.
     pub control: Option<&'static str>,
     /// Defaults of options that it changes, by option id. Spaces separate the values of a repeated option.
-    pub options: &'static [(&'static str, &'static str)],
+    pub options: Vec<(&'static str, &'static str)>,
     /// The text of the schedule file.
     pub text: &'static str,
 }
 
-/// A scenario from the folder of its system, with the fields that differ from the usual ones.
+/// A scenario from the folder of its system, with its options.
 macro_rules! scenario {
-    ($system:literal, $name:literal $(, $field:ident: $value:expr)*) => {
-        Scenario {
-            $($field: $value,)*
-            ..Scenario::new(
-                $system,
-                $name,
-                include_str!(concat!("../../../cluster/systems/", $system, "/scenarios/", $name, ".json")),
-            )
-        }
-    };
+    ($system:literal, $name:expr, $options:expr) => {{
+        let text = include_str!(concat!(
+            "../../../cluster/systems/",
+            $system,
+            "/scenarios/",
+            $name,
+            ".json"
+        ));
+        Scenario::new($system, $name, text).with_options($options)
+    }};
 }
 
 /// A scenario of the built-in Paxos, with the planted bugs that it reveals.
 macro_rules! paxos {
     ($name:literal: $($bug:literal)*) => {
-        scenario!("paxos", $name, bugs: &[$($bug),*])
+        Scenario { bugs: &[$($bug),*], ..scenario!("paxos", $name, "") }
     };
 }
 
-/// Options for a system whose client programs serve a hundred operations a second.
-macro_rules! slow {
-    ($($id:ident: $value:literal),*) => {
-        &[("rate", "100"), $((stringify!($id), $value)),*]
-    };
+/// A scenario and its control, `NAME-control`, which has the same options but for those after `control:`.
+macro_rules! with_control {
+    ($system:literal, $name:literal, $options:literal $(, control: $changed:literal)?) => {{
+        let control = scenario!($system, concat!($name, "-control"), $options)$(.with_options($changed))?;
+        vec![Scenario { control: Some(control.name), ..scenario!($system, $name, $options) }, control]
+    }};
 }
-
-/// Options for a scenario that needs only a few clients and operations.
-macro_rules! light {
-    ($($id:ident: $value:literal),*) => {
-        &[("rate", "50"), ("concurrency", "2n"), $((stringify!($id), $value)),*]
-    };
-}
-
-/// In a cluster of three, the primary and one other node are a majority. The rate is one that all
-/// these systems can serve.
-const THREE_NODES: &[(&str, &str)] = &[("node_count", "3"), ("rate", "300")];
-
-/// Most writes are the last of their key, so that nothing hides a lost one.
-const ETCD_13766: &[(&str, &str)] = &[
-    ("node_count", "3"),
-    ("workload", "guarded"),
-    ("rate", "400"),
-    ("ops_per_key", "2"),
-    ("time_limit", "20"),
-];
-
-/// Many keys, so that the files have more than one block.
-const NATS_7549: &[(&str, &str)] = &[("node_count", "3"), ("rate", "300"), ("ops_per_key", "4")];
-
-/// Watches need no faults to go wrong. They differ from their control in the workload.
-const WATCHES: &[(&str, &str)] = &[("node_count", "3"), ("workload", "watch"), ("rate", "300")];
-const COMPACTED_WATCHES: &[(&str, &str)] = &[
-    ("node_count", "3"),
-    ("workload", "watch/compact"),
-    ("rate", "300"),
-];
-const WATCHES_WITH_PROGRESS: &[(&str, &str)] = &[
-    ("node_count", "3"),
-    ("workload", "watch/progress"),
-    ("rate", "300"),
-];
 
 /// All scenarios, by system. Those of Paxos are in the order of the questions.
-pub const ALL: &[Scenario] = &[
-    paxos!("q1-missed": "decide-on-minority" "duplicate-answers-counted"),
-    paxos!("q1-late": "decide-on-minority"),
-    paxos!("q1-carried-on": "decide-on-minority"),
-    paxos!("q1-two-ballots": "decide-on-minority" "count-across-ballots"),
-    paxos!("q2-contended": "skip-phase-1" "retry-under-new-value" "answer-own-value"),
-    paxos!("q3-restarted-proposer": "ballot-without-node"),
-    paxos!("q3-proposal-of-the-dead": "round-forgotten-on-restart"),
-    paxos!("q4-one-has-a-value": "own-value-always" "own-value-unless-all"),
-    paxos!("q5-old-proposer": "accept-below-promise" "promise-below-promise"),
-    paxos!("q6-paused-proposer": "refusals-counted" "retry-keeps-promises"),
-    paxos!("q7-newer-ballots": "value-of-lowest-ballot" "value-of-first-promise"),
-    paxos!("q7-mixed-versions": "renamed-field"),
-    paxos!("q8-several-ballots": "first-accepted-kept"),
-    paxos!("q8-older-proposal": "accept-keeps-promise"),
-    paxos!("q9-minority-killed": "forget-accepted-on-restart"),
-    paxos!("q9-promise-and-restart": "forget-promise-on-restart"),
-    paxos!("q9-power-in-a-checkpoint": "no-directory-sync" "answer-before-durable" "replace-not-atomically"),
-    paxos!("q10-minority-down": "need-all-acceptors" "majority-of-the-living"),
-    paxos!("q11-proposer-and-a-minority": "report-half-finished"),
-    paxos!("l-first-accept": "learn-from-one-accept" "overwrite-learned" "tell-accepted-as-learned" "read-local-state"
-        "undecided-on-minority" "late-read-joins"),
-    paxos!("c-late-outcome": "overtaken-reported-failed" "timed-out-reported-failed"),
-    scenario!("etcd", "etcd-20418", control: Some("etcd-20418-control"), options: THREE_NODES),
-    scenario!("etcd", "etcd-20418-control", options: THREE_NODES),
-    // Its control is another version.
-    scenario!("etcd", "etcd-13766", options: ETCD_13766),
-    scenario!("etcd", "etcd-18089", control: Some("etcd-18089-control"), options: COMPACTED_WATCHES),
-    scenario!("etcd", "etcd-18089-control", options: WATCHES),
-    scenario!("etcd", "etcd-15220", control: Some("etcd-15220-control"), options: WATCHES_WITH_PROGRESS),
-    scenario!("etcd", "etcd-15220-control", options: WATCHES),
-    scenario!("nats", "nats-7567", control: Some("nats-7567-control"), options: THREE_NODES),
-    scenario!("nats", "nats-7567-control", options: THREE_NODES),
-    scenario!("nats", "nats-7549", control: Some("nats-7549-control"), options: NATS_7549),
-    scenario!("nats", "nats-7549-control", options: NATS_7549),
-    scenario!("nats", "nats-old-leader", control: Some("nats-old-leader-control"), options: THREE_NODES),
-    scenario!("nats", "nats-old-leader-control", options: THREE_NODES),
-    scenario!("nats", "nats-two-leaders", control: Some("nats-two-leaders-control"),
-        options: slow![node_count: "3", concurrency: "2n", workload: "cas-register", time_limit: "16"]),
-    scenario!("nats", "nats-two-leaders-control",
-        options: slow![node_count: "3", concurrency: "2n", workload: "cas-register", time_limit: "16"]),
-    scenario!("zookeeper", "zookeeper-4643", control: Some("zookeeper-4643-control"), options: THREE_NODES),
-    scenario!("zookeeper", "zookeeper-4643-control", options: THREE_NODES),
-    scenario!("valkey-cluster", "valkey-empty-config", control: Some("valkey-empty-config-control"),
-        options: slow![node_count: "3", workload: "append", time_limit: "12", recovery_time: "1", set: "appendfsync=always"]),
-    scenario!("valkey-cluster", "valkey-empty-config-control",
-        options: slow![node_count: "3", workload: "append", time_limit: "12", recovery_time: "1", set: "appendfsync=always"]),
-    scenario!("valkey-cluster", "valkey-planned-failover", control: Some("valkey-planned-failover-control"),
-        options: slow![concurrency: "5n", key_count: "4", set: "admin=failover cluster-node-timeout=15000"]),
-    scenario!("valkey-cluster", "valkey-planned-failover-control",
-        options: slow![concurrency: "5n", key_count: "4", set: "cluster-node-timeout=15000"]),
-    scenario!("valkey-cluster", "valkey-unsynced-import", control: Some("valkey-unsynced-import-control"),
-        options: slow![node_count: "3", workload: "append", time_limit: "12", set: "admin=migrate"]),
-    scenario!("valkey-cluster", "valkey-unsynced-import-control",
-        options: slow![node_count: "3", workload: "append", time_limit: "12", set: "admin=migrate appendfsync=always"]),
-    scenario!("valkey-cluster", "valkey-late-takeover", control: Some("valkey-late-takeover-control"),
-        options: slow![node_count: "3", workload: "append", time_limit: "20", set: "admin=migrate"]),
-    scenario!("valkey-cluster", "valkey-late-takeover-control",
-        options: slow![node_count: "3", workload: "append", time_limit: "20", set: "admin=migrate"]),
-    scenario!("tarantool", "tarantool-5229", control: Some("tarantool-5229-control"),
-        options: slow![time_limit: "8", workload: "register/plain"]),
-    scenario!("tarantool", "tarantool-5229-control",
-        options: slow![time_limit: "8", workload: "register"]),
-    scenario!("tarantool", "tarantool-restart", control: Some("tarantool-restart-control"),
-        options: slow![time_limit: "6", recovery_time: "1"]),
-    scenario!("tarantool", "tarantool-restart-control",
-        options: slow![time_limit: "6", recovery_time: "1"]),
-    scenario!("seaweedfs", "seaweedfs-two-rings", control: Some("seaweedfs-two-rings-control"),
-        options: slow![concurrency: "4n", client_timeout: "1s", workload: "decree/empty", time_limit: "100"]),
-    scenario!("seaweedfs", "seaweedfs-two-rings-control",
-        options: slow![concurrency: "4n", client_timeout: "1s", workload: "decree/empty", time_limit: "100"]),
-    scenario!("mosquitto", "mosquitto-twice", control: Some("mosquitto-twice-control"),
-        options: slow![concurrency: "2n", time_limit: "7", set: "max_inflight_messages=0"]),
-    scenario!("mosquitto", "mosquitto-twice-control",
-        options: slow![concurrency: "2n", time_limit: "7", set: "max_inflight_messages=0"]),
-    scenario!("mosquitto", "mosquitto-2301", control: Some("mosquitto-2301-control"),
-        options: slow![concurrency: "2n", time_limit: "6", workload: "queue"]),
-    scenario!("mosquitto", "mosquitto-2301-control",
-        options: slow![concurrency: "2n", time_limit: "6", workload: "queue/qos1"]),
-    scenario!("mosquitto", "mosquitto-failed-save", control: Some("mosquitto-failed-save-control"),
-        options: slow![concurrency: "2n", time_limit: "7", workload: "queue/qos1"]),
-    scenario!("mosquitto", "mosquitto-failed-save-control",
-        options: slow![concurrency: "2n", time_limit: "7", workload: "queue/qos1"]),
-    scenario!("patroni", "patroni-2689", control: Some("patroni-2689-control"),
-        options: light![node_count: "3", workload: "set", time_limit: "31", set: "synchronous_mode=true"]),
-    scenario!("patroni", "patroni-2689-control",
-        options: light![node_count: "3", workload: "set", time_limit: "31", set: "synchronous_mode=true"]),
-    scenario!("mariadb", "mariadb-no-quorum", control: Some("mariadb-no-quorum-control"),
-        options: light![node_count: "3", workload: "append", time_limit: "13", set: "wsrep_sync_wait=7"]),
-    scenario!("mariadb", "mariadb-no-quorum-control",
-        options: light![node_count: "3", workload: "append", time_limit: "13", set: "wsrep_sync_wait=7"]),
-    scenario!("openraft", "openraft-lease", control: Some("openraft-lease-control"),
-        options: light![workload: "register/lease", time_limit: "36", set: "election_timeout_max_ms=4000"]),
-    scenario!("openraft", "openraft-lease-control",
-        options: light![workload: "register/lease", time_limit: "36", set: "election_timeout_max_ms=4000"]),
-    scenario!("omnipaxos", "omnipaxos-snapshot", control: Some("omnipaxos-snapshot-control"),
-        options: light![time_limit: "6", set: "snapshots=true"]),
-    scenario!("omnipaxos", "omnipaxos-snapshot-control",
-        options: light![time_limit: "6"]),
-    scenario!("omnipaxos", "omnipaxos-outcast", control: Some("omnipaxos-outcast-control"),
-        options: light![time_limit: "10", recovery_time: "3"]),
-    scenario!("omnipaxos", "omnipaxos-outcast-control",
-        options: light![time_limit: "10", recovery_time: "3"]),
-];
+pub static ALL: LazyLock<Vec<Scenario>> = LazyLock::new(|| [of_paxos(), of_other_systems()].concat());
+
+fn of_paxos() -> Vec<Scenario> {
+    vec![
+        paxos!("q1-missed": "decide-on-minority" "duplicate-answers-counted"),
+        paxos!("q1-late": "decide-on-minority"),
+        paxos!("q1-carried-on": "decide-on-minority"),
+        paxos!("q1-two-ballots": "decide-on-minority" "count-across-ballots"),
+        paxos!("q2-contended": "skip-phase-1" "retry-under-new-value" "answer-own-value"),
+        paxos!("q3-restarted-proposer": "ballot-without-node"),
+        paxos!("q3-proposal-of-the-dead": "round-forgotten-on-restart"),
+        paxos!("q4-one-has-a-value": "own-value-always" "own-value-unless-all"),
+        paxos!("q5-old-proposer": "accept-below-promise" "promise-below-promise"),
+        paxos!("q6-paused-proposer": "refusals-counted" "retry-keeps-promises"),
+        paxos!("q7-newer-ballots": "value-of-lowest-ballot" "value-of-first-promise"),
+        paxos!("q7-mixed-versions": "renamed-field"),
+        paxos!("q8-several-ballots": "first-accepted-kept"),
+        paxos!("q8-older-proposal": "accept-keeps-promise"),
+        paxos!("q9-minority-killed": "forget-accepted-on-restart"),
+        paxos!("q9-promise-and-restart": "forget-promise-on-restart"),
+        paxos!("q9-power-in-a-checkpoint": "no-directory-sync" "answer-before-durable" "replace-not-atomically"),
+        paxos!("q10-minority-down": "need-all-acceptors" "majority-of-the-living"),
+        paxos!("q11-proposer-and-a-minority": "report-half-finished"),
+        paxos!("l-first-accept": "learn-from-one-accept" "overwrite-learned" "tell-accepted-as-learned" "read-local-state"
+            "undecided-on-minority" "late-read-joins"),
+        paxos!("c-late-outcome": "overtaken-reported-failed" "timed-out-reported-failed"),
+    ]
+}
+
+/// In a cluster of three, the primary and one other node are a majority. The rates are those that the systems and
+/// their client programs can serve.
+#[rustfmt::skip]
+fn of_other_systems() -> Vec<Scenario> {
+    [
+        with_control!("etcd", "etcd-20418", "node_count=3, rate=300"),
+        // Most writes are the last of their key, so that nothing hides a lost one. The control is another version.
+        vec![scenario!("etcd", "etcd-13766", "node_count=3, workload=guarded, rate=400, ops_per_key=2, time_limit=20")],
+        // Watches need no faults to go wrong.
+        with_control!("etcd", "etcd-18089", "node_count=3, workload=watch/compact, rate=300", control: "workload=watch"),
+        with_control!("etcd", "etcd-15220", "node_count=3, workload=watch/progress, rate=300", control: "workload=watch"),
+        with_control!("nats", "nats-7567", "node_count=3, rate=100, concurrency=2n"),
+        // Many keys, so that the files have more than one block.
+        with_control!("nats", "nats-7549", "node_count=3, rate=300, ops_per_key=4"),
+        with_control!("nats", "nats-old-leader", "node_count=3, rate=300"),
+        with_control!("nats", "nats-two-leaders",
+            "node_count=3, rate=100, concurrency=2n, workload=cas-register, time_limit=16"),
+        with_control!("zookeeper", "zookeeper-4643", "node_count=3, rate=300"),
+        with_control!("valkey-cluster", "valkey-empty-config",
+            "node_count=3, rate=100, workload=append, time_limit=12, recovery_time=1, set=appendfsync=always"),
+        with_control!("valkey-cluster", "valkey-planned-failover",
+            "rate=100, concurrency=5n, key_count=4, set=admin=failover cluster-node-timeout=15000",
+            control: "set=cluster-node-timeout=15000"),
+        with_control!("valkey-cluster", "valkey-unsynced-import",
+            "node_count=3, rate=100, workload=append, time_limit=12, set=admin=migrate",
+            control: "set=admin=migrate appendfsync=always"),
+        with_control!("valkey-cluster", "valkey-late-takeover",
+            "node_count=3, rate=100, workload=append, time_limit=20, set=admin=migrate"),
+        with_control!("valkey-cluster", "valkey-migration-reads",
+            "node_count=3, rate=200, workload=append, time_limit=5, key_count=24, set=admin=migrate"),
+        with_control!("tarantool", "tarantool-5229", "rate=100, time_limit=8, workload=register/plain",
+            control: "workload=register"),
+        with_control!("tarantool", "tarantool-restart", "rate=100, time_limit=6, recovery_time=1"),
+        with_control!("seaweedfs", "seaweedfs-two-rings",
+            "rate=100, concurrency=4n, client_timeout=1s, workload=decree/empty, time_limit=100"),
+        with_control!("mosquitto", "mosquitto-twice", "rate=100, concurrency=2n, time_limit=7, set=max_inflight_messages=0"),
+        with_control!("mosquitto", "mosquitto-2301", "rate=100, concurrency=2n, time_limit=6, workload=queue",
+            control: "workload=queue/qos1"),
+        with_control!("mosquitto", "mosquitto-failed-save", "rate=100, concurrency=2n, time_limit=7, workload=queue/qos1"),
+        with_control!("patroni", "patroni-2689",
+            "node_count=3, rate=50, concurrency=2n, workload=set, time_limit=31, set=synchronous_mode=true"),
+        with_control!("mariadb", "mariadb-no-quorum",
+            "node_count=3, rate=50, concurrency=2n, workload=append, time_limit=13, set=wsrep_sync_wait=7"),
+        with_control!("mariadb", "mariadb-unsynced-copy",
+            "node_count=3, rate=50, concurrency=2n, workload=append, time_limit=3, recovery_time=1, set=wsrep_sync_wait=7"),
+        with_control!("openraft", "openraft-lease",
+            "rate=50, concurrency=2n, workload=register/lease, time_limit=36, set=election_timeout_max_ms=4000"),
+        with_control!("omnipaxos", "omnipaxos-snapshot", "rate=50, concurrency=2n, time_limit=6, set=snapshots=true",
+            control: "set=snapshots=false"),
+        with_control!("omnipaxos", "omnipaxos-outcast", "rate=50, concurrency=2n, time_limit=10, recovery_time=3"),
+    ]
+    .concat()
+}
 
 /// Scenarios of a system.
 pub fn for_system(system: &str) -> impl Iterator<Item = &'static Scenario> {
@@ -216,15 +160,25 @@ pub fn name(schedule: &Path) -> Option<&str> {
 }
 
 impl Scenario {
-    const fn new(system: &'static str, name: &'static str, text: &'static str) -> Scenario {
+    fn new(system: &'static str, name: &'static str, text: &'static str) -> Scenario {
         Scenario {
             system,
             name,
             bugs: &[],
             control: None,
-            options: &[],
+            options: Vec::new(),
             text,
         }
+    }
+
+    /// Sets options such as `rate=300, workload=set`.
+    fn with_options(mut self, options: &'static str) -> Scenario {
+        for option in options.split_terminator(", ") {
+            let (id, value) = option.split_once('=').expect("every option has a value");
+            self.options.retain(|(known, _)| *known != id);
+            self.options.push((id, value));
+        }
+        self
     }
 
     /// Description of the scenario in one sentence.
@@ -248,7 +202,7 @@ mod tests {
             assert!(for_bug(bug.name()).is_some(), "{}", bug.name());
         }
         let is_planted = |name: &&str| paxos::Bug::ALL.iter().any(|bug| bug.name() == *name);
-        for scenario in ALL {
+        for scenario in ALL.iter() {
             assert!(scenario.bugs.iter().all(is_planted), "{}", scenario.name);
         }
         assert!(for_bug("no-such-bug").is_none());
@@ -319,12 +273,12 @@ mod tests {
             let missing = |all: &[T], some: &[T]| all.iter().filter(|item| !some.contains(item)).count();
             missing(one, other).max(missing(other, one))
         }
-        for scenario in ALL {
+        for scenario in ALL.iter() {
             let Some(control) = scenario.control else { continue };
             let control = find(control).unwrap();
             assert_eq!(control.system, scenario.system);
             let of_faults = differences(&faults(scenario), &faults(control));
-            let of_options = differences(scenario.options, control.options);
+            let of_options = differences(&scenario.options, &control.options);
             assert_eq!(of_faults + of_options, 1, "{}", scenario.name);
         }
     }

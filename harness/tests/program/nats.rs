@@ -71,7 +71,7 @@ fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
     // A busy machine may spoil a round, but hardly four.
     let (code, results) = tested(
         &place,
-        "--schedule nats-7567 --time-limit 20 --fail-fast --test-count 4",
+        "--schedule nats-7567 --rate 300 --concurrency 10n --time-limit 20 --fail-fast --test-count 4",
     );
     assert_eq!(code, Some(1), "{results}");
     assert_eq!(results["run"]["scenario"]["name"], "nats-7567");
