@@ -240,12 +240,22 @@ async fn check_single_node(
     dir: &Path,
     backend: Backend,
 ) -> Result<bool> {
-    let nodes = &target.nodes[..1];
-    let node = &nodes[0];
+    let node = &target.nodes[0];
     let mut system = target.system.clone();
     system.node.ready.timeout = system.node.ready.timeout.min(ALONE_MAX);
-    let testbed = Testbed::new(&system, nodes, &target.devices, dir.to_owned(), backend)?;
-    let result = testbed.cluster.start(node).await;
+    let start_one_of = async |nodes: &[String]| {
+        let dir = dir.join(nodes.len().to_string());
+        let testbed = Testbed::new(&system, nodes, &target.devices, dir, backend)?;
+        let result = testbed.cluster.start(node).await;
+        anyhow::Ok((testbed, result))
+    };
+    let (mut testbed, mut result) = start_one_of(&target.nodes[..1]).await?;
+    if let Err(StartError::Exited { .. }) = result {
+        // Some systems refuse a cluster of one node.
+        testbed.cluster.stop_all().await;
+        drop(testbed);
+        (testbed, result) = start_one_of(&target.nodes).await?;
+    }
     let go_on = match &result {
         // Some nodes answer only after they have found others. Starting all of them will tell.
         Err(StartError::NotReady { after, .. }) => {

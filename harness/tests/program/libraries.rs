@@ -1,7 +1,7 @@
 //! The example services on openraft and OmniPaxos: right when they ask a quorum, and stale when they read their
 //! own state.
 
-use crate::place::{Place, has, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, has, has_sandbox, nothing_is_wrong, out};
 
 fn is_right_unless_it_reads_locally(system: &str) {
     if !has_sandbox() || !has(&format!("{system}-kv"), "--version") {
@@ -21,6 +21,15 @@ fn is_right_unless_it_reads_locally(system: &str) {
 #[test]
 fn the_service_on_openraft_is_right_unless_it_reads_locally() {
     is_right_unless_it_reads_locally("openraft");
+}
+
+#[test]
+fn doctor_accepts_a_system_that_refuses_a_cluster_of_one_node() {
+    if !has_sandbox() || !has("omnipaxos-kv", "--version") {
+        return;
+    }
+    let output = Place::new().run(&["doctor", "omnipaxos", "--workload", "register"]);
+    assert!(out(&output).contains("✓ n3 is ready"), "{}", out(&output));
 }
 
 #[test]
