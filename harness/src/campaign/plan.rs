@@ -21,7 +21,7 @@ const FAULTS: [&str; 2] = ["nemesis", "schedule"];
 
 /// Operations per second, unless the user or a schedule decides. It leaves the processors room for
 /// several clusters, and so for more faults.
-const RATE: f64 = 300.0;
+const RATE: f64 = 100.0;
 
 /// The reason why a campaign cannot start.
 pub enum Refusal {
@@ -309,7 +309,7 @@ mod tests {
                 .command;
             command.into_iter().skip_while(|word| word != "--rate").nth(1)
         };
-        assert_eq!(rate("").unwrap(), "300");
+        assert_eq!(rate("").unwrap(), "100");
         assert_eq!(rate("--rate 5000").unwrap(), "5000");
         assert_eq!(rate("--schedule q2-contended"), None);
     }

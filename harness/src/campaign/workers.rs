@@ -1,7 +1,7 @@
 //! Executes the pending runs of a campaign, several in parallel, until it reaches a limit, the user
 //! stops it, or nothing works.
 
-use super::document::{Campaign, RunRow};
+use super::document::{Campaign, Combination, RunRow};
 use super::run::{Job, RUNNING};
 use super::{page, retention};
 use crate::series::capacity::Capacity;
@@ -15,7 +15,7 @@ use std::path::Path;
 use std::time::Instant;
 
 /// After this many errors in a row, further runs would most likely fail too. Every combination gets
-/// a chance first.
+/// a chance first. One that begins with so many errors is left out.
 const CONSECUTIVE_ERRORS_MIN: usize = 3;
 
 struct Runs<'a> {
@@ -27,9 +27,28 @@ struct Runs<'a> {
     started: Instant,
     /// Time that the campaign had taken before it was continued.
     earlier_s: f64,
+    /// Number of runs that had ended by then.
+    earlier_runs: usize,
     /// Number of errors since the last verdict.
     errors: usize,
     errors_max: usize,
+}
+
+impl Runs<'_> {
+    /// The combinations with nothing but errors since the campaign was begun or continued.
+    fn hopeless(&self) -> Vec<Combination> {
+        let runs = &self.campaign.runs[self.earlier_runs..];
+        let is_hopeless = |combination: &&Combination| {
+            let mut own = runs.iter().filter(|run| combination.has(run));
+            own.clone().count() >= CONSECUTIVE_ERRORS_MIN && own.all(|run| run.verdict == Outcome::Error)
+        };
+        self.campaign
+            .combinations
+            .iter()
+            .filter(is_hopeless)
+            .cloned()
+            .collect()
+    }
 }
 
 impl Jobs for Runs<'_> {
@@ -40,7 +59,9 @@ impl Jobs for Runs<'_> {
         if self.errors >= self.errors_max || !self.campaign.has_time() {
             return None;
         }
-        let index = self.pending.next()?;
+        let hopeless = self.hopeless();
+        let is_worth_a_run = |index: &u64| !hopeless.contains(self.campaign.planned(*index).0);
+        let index = self.pending.find(is_worth_a_run)?;
         let (combination, seed) = self.campaign.planned(index);
         let job = Job {
             index,
@@ -87,6 +108,7 @@ pub async fn run_all(
         pending: Box::new(campaign.pending()),
         started: Instant::now(),
         earlier_s: campaign.took_s,
+        earlier_runs: campaign.runs.len(),
         errors: 0,
         errors_max: CONSECUTIVE_ERRORS_MIN.max(campaign.combinations.len()),
         campaign,
@@ -95,12 +117,20 @@ pub async fn run_all(
     };
     jobs::execute(&mut runs, capacity, stop).await?;
     let keeps_failing = runs.errors >= runs.errors_max;
-    let remark = match keeps_failing {
-        true => Some(format!("Stopped because {} runs in a row failed.", runs.errors)),
-        false => stop.requested().map(|_| "Interrupted.".to_owned()),
-    };
-    runs.campaign.complete = remark.is_none();
-    runs.campaign.remarks.extend(remark);
+    let mut remarks: Vec<String> = Vec::new();
+    if keeps_failing {
+        remarks.push(format!("Stopped because {} runs in a row failed.", runs.errors));
+    } else {
+        for combination in runs.hopeless() {
+            let (system, workload, nemesis) = combination.names();
+            remarks.push(format!(
+                "Left out {system} · {workload} · {nemesis}, because its first runs all failed."
+            ));
+        }
+        remarks.extend(stop.requested().map(|_| "Interrupted.".to_owned()));
+    }
+    runs.campaign.complete = remarks.is_empty();
+    runs.campaign.remarks.extend(remarks);
     page::save(runs.campaign, directory)
 }
 

@@ -97,7 +97,7 @@ const AFTER_HELP: &str = "\
 The runs go through all combinations of systems, workloads and faults, each with a new seed. The
 summary lists each kind of violation once, with its rate and the run that has the smallest
 counterexample. Only those runs are kept, and a few that are undecided. Without --time and --runs,
-Ctrl-C ends the campaign. Runs with drawn faults have --rate 300 unless you set one, which leaves
+Ctrl-C ends the campaign. Runs with drawn faults have --rate 100 unless you set one, which leaves
 room for several clusters.
 
 Exit codes: the first of 1 (violation), 255 (a run failed), 2 (unknown) and 0 that occurred; 254

@@ -87,3 +87,37 @@ fn a_campaign_checks_the_options_of_its_runs_first() {
     );
     assert!(!place.store().exists(), "nothing was started");
 }
+
+#[test]
+fn a_combination_that_never_starts_is_left_out() {
+    if !has_sandbox() {
+        return;
+    }
+    let place = Place::new();
+    let broken = place.folder.path().join("broken.toml");
+    let descriptor = r#"
+name = "broken"
+[node]
+command = ["false"]
+[node.ready]
+url = "http://{ip}:8000/ready"
+[workload.register]
+client = ["cat"]
+"#;
+    std::fs::write(&broken, descriptor).unwrap();
+    let output = place
+        .command(&["campaign", "paxos", broken.to_str().unwrap()])
+        .args("--nemesis none --runs 8 --jobs 1 --format json -- --op-limit 20".split(' '))
+        .output()
+        .unwrap();
+    assert_eq!(output.status.code(), Some(255), "{}", err(&output));
+    let campaign: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let runs = campaign["runs"].as_array().unwrap();
+    let of_paxos = runs.iter().filter(|run| run["system"] == "paxos").count();
+    assert_eq!((of_paxos, runs.len()), (4, 7), "{campaign:#}");
+    let remark = campaign["remarks"][0].as_str().unwrap();
+    assert!(
+        remark.starts_with("Left out ") && remark.contains("broken"),
+        "{remark}"
+    );
+}
