@@ -14,7 +14,8 @@ macro_rules! pages {
 pages! {
     "first-run" "installing" "images" "command-line" "reading-a-report" "glossary" "faults" "upgrades" "hosts" "schedules" "plugging-in-a-system" "client-programs" "maelstrom" "ci"
     "history-format" "checking" "isolation" "queues-and-locks" "watches" "cargo-test" "scorecard" "scenarios" "hunting" "paxos" "paxos-speed" "checker-speed"
-    "systems/etcd" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/omnipaxos" "systems/openraft"
+    "systems/etcd" "systems/etcd-losses" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/nats-losses" "systems/nats-2.9"
+    "systems/omnipaxos" "systems/openraft"
     "systems/patroni" "systems/postgres" "systems/rabbitmq" "systems/redis" "systems/seaweedfs" "systems/tarantool" "systems/valkey" "systems/zookeeper"
     "architecture" "acceptance" "contributing"
 }
