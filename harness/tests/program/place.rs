@@ -1,6 +1,7 @@
 //! A directory with a store for each test, and access to the files of its runs.
 
 use serde_json::Value;
+use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -32,6 +33,18 @@ pub fn were_of_use(results: &Value, functions: &[&str]) {
     }
 }
 
+/// The PATH with Python itself in place of a launcher. That of pyenv takes eight times as long as Python to start, for
+/// every client and node.
+static PATH: LazyLock<OsString> = LazyLock::new(|| {
+    let mut folders: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap()).collect();
+    let question = ["-c", "import os, sys; print(os.path.dirname(sys.executable))"];
+    let first = folders.iter().position(|folder| folder.join("python3").is_file());
+    if let (Some(first), Ok(answer)) = (first, Command::new("python3").args(question).output()) {
+        folders.insert(first, out(&answer).trim().into());
+    }
+    std::env::join_paths(folders).unwrap()
+});
+
 /// The directory of a test.
 pub struct Place {
     pub folder: tempfile::TempDir,
@@ -50,7 +63,7 @@ impl Place {
 
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(HARNESS);
-        command.args(arguments);
+        command.args(arguments).env("PATH", &*PATH);
         if !arguments.iter().any(|it| {
             [
                 "doctor",
