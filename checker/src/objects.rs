@@ -2,7 +2,7 @@
 //!
 //! The modules hold the objects whose operations have a legal order: the specification, how histories
 //! record its operations, and the fastest algorithm known for it. `elements`, `names`, `overlap`,
-//! `recorded`, `rollback` and `script` are shared by several of them.
+//! `recorded`, `rollback`, `script` and `stop` are shared by several of them.
 //!
 //! Read next: [`Row`] for what a row says; a short object, such as `unique_ids`.
 
@@ -24,6 +24,7 @@ mod rollback;
 pub(crate) mod script;
 pub(crate) mod semaphore;
 pub(crate) mod set;
+mod stop;
 pub(crate) mod unique_ids;
 
 use crate::history_check::{boxed, check_of};

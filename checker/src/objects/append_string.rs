@@ -11,7 +11,7 @@
 mod decomposition;
 mod explain;
 
-use super::register::zones;
+use super::stop;
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::format::{plain, plain_beside};
 use crate::search;
@@ -212,21 +212,11 @@ impl<'h> HistoryModel<'h> for AppendString<'h> {
     }
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
-        let judgement = match decomposition::decompose(calls) {
-            Ok(Some(decomposed)) => match zones::judge(&decomposed.table, &mut budget.account()) {
-                Ok(Some(SearchResult::Illegal { suspects })) => Some(SearchResult::Illegal {
-                    suspects: decomposed.with_readers(suspects),
-                }),
-                Ok(judgement) => judgement,
-                // The search reaches the same limit, and reports how far it came.
-                Err(_) => None,
-            },
-            Ok(None) => None,
-            Err(suspects) => Some(SearchResult::Illegal { suspects }),
-        };
-        match judgement {
-            Some(judgement) => ("zones", judgement),
-            None => search::decide(self, calls, budget),
+        let found = decomposition::decompose(calls).and_then(|register| register.judge(budget));
+        match stop::result(found) {
+            Ok(Some(result)) => ("zones", result),
+            // The search reaches the same limit, and reports how far it came.
+            Ok(None) | Err(_) => search::decide(self, calls, budget),
         }
     }
 }

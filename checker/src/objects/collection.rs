@@ -25,12 +25,13 @@ mod missing;
 pub(crate) mod ranked;
 pub(crate) mod sequence;
 
+use super::stop::{self, Stop};
 use crate::elements::{CollectionKind, ElementSummary, summarize};
 use crate::history_model::{HistoryModel, KeyHistory, ParsedCall};
 use crate::proof::{self, explain::Explanation, format};
 use crate::search::{self, SearchResult};
-use crate::{Budget, CheckError, Limit, SequentialSpec, Settings, Violation};
-use elements::{Elements, Finding};
+use crate::{Budget, CheckError, SequentialSpec, Settings, Violation};
+use elements::Elements;
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::fmt::Debug;
@@ -92,8 +93,8 @@ pub(crate) trait Discipline: Debug + Send + Sync + Sized + 'static {
 
     fn len(state: &Self::State) -> usize;
 
-    /// Decides a history in which every element is added once.
-    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Finding, Limit>;
+    /// Finds a legal order of a history in which every element is added once.
+    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Vec<u32>, Stop>;
 
     /// The code and the sentence for a core in which elements come out in the wrong order.
     fn disorder(object: &Collection<'_, Self>, core: &[&CollectionCall]) -> Option<(&'static str, String)>;
@@ -286,24 +287,10 @@ impl<'h, D: Discipline> HistoryModel<'h> for Collection<'h, D> {
     }
 
     fn decide(&self, calls: &[CollectionCall], budget: &Budget) -> (&'static str, SearchResult) {
-        let mut account = budget.account();
-        if let Err(limit) = account.set_held_bytes(size_of_val(calls) * 4) {
-            return (D::MONITOR, SearchResult::not_begun(limit, calls));
-        }
-        let mut elements = match Elements::new(calls) {
-            Ok(elements) => elements,
-            Err(suspects) => return (D::MONITOR, SearchResult::Illegal { suspects }),
-        };
-        match D::decide(&mut elements, budget) {
+        match stop::result(monitor::<D>(calls, budget)) {
+            Ok(Some(result)) => (D::MONITOR, result),
+            Ok(None) => (D::SEARCH, D::search(self, calls, budget)),
             Err(limit) => (D::MONITOR, SearchResult::not_begun(limit, calls)),
-            Ok(Finding::Illegal(suspects)) => (D::MONITOR, SearchResult::Illegal { suspects }),
-            Ok(Finding::Legal(order)) if !elements.has_repeated => {
-                (D::MONITOR, SearchResult::Legal { order })
-            }
-            Ok(Finding::Legal(_) | Finding::Undecided) => {
-                drop(account);
-                (D::SEARCH, D::search(self, calls, budget))
-            }
         }
     }
 
@@ -343,6 +330,18 @@ impl<'h, D: Discipline> HistoryModel<'h> for Collection<'h, D> {
 impl<D: Discipline> Collection<'_, D> {
     fn show(&self, element: Value) -> String {
         format::value(&self.history.values, element)
+    }
+}
+
+/// Decides by the elements that were added once. If there are others, it can only refute.
+fn monitor<D: Discipline>(calls: &[CollectionCall], budget: &Budget) -> Result<Vec<u32>, Stop> {
+    let mut account = budget.account();
+    account.set_held_bytes(size_of_val(calls) * 4)?;
+    let mut elements = Elements::new(calls)?;
+    let order = D::decide(&mut elements, budget)?;
+    match elements.has_repeated {
+        true => Err(Stop::Undecided),
+        false => Ok(order),
     }
 }
 

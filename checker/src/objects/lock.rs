@@ -29,6 +29,7 @@ mod loss;
 mod tests;
 mod tokens;
 
+use super::stop;
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::explain::Explanation;
 use crate::proof::format::{plain, value};
@@ -309,13 +310,13 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> HistoryModel<'h> for Lock<'h
         if let Err(limit) = account.set_held_bytes(size_of_val(calls)) {
             return (Self::ALGORITHM, SearchResult::not_begun(limit, calls));
         }
-        let decided = match FENCED && !REENTRANT && tokens::are_alone(calls) {
-            true => Some(tokens::decide(calls)),
+        let found = match FENCED && !REENTRANT && tokens::are_alone(calls) {
+            true => tokens::decide(calls),
             false => holds::decide(calls, REENTRANT),
         };
-        match decided {
-            Some(judgement) => (Self::ALGORITHM, judgement),
-            None => search::decide(self, calls, budget),
+        match stop::result(found) {
+            Ok(Some(result)) => (Self::ALGORITHM, result),
+            Ok(None) | Err(_) => search::decide(self, calls, budget),
         }
     }
 

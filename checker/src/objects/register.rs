@@ -22,6 +22,7 @@ mod refute;
 mod relevant;
 pub(crate) mod zones;
 
+use super::stop;
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::explain::Explanation;
 use crate::proof::format::{value, value_beside};
@@ -270,7 +271,7 @@ pub(crate) fn judge(
     budget: &Budget,
     recent: Recent<'_>,
 ) -> Option<(&'static str, SearchResult)> {
-    let zones = match zones::judge(table, &mut budget.account()) {
+    let zones = match stop::result(zones::judge(table, &mut budget.account())) {
         Ok(result) => result,
         Err(limit) => Some(SearchResult::Unknown(stuck(table, limit))),
     };

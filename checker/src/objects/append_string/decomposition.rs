@@ -1,41 +1,41 @@
 //! Decomposes the texts that gets returned: each into a put and the appends since.
 //!
-//! That turns the string into a register, which [`zones`](crate::objects::register::zones) can
-//! judge.
+//! That turns the string into a register, which [`zones`] can judge.
 
 use super::{AppendString, Op, text_got};
-use crate::CallOf;
 use crate::objects::register::op_table::{Action, Entry, INITIAL, OpTable};
+use crate::objects::register::zones;
+use crate::objects::stop::Stop;
+use crate::{Budget, CallOf};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 /// The calls of a string as those of a register.
 pub struct Decomposition {
     /// An append that some get returned is a compare-and-set. Any other append writes a value that
     /// is never read.
-    pub table: OpTable,
+    table: OpTable,
     /// By append, the first get that returned it.
     reader: FxHashMap<u32, u32>,
 }
 
 impl Decomposition {
-    /// Adds to some calls the gets that show what their appends were appended to.
-    pub fn with_readers(&self, calls: Vec<u32>) -> Vec<u32> {
-        let readers = calls.iter().filter_map(|index| self.reader.get(index).copied());
-        let mut all: Vec<u32> = readers.collect();
-        all.extend(calls);
-        all
+    /// Finds a legal order. Suspects come with the gets that show what their appends were appended to.
+    pub fn judge(&self, budget: &Budget) -> Result<Vec<u32>, Stop> {
+        match zones::judge(&self.table, &mut budget.account()) {
+            Err(Stop::Illegal(suspects)) => {
+                let readers = suspects.iter().filter_map(|index| self.reader.get(index));
+                Err(Stop::Illegal(readers.chain(&suspects).copied().collect()))
+            }
+            other => other,
+        }
     }
 }
 
-/// Decomposes all texts; `None` if one of them can be decomposed in several ways.
-///
-/// # Errors
-/// Two gets that contradict each other, as indices of `calls`.
-pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Option<Decomposition>, Vec<u32>> {
+/// Decomposes all texts. It stops at one that can be decomposed in several ways, and at two gets that
+/// contradict each other.
+pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Decomposition, Stop> {
     let mut values = Numbers(INITIAL + 1);
-    let Some(sources) = Sources::new(calls, &mut values) else {
-        return Ok(None);
-    };
+    let sources = Sources::new(calls, &mut values).ok_or(Stop::Undecided)?;
     let mut actions = vec![Action::Noop; calls.len()];
     // By a value and an append to it, the value that results.
     let mut results: FxHashMap<(u32, u32), u32> = FxHashMap::default();
@@ -55,7 +55,7 @@ pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Option<Decomposition>
                 actions[index as usize] = Action::Read(values.allocate());
                 continue;
             }
-            Derivation::Ambiguous => return Ok(None),
+            Derivation::Ambiguous => return Err(Stop::Undecided),
             Derivation::Unique(put, appends) => (put, appends),
         };
         for append in appends {
@@ -65,7 +65,7 @@ pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Option<Decomposition>
             if let Action::Cas(old, _) = actions[append as usize]
                 && old != value
             {
-                return Err(vec![reader[&append], index]);
+                return Err(Stop::Illegal(vec![reader[&append], index]));
             }
             actions[append as usize] = Action::Cas(value, result);
             reader.entry(append).or_insert(index);
@@ -88,13 +88,13 @@ pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Option<Decomposition>
         invoke: call.invoke,
         complete: call.complete,
     });
-    Ok(Some(Decomposition {
+    Ok(Decomposition {
         table: OpTable {
             entries: entries.collect(),
             values: values.0,
         },
         reader,
-    }))
+    })
 }
 
 /// Hands out the numbers of values.

@@ -10,6 +10,7 @@
 //! linearizability monitoring for sets, stacks, queues and priority queues", 2025).
 
 use super::{CollectionCall, Op, Response};
+use crate::objects::stop::Stop;
 use history::Value;
 use rangemap::RangeSet;
 use rustc_hash::FxHashMap;
@@ -58,16 +59,6 @@ pub(crate) struct Empty {
     pub points: (u32, u32),
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Finding {
-    /// There is a legal order: this one.
-    Legal(Vec<u32>),
-    /// There is none. These calls suffice to show it.
-    Illegal(Vec<u32>),
-    /// The monitor cannot decide.
-    Undecided,
-}
-
 /// The elements that were added once and whose addition took effect.
 #[derive(Debug)]
 pub(crate) struct Elements<'a> {
@@ -96,7 +87,7 @@ impl<'a> Elements<'a> {
     ///
     /// # Errors
     /// Calls that returned an element which cannot have been present, whatever the order.
-    pub fn new(calls: &'a [CollectionCall]) -> Result<Elements<'a>, Vec<u32>> {
+    pub fn new(calls: &'a [CollectionCall]) -> Result<Elements<'a>, Stop> {
         let mut numbers: FxHashMap<Value, u32> =
             FxHashMap::with_capacity_and_hasher(calls.len() / 2, Default::default());
         let mut values: Vec<ValueCalls> = Vec::with_capacity(calls.len() / 2);
@@ -112,7 +103,7 @@ impl<'a> Elements<'a> {
                     unknown.push(index);
                     continue;
                 }
-                (Op::Remove, Some(Response::Done)) => return Err(vec![index]),
+                (Op::Remove, Some(Response::Done)) => return Err(Stop::Illegal(vec![index])),
                 (Op::Add(value), _) | (Op::Remove, Some(Response::Element(value))) => value,
             };
             let next = values.len() as u32;
@@ -140,7 +131,7 @@ impl<'a> Elements<'a> {
         };
         for calls_of in values {
             if calls_of.removed > calls_of.added {
-                return Err(elements.same_output(calls_of.remove));
+                return Err(Stop::Illegal(elements.same_output(calls_of.remove)));
             }
             if calls_of.added > 1 {
                 elements.has_repeated = true;
@@ -153,7 +144,7 @@ impl<'a> Elements<'a> {
     }
 
     /// Adds an element that was added once.
-    fn push(&mut self, calls_of: ValueCalls) -> Result<(), Vec<u32>> {
+    fn push(&mut self, calls_of: ValueCalls) -> Result<(), Stop> {
         let add = &self.calls[calls_of.add as usize];
         if calls_of.removed == 0 {
             if add.is_required() {
@@ -169,7 +160,7 @@ impl<'a> Elements<'a> {
         let remove = &self.calls[calls_of.remove as usize];
         let removed = (remove.invoke.max(add.invoke), remove.complete - 1);
         if removed.1 < add.invoke {
-            return Err(vec![calls_of.add, calls_of.remove]);
+            return Err(Stop::Illegal(vec![calls_of.add, calls_of.remove]));
         }
         self.all.push(Element {
             add: calls_of.add,
@@ -231,7 +222,7 @@ impl<'a> Elements<'a> {
 ///
 /// # Errors
 /// Calls that show that there is none for one of them.
-pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Vec<u32>> {
+pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Stop> {
     if elements.empties.is_empty() {
         return Ok(Vec::new());
     }
@@ -247,7 +238,7 @@ pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Vec<u32>> {
         if point > empty.points.1 {
             let mut suspects = elements.suspects(&chain(&elements.all, empty.points));
             suspects.push(empty.call);
-            return Err(suspects);
+            return Err(Stop::Illegal(suspects));
         }
         points.push(point);
     }

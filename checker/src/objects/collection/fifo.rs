@@ -18,12 +18,13 @@
 //! in that order, as early as possible. A dequeue that found nothing separates the elements before
 //! it from those after it.
 
-use super::elements::{AFTER, Element, Elements, Finding, NO_CALL, empty_points};
+use super::elements::{AFTER, Element, Elements, NO_CALL, empty_points};
 use super::explain::{self, Codes, distinct, of_element, was_removed};
 use super::sequence;
 use super::{Collection, CollectionCall, Discipline};
+use crate::Budget;
+use crate::objects::stop::Stop;
 use crate::search::SearchResult;
-use crate::{Budget, Limit};
 use history::Value;
 use std::collections::VecDeque;
 
@@ -60,7 +61,7 @@ impl Discipline for Fifo {
         state.len()
     }
 
-    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Finding, Limit> {
+    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Vec<u32>, Stop> {
         let mut account = budget.account();
         account.set_held_bytes(elements.all.len() * 96)?;
         if elements.has_missing() {
@@ -70,15 +71,12 @@ impl Discipline for Fifo {
             missing.sort_unstable_by_key(|number| elements.all[*number as usize].added.1);
             elements.match_unknown(missing.into_iter());
         }
-        let points = match empty_points(elements) {
-            Ok(points) => points,
-            Err(suspects) => return Ok(Finding::Illegal(suspects)),
-        };
+        let points = empty_points(elements)?;
         account.set_held_bytes(elements.all.len() * 96)?;
-        Ok(match order_of_elements(&elements.all, &points) {
-            Ok(order) => Finding::Legal(order_of_calls(elements, &points, &order)),
-            Err((first, second)) => Finding::Illegal(elements.suspects(&[first, second])),
-        })
+        match order_of_elements(&elements.all, &points) {
+            Ok(order) => Ok(order_of_calls(elements, &points, &order)),
+            Err((first, second)) => Err(Stop::Illegal(elements.suspects(&[first, second]))),
+        }
     }
 
     fn disorder(

@@ -12,10 +12,11 @@
 
 mod tree;
 
-use super::elements::{Elements, Finding, NO_CALL, empty_points};
+use super::elements::{Elements, NO_CALL, empty_points};
 use super::explain::{self, Codes, distinct, of_element};
 use super::{Collection, CollectionCall, Discipline, missing};
-use crate::{Budget, Limit};
+use crate::Budget;
+use crate::objects::stop::Stop;
 use history::Value;
 use linearizable_core::minimise;
 use tree::{CoverTree, MaxTree};
@@ -75,18 +76,14 @@ impl Discipline for Lifo {
         Some((Lifo::CODES.order, sentence))
     }
 
-    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Finding, Limit> {
+    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Vec<u32>, Stop> {
         let mut account = budget.account();
         account.set_held_bytes(elements.all.len() * 128)?;
         missing::assume_removed(elements);
-        let points = match empty_points(elements) {
-            Ok(points) => points,
-            Err(suspects) => return Ok(Finding::Illegal(suspects)),
-        };
-        Ok(match nest(elements, &points) {
-            Ok(order) => missing::insert_removals::<Lifo>(order, elements),
-            Err(part) => Finding::Illegal(elements.suspects(&smallest_part(elements, part))),
-        })
+        match nest(elements, &empty_points(elements)?) {
+            Ok(order) => missing::insert_removals::<Lifo>(order, elements).ok_or(Stop::Undecided),
+            Err(part) => Err(Stop::Illegal(elements.suspects(&smallest_part(elements, part)))),
+        }
     }
 }
 

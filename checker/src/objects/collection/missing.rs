@@ -8,7 +8,7 @@
 //! * An order that is legal under that assumption is legal in fact if elements are only removed
 //!   where they are in the way, and enough such calls have begun by then ([`insert_removals`]).
 
-use super::elements::{Elements, Finding, NO_CALL};
+use super::elements::{Elements, NO_CALL};
 use super::{Discipline, Op, Response};
 use history::Value;
 use rustc_hash::FxHashSet;
@@ -30,7 +30,8 @@ pub(super) fn assume_removed(elements: &mut Elements) {
 }
 
 /// Inserts removals of unknown outcome into an order, where missing elements have to be removed.
-pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Elements) -> Finding {
+/// `None` if that gives no legal order.
+pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Elements) -> Option<Vec<u32>> {
     let calls = elements.calls;
     let added = |index: u32| match calls[index as usize].input {
         Op::Add(value) => Some(value),
@@ -39,7 +40,7 @@ pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Element
     let missing = elements.all.iter().filter(|element| element.remove == NO_CALL);
     let missing: FxHashSet<Value> = missing.filter_map(|element| added(element.add)).collect();
     if elements.unknown.is_empty() || missing.is_empty() {
-        return Finding::Legal(order);
+        return Some(order);
     }
     let mut unknown = elements.unknown.iter().copied();
     let mut state = D::State::default();
@@ -57,7 +58,7 @@ pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Element
         while let Some(next) = D::next(&state).filter(|next| Some(*next) != returned) {
             match unknown.next() {
                 Some(call) if missing.contains(&next) => completed.push(call),
-                _ => return Finding::Undecided,
+                _ => return None,
             }
             D::remove(&mut state);
         }
@@ -69,8 +70,5 @@ pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Element
         latest = latest.max(calls[*index as usize].invoke);
         calls[*index as usize].complete < latest
     };
-    match completed.iter().any(is_late) {
-        true => Finding::Undecided,
-        false => Finding::Legal(completed),
-    }
+    (!completed.iter().any(is_late)).then_some(completed)
 }

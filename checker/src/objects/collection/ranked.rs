@@ -14,10 +14,11 @@
 //! took the first such point, which is not after m. If it cannot have begun, v is certainly present
 //! at m.
 
-use super::elements::{AFTER, Elements, Finding, NO_CALL, chain, empty_points};
+use super::elements::{AFTER, Elements, NO_CALL, chain, empty_points};
 use super::explain::{self, Codes, any_of, distinct, of_element};
 use super::{Collection, CollectionCall, Discipline, Op, missing};
-use crate::{Budget, Limit};
+use crate::Budget;
+use crate::objects::stop::Stop;
 use history::Value;
 use rangemap::RangeSet;
 use std::collections::BTreeMap;
@@ -95,32 +96,20 @@ impl Discipline for Ranked {
             .then_some((Ranked::CODES.order, sentence))
     }
 
-    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Finding, Limit> {
+    fn decide(elements: &mut Elements, budget: &Budget) -> Result<Vec<u32>, Stop> {
         let mut account = budget.account();
         account.set_held_bytes(elements.all.len() * 128)?;
         let original = elements.has_missing().then(|| elements.all.clone());
         missing::assume_removed(elements);
-        let points = match empty_points(elements) {
-            Ok(points) => points,
-            Err(suspects) => return Ok(Finding::Illegal(suspects)),
-        };
-        let finding = match order(elements, &points) {
-            Ok(order) => missing::insert_removals::<Ranked>(order, elements),
-            Err(suspects) => return Ok(Finding::Illegal(suspects)),
-        };
-        let (Finding::Undecided, Some(all)) = (&finding, original) else {
-            return Ok(finding);
-        };
-        elements.all = all;
+        if let Some(order) = missing::insert_removals::<Ranked>(order(elements)?, elements) {
+            return Ok(order);
+        }
+        elements.all = original.ok_or(Stop::Undecided)?;
         account.set_held_bytes(elements.all.len() * 192)?;
         let urgent = urgent_removals(elements);
         elements.match_unknown(urgent.into_iter());
-        Ok(
-            match empty_points(elements).map(|points| order(elements, &points)) {
-                Ok(Ok(order)) => Finding::Legal(order),
-                Ok(Err(_)) | Err(_) => Finding::Undecided,
-            },
-        )
+        // Another assignment of the removals may be legal.
+        order(elements).map_err(|_| Stop::Undecided)
     }
 }
 
@@ -184,7 +173,8 @@ type Position = (u32, bool, u32, bool);
 ///
 /// # Errors
 /// Calls that contradict each other.
-fn order(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
+fn order(elements: &Elements) -> Result<Vec<u32>, Stop> {
+    let points = empty_points(elements)?;
     let mut ranked: Vec<u32> = (0..elements.all.len() as u32).collect();
     ranked.sort_unstable_by_key(|number| rank(elements, *number));
     let mut cover: RangeSet<u32> = RangeSet::new();
@@ -206,7 +196,7 @@ fn order(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
                     let numbers: Vec<u32> = chain.map(|rank| ranked[rank as usize]).collect();
                     let mut suspects = elements.suspects(&numbers);
                     suspects.extend([element.add, remove]);
-                    return Err(suspects);
+                    return Err(Stop::Illegal(suspects));
                 }
                 calls.push(((point, false, index, true), remove));
                 point

@@ -11,7 +11,7 @@
 //! owner may have lost the lock ([`super::loss`]).
 
 use super::{LockCall, Op, Response, by_owner, token};
-use crate::SearchResult;
+use crate::objects::stop::Stop;
 use history::NEVER;
 
 /// An interval in which an owner held the lock.
@@ -23,10 +23,10 @@ struct Hold {
     token: Option<i64>,
 }
 
-/// Decides whether there is a legal order; `None` if holds cannot say.
-pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Option<SearchResult> {
+/// Finds a legal order, if the holds can decide.
+pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Result<Vec<u32>, Stop> {
     if calls.iter().any(|call| call.output == Some(Response::Failed)) {
-        return None;
+        return Err(Stop::Undecided);
     }
     // Whoever was told too late that it has the lock may have had it before or after others.
     let is_unclear = |call: &LockCall| {
@@ -34,32 +34,24 @@ pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Option<SearchResult
         is_lost && call.is_required() && (reentrant || call.input.lost_from < call.complete)
     };
     if calls.iter().any(is_unclear) {
-        return None;
+        return Err(Stop::Undecided);
     }
     let has_token = |call: &LockCall| matches!(call.output, Some(Response::Token(_)));
     let is_without = |call: &LockCall| call.input.acquire && call.output == Some(Response::Done);
     if calls.iter().any(has_token) && calls.iter().any(is_without) {
-        return None;
+        return Err(Stop::Undecided);
     }
     let no_token = |call: &LockCall| call.output == Some(Response::Token(None));
     if let Some(index) = calls.iter().position(no_token) {
-        return Some(SearchResult::Illegal {
-            suspects: vec![index as u32],
-        });
+        return Err(Stop::Illegal(vec![index as u32]));
     }
     let mut holds = Vec::with_capacity(calls.len() / 2);
     for (_, indices) in by_owner(calls.iter()) {
-        match holds_of(calls, &indices, reentrant, &mut holds)? {
-            Ok(()) => {}
-            Err(suspects) => return Some(SearchResult::Illegal { suspects }),
-        }
+        holds_of(calls, &indices, reentrant, &mut holds)?;
     }
     holds.sort_unstable_by_key(|hold| hold.interval.0);
-    let contradiction = |first: &Hold, second: &Hold| {
-        Some(SearchResult::Illegal {
-            suspects: first.calls.iter().chain(&second.calls).copied().collect(),
-        })
-    };
+    let contradiction =
+        |first: &Hold, second: &Hold| Err(Stop::Illegal([&first.calls[..], &second.calls].concat()));
     let (mut previous, mut last_with_token): (Option<&Hold>, Option<&Hold>) = (None, None);
     for hold in &holds {
         if let Some(before) = previous.filter(|before| before.interval.1 > hold.interval.0) {
@@ -73,27 +65,18 @@ pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Option<SearchResult
         previous = Some(hold);
         last_with_token = Some(hold).filter(|hold| hold.token.is_some()).or(last_with_token);
     }
-    let order = holds.into_iter().flat_map(|hold| hold.calls).collect();
-    Some(SearchResult::Legal { order })
+    Ok(holds.into_iter().flat_map(|hold| hold.calls).collect())
 }
 
-/// Adds the holds of one owner. `None` if some of its calls overlap.
-///
-/// # Errors
-/// Calls of the owner that contradict each other.
-fn holds_of(
-    calls: &[LockCall],
-    indices: &[u32],
-    reentrant: bool,
-    holds: &mut Vec<Hold>,
-) -> Option<Result<(), Vec<u32>>> {
+/// Adds the holds of one owner. It stops at calls that overlap or contradict each other.
+fn holds_of(calls: &[LockCall], indices: &[u32], reentrant: bool, holds: &mut Vec<Hold>) -> Result<(), Stop> {
     let mut current: Option<Hold> = None;
     let mut depth = 0;
     for (number, index) in indices.iter().enumerate() {
         let call = &calls[*index as usize];
         let is_last = number + 1 == indices.len();
         if !is_last && calls[indices[number + 1] as usize].invoke < call.complete {
-            return None;
+            return Err(Stop::Undecided);
         }
         if call.input.acquire && call.complete == NEVER {
             continue;
@@ -131,13 +114,13 @@ fn holds_of(
             (false, None) if call.complete == NEVER => {}
             (true, Some(hold)) => {
                 hold.calls.push(*index);
-                return Some(Err(hold.calls.clone()));
+                return Err(Stop::Illegal(hold.calls.clone()));
             }
-            (false, None) => return Some(Err(vec![*index])),
+            (false, None) => return Err(Stop::Illegal(vec![*index])),
         }
     }
     holds.extend(current);
-    Some(Ok(()))
+    Ok(())
 }
 
 /// The calls among `others` that cannot be left out. These are the calls of owners that the core

@@ -4,7 +4,7 @@
 //! before it was told that it has it.
 
 use super::{LockCall, Owner, Response};
-use crate::SearchResult;
+use crate::objects::stop::Stop;
 use history::{History, Outcome};
 use rustc_hash::FxHashMap;
 
@@ -42,12 +42,11 @@ pub(super) fn are_alone(calls: &[LockCall]) -> bool {
 }
 
 /// Decides whether the order of the tokens respects real time.
-pub(super) fn decide(calls: &[LockCall]) -> SearchResult {
+pub(super) fn decide(calls: &[LockCall]) -> Result<Vec<u32>, Stop> {
     let mut tokens: Vec<(i64, u32)> = Vec::with_capacity(calls.len());
     for (call, index) in calls.iter().zip(0u32..).filter(|(call, _)| call.is_required()) {
         let Some(Response::Token(Some(token))) = call.output else {
-            let suspects = vec![index];
-            return SearchResult::Illegal { suspects };
+            return Err(Stop::Illegal(vec![index]));
         };
         tokens.push((token, index));
     }
@@ -60,13 +59,11 @@ pub(super) fn decide(calls: &[LockCall]) -> SearchResult {
         let repeated = previous.filter(|(other, _)| other == token);
         let later = latest.filter(|other| call.precedes(&calls[*other as usize]));
         if let Some(other) = repeated.map(|(_, other)| other).or(later) {
-            let suspects = vec![other, *index];
-            return SearchResult::Illegal { suspects };
+            return Err(Stop::Illegal(vec![other, *index]));
         }
         if latest.is_none_or(|other| calls[other as usize].invoke < call.invoke) {
             latest = Some(*index);
         }
     }
-    let order = tokens.into_iter().map(|(_, index)| index).collect();
-    SearchResult::Legal { order }
+    Ok(tokens.into_iter().map(|(_, index)| index).collect())
 }

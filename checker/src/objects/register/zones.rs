@@ -28,7 +28,7 @@ mod order;
 
 use super::op_table::{Action, INITIAL, OpTable};
 use crate::budget::Account;
-use crate::{Limit, SearchResult};
+use crate::objects::stop::Stop;
 use history::NEVER;
 
 /// Stands for no call, or no cluster.
@@ -98,41 +98,16 @@ impl Block {
     }
 }
 
-/// The reason why the algorithm stops early.
-enum Stop {
-    /// These calls have no legal order.
-    Illegal(Vec<u32>),
-    Undecided,
-    Limit(Limit),
-}
-
-impl From<Limit> for Stop {
-    fn from(limit: Limit) -> Stop {
-        Stop::Limit(limit)
-    }
-}
-
-/// Judges a register. `None` if its values do not show which call wrote them, or if the verdict
-/// depends on a failed compare-and-set that zones cannot place.
-///
-/// # Errors
-/// The limit that was reached.
-pub fn judge(table: &OpTable, account: &mut Account) -> Result<Option<SearchResult>, Limit> {
-    let found = Zones::new(table, account).and_then(|mut zones| {
-        zones.join()?;
-        zones.line_up()?;
-        account.set_held_bytes(zones.bytes())?;
-        let blocks = zones.in_order()?;
-        account
-            .set_held_bytes(zones.bytes() + blocks.len() * size_of::<Block>() + table.entries.len() * 8)?;
-        zones.order(&blocks)
-    });
-    match found {
-        Ok(order) => Ok(Some(SearchResult::Legal { order })),
-        Err(Stop::Illegal(suspects)) => Ok(Some(SearchResult::Illegal { suspects })),
-        Err(Stop::Undecided) => Ok(None),
-        Err(Stop::Limit(limit)) => Err(limit),
-    }
+/// Finds a legal order of a register. It is undecided if the values do not show which call wrote them,
+/// or if the verdict depends on a failed compare-and-set that zones cannot place.
+pub fn judge(table: &OpTable, account: &mut Account) -> Result<Vec<u32>, Stop> {
+    let mut zones = Zones::new(table, account)?;
+    zones.join()?;
+    zones.line_up()?;
+    account.set_held_bytes(zones.bytes())?;
+    let blocks = zones.in_order()?;
+    account.set_held_bytes(zones.bytes() + blocks.len() * size_of::<Block>() + table.entries.len() * 8)?;
+    zones.order(&blocks)
 }
 
 struct Zones<'a> {
