@@ -3,8 +3,8 @@
 //! The value is stored in the history ([`history::Values::initial`]), so that its check, its legal
 //! orders and its counterexamples all start from the same state.
 
+use crate::groups::Groups;
 use crate::history_check::{HistoryCheck, KeyVerdict};
-use crate::keys::KeyIndex;
 use crate::sentence;
 use crate::{Algorithm, Budget, Limits, Model, Violation};
 use history::History;
@@ -103,7 +103,7 @@ fn as_argument(json: &str) -> Option<String> {
 pub(crate) fn suggest<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
     history: &History,
-    by_key: &KeyIndex,
+    by_key: &Groups,
     violations: &mut [Violation],
     limits: &Limits,
 ) {

@@ -3,6 +3,7 @@
 //! Each key names an independent object, so each is searched on its own (linearizability is local).
 
 use crate::algorithms::AlgorithmCounts;
+use crate::groups::Groups;
 use crate::history_check::{HistoryCheck, KeyVerdict};
 use crate::severity;
 use crate::violations::{self, Elapsed};
@@ -15,36 +16,6 @@ use std::time::Instant;
 /// Minimum number of operations that a worker thread takes at a time, from one object or several.
 const OPERATIONS_PER_TASK: usize = 2_000;
 
-/// The operations of a history by key, each key's in the order of their invocations.
-pub(crate) struct KeyIndex {
-    operations: Vec<u32>,
-    starts: Vec<u32>,
-}
-
-impl KeyIndex {
-    pub fn new(history: &History) -> KeyIndex {
-        let mut starts = vec![0u32; history.keys.len() + 1];
-        for operation in &history.operations {
-            starts[operation.key as usize + 1] += 1;
-        }
-        for key in 1..starts.len() {
-            starts[key] += starts[key - 1];
-        }
-        let mut next = starts.clone();
-        let mut operations = vec![0u32; history.operations.len()];
-        for (number, operation) in history.operations.iter().enumerate() {
-            let index = &mut next[operation.key as usize];
-            operations[*index as usize] = number as u32;
-            *index += 1;
-        }
-        KeyIndex { operations, starts }
-    }
-
-    pub fn get(&self, key: u32) -> &[u32] {
-        &self.operations[self.starts[key as usize] as usize..self.starts[key as usize + 1] as usize]
-    }
-}
-
 /// Checks every key, and explains the violations.
 pub(crate) fn check_all<'h>(
     history: &'h History,
@@ -56,7 +27,7 @@ pub(crate) fn check_all<'h>(
     let began = Instant::now();
     let budget = Budget::shared(&options.limits, Arc::clone(&watch.held));
     watch.begin(history.keys.len(), history.operations.len(), &options.limits);
-    let by_key = KeyIndex::new(history);
+    let by_key = Groups::by_key(history);
     let algorithms = AlgorithmCounts::default();
     let verdicts: Vec<KeyVerdict> = (0..history.keys.len() as u32)
         .into_par_iter()

@@ -51,6 +51,7 @@ pub mod elements;
 mod erased;
 pub mod eventual;
 mod fitting;
+mod groups;
 mod history_check;
 mod history_model;
 mod initial;

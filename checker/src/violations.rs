@@ -8,8 +8,8 @@
 
 use crate::consistency::WHOLE_MAX;
 use crate::damage::Damage;
+use crate::groups::Groups;
 use crate::history_check::{ConsistencyBudget, Contradiction, HistoryCheck};
-use crate::keys::KeyIndex;
 use crate::{
     Analysis, Budget, CheckError, Limits, Model, ReasonKind, Settings, Severity, Violation, initial,
 };
@@ -47,7 +47,7 @@ pub(crate) fn explain<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
     history: &'h History,
     model: Model,
-    by_key: &KeyIndex,
+    by_key: &Groups,
     contradictions: Vec<Contradiction>,
     options: &Settings,
     elapsed: &Elapsed,
@@ -127,7 +127,7 @@ fn side_budget(options: &Settings, elapsed: &Elapsed) -> Budget {
 /// Looks for the worst damage behind each contradiction.
 fn assess<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
-    by_key: &KeyIndex,
+    by_key: &Groups,
     contradictions: Vec<Contradiction>,
     options: &Settings,
     elapsed: &Elapsed,

@@ -1,6 +1,6 @@
 //! Evidence that other tools can check: legal orders, and counterexamples as histories.
 
-use crate::keys::KeyIndex;
+use crate::groups::Groups;
 use crate::proof::counterexample::{self, Context};
 use crate::{
     Budget, CheckError, Limits, Model, Options, Settings, Violation, anomalies, eventual, history_check,
@@ -72,7 +72,7 @@ impl Settings {
         let (history, model) = eventual::reduced(history, model);
         let check = history_check::new(&history, model, self)?;
         let budget = Budget::new(&Limits::default());
-        let by_key = KeyIndex::new(&history);
+        let by_key = Groups::by_key(&history);
         let mut orders = Vec::new();
         for key in 0..history.keys.len() as u32 {
             if let Some(order) = check.legal_order(by_key.get(key), &budget)? {

@@ -7,6 +7,7 @@ mod sentences;
 
 use super::changes::{Change, Changes, DIFFERENT};
 use super::{Found, Promised, about_change};
+use crate::groups::Groups;
 use history::{EventPromise, History, Note, Outcome, Phase, Subscription, Value, WatchEvent, WatchEventKind};
 use rustc_hash::{FxHashMap, FxHashSet};
 
@@ -27,7 +28,7 @@ const DELIVERED_WITHIN_NS: u64 = 5_000_000_000;
 
 /// Checks every subscription.
 pub fn check(history: &History, changes: &Changes, promised: &Promised, found: &mut Found) {
-    let events = BySubscription::new(history);
+    let events = Groups::by_subscription(history);
     let due_ns = due_ns(history);
     for (number, subscription) in (0u32..).zip(&history.subscriptions) {
         let events = events.get(number);
@@ -72,38 +73,6 @@ pub fn check(history: &History, changes: &Changes, promised: &Promised, found: &
             let from = subscription.from.filter(|_| subscription.key.is_some());
             check(Some(key), from, &events);
         }
-    }
-}
-
-/// The events of a history by subscription, each one's in the order of their arrival.
-pub struct BySubscription {
-    events: Vec<u32>,
-    starts: Vec<u32>,
-}
-
-impl BySubscription {
-    pub fn new(history: &History) -> BySubscription {
-        let mut starts = vec![0u32; history.subscriptions.len() + 1];
-        for event in &history.watch_events {
-            starts[event.subscription as usize + 1] += 1;
-        }
-        for subscription in 1..starts.len() {
-            starts[subscription] += starts[subscription - 1];
-        }
-        let mut next = starts.clone();
-        let mut events = vec![0u32; history.watch_events.len()];
-        for (number, event) in (0u32..).zip(&history.watch_events) {
-            let index = &mut next[event.subscription as usize];
-            events[*index as usize] = number;
-            *index += 1;
-        }
-        BySubscription { events, starts }
-    }
-
-    /// The events of a subscription, as indices in `History::watch_events`.
-    pub fn get(&self, subscription: u32) -> &[u32] {
-        let index = subscription as usize;
-        &self.events[self.starts[index] as usize..self.starts[index + 1] as usize]
     }
 }
 

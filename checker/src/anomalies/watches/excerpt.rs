@@ -1,8 +1,8 @@
 //! What a subscription received around an anomaly, beside the changes that it was about.
 
 use super::changes::Changes;
-use super::delivery::BySubscription;
 use super::{Place, about, key_name};
+use crate::groups::Groups;
 use crate::proof::format::plain;
 use crate::{Stream, StreamRow};
 use history::{History, Value};
@@ -16,7 +16,7 @@ pub fn around(history: &History, changes: &Changes, place: Place) -> Stream {
     if numbers.is_empty() {
         numbers = changes.of(Some(place.key));
     }
-    let received = BySubscription::new(history);
+    let received = Groups::by_subscription(history);
     let received = received.get(place.subscription).iter();
     let received: Vec<_> = received
         .map(|index| &history.watch_events[*index as usize])

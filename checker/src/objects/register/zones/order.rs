@@ -5,6 +5,7 @@
 //! time within the call at which the register holds another value than the one it expected.
 
 use super::{Block, NONE, Stop, Zones};
+use crate::groups::Groups;
 use crate::objects::register::op_table::{Action, INITIAL};
 
 /// The period of a value: it begins after `after` calls of the order, at the time `at`.
@@ -17,32 +18,20 @@ struct Period {
 impl Zones<'_> {
     pub(super) fn order(&self, blocks: &[Block]) -> Result<Vec<u32>, Stop> {
         let entries = &self.table.entries;
-        let mut starts = vec![0u32; self.clusters.len() + 1];
-        let cluster_of = |action: Action| match action {
-            Action::Read(value) => Some(self.cluster_of[value as usize] as usize),
-            _ => None,
-        };
-        for cluster in entries.iter().filter_map(|entry| cluster_of(entry.action)) {
-            starts[cluster + 1] += 1;
-        }
-        for cluster in 1..starts.len() {
-            starts[cluster] += starts[cluster - 1];
-        }
-        let mut next = starts.clone();
-        let mut reads = vec![NONE; starts[self.clusters.len()] as usize];
-        for (entry, index) in entries.iter().zip(0u32..) {
-            if let Some(cluster) = cluster_of(entry.action) {
-                reads[next[cluster] as usize] = index;
-                next[cluster] += 1;
-            }
-        }
+        let reads = entries
+            .iter()
+            .zip(0u32..)
+            .filter_map(|(entry, index)| match entry.action {
+                Action::Read(value) => Some((self.cluster_of[value as usize], index)),
+                _ => None,
+            });
+        let reads = Groups::new(self.clusters.len(), reads);
         let mut order = Vec::with_capacity(entries.len());
         for block in blocks {
             for cluster in &self.line[block.from as usize..block.to as usize] {
-                let cluster = *cluster as usize;
-                let writer = self.clusters[cluster].writer;
+                let writer = self.clusters[*cluster as usize].writer;
                 order.extend((writer != NONE).then_some(writer));
-                order.extend_from_slice(&reads[starts[cluster] as usize..starts[cluster + 1] as usize]);
+                order.extend_from_slice(reads.get(*cluster));
             }
         }
         match entries
