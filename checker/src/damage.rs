@@ -20,6 +20,12 @@ pub(crate) enum Damage {
     Reads,
 }
 
+impl Damage {
+    pub fn is_lasting(self) -> bool {
+        matches!(self, Damage::Lost | Damage::Diverged)
+    }
+}
+
 /// Judges the parts of an illegal history. Returns the damage, and the calls that show it.
 ///
 /// `suspects` are calls that have no legal order, which are returned if no part shows more.

@@ -17,31 +17,33 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 pub(crate) type ErasedCall = Call<u32, u32>;
 
 /// A specification and its calls, both type-erased.
-pub(crate) struct ErasedCalls<'a, S: SequentialSpec> {
-    values: SpecValues<'a, S>,
+pub(crate) struct ErasedCalls<'a> {
+    spec: Box<ErasedSpec<'a>>,
     calls: Vec<ErasedCall>,
 }
 
-impl<'a, S: SequentialSpec<Output: Eq + Hash, State: 'static>> ErasedCalls<'a, S> {
-    pub fn new(spec: &'a S, calls: &[CallOf<S>]) -> Self {
+impl<'a> ErasedCalls<'a> {
+    pub fn new<S: SequentialSpec<Output: Eq + Hash, State: 'static>>(
+        spec: &'a S,
+        calls: &[CallOf<S>],
+    ) -> Self {
         let mut values = SpecValues {
             spec,
             inputs: Interner::with_capacity(calls.len()),
             outputs: Interner::with_capacity(calls.len()),
         };
-        let calls = calls.iter().map(|call| Call {
-            input: values.inputs.intern(&call.input),
-            output: call.output.as_ref().map(|output| values.outputs.intern(output)),
-            invoke: call.invoke,
-            complete: call.complete,
-            number: call.number,
+        let calls = calls.iter().map(|call| {
+            let output = call.output.as_ref().map(|output| values.outputs.intern(output));
+            retyped(call, values.inputs.intern(&call.input), output)
         });
-        let calls = calls.collect();
-        ErasedCalls { values, calls }
+        ErasedCalls {
+            calls: calls.collect(),
+            spec: Box::new(values),
+        }
     }
 
     pub fn spec(&self) -> &ErasedSpec<'_> {
-        &self.values
+        &*self.spec
     }
 
     pub fn calls(&self) -> &[ErasedCall] {
@@ -62,17 +64,23 @@ struct SpecValues<'a, S: SequentialSpec> {
 
 impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> SpecValues<'_, S> {
     fn call(&self, call: &ErasedCall) -> CallOf<S> {
-        Call {
-            input: self.inputs.get(call.input).into_owned(),
-            output: call.output.map(|output| self.outputs.get(output).into_owned()),
-            invoke: call.invoke,
-            complete: call.complete,
-            number: call.number,
-        }
+        let output = call.output.map(|output| self.outputs.get(output).into_owned());
+        retyped(call, self.inputs.get(call.input).into_owned(), output)
     }
 
     fn calls<'c>(&self, calls: impl IntoIterator<Item = &'c ErasedCall>) -> Vec<CallOf<S>> {
         calls.into_iter().map(|call| self.call(call)).collect()
+    }
+}
+
+/// The same call with another input and output.
+fn retyped<I, O, J, P>(call: &Call<I, O>, input: J, output: Option<P>) -> Call<J, P> {
+    Call {
+        input,
+        output,
+        invoke: call.invoke,
+        complete: call.complete,
+        number: call.number,
     }
 }
 
@@ -128,12 +136,9 @@ impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> SequentialSpec for Sp
     fn around(&self, core: &[&ErasedCall], free: Vec<ErasedCall>) -> Vec<ErasedCall> {
         let core = self.calls(core.iter().copied());
         let around = self.spec.around(&views(&core), self.calls(&free));
-        let numbered = around.into_iter().map(|call| Call {
-            input: self.inputs.number(call.input),
-            output: call.output.map(|output| self.outputs.number(output)),
-            invoke: call.invoke,
-            complete: call.complete,
-            number: call.number,
+        let numbered = around.iter().map(|call| {
+            let output = call.output.clone().map(|output| self.outputs.number(output));
+            retyped(call, self.inputs.number(call.input.clone()), output)
         });
         numbered.collect()
     }

@@ -3,7 +3,7 @@
 use crate::damage::{self, Damage};
 use crate::earliest;
 use crate::elements::ElementSummary;
-use crate::erased::{ErasedCall, ErasedCalls, ErasedSpec};
+use crate::erased::{ErasedCall, ErasedCalls};
 use crate::history_model::{self, HistoryModel, KeyHistory};
 use crate::model::Check;
 use crate::proof::counterexample::Context;
@@ -45,11 +45,7 @@ pub(crate) fn boxed<'h, M: HistoryModel<'h> + Sync + 'h>(
     options: &Settings,
 ) -> Result<Box<dyn HistoryCheck<'h> + 'h>, CheckError> {
     let model = history_model::new::<M>(history, model, options)?;
-    Ok(Box::new(ModelCheck {
-        history,
-        model,
-        end_ns: start_of_end_ns(history),
-    }))
+    Ok(Box::new(ModelCheck { history, model }))
 }
 
 /// Time from which on reads show what is left in the end: the start of the final phase, or 0 in a
@@ -117,11 +113,8 @@ pub(crate) trait HistoryCheck<'h>: Sync {
         budget: &Budget,
     ) -> Result<(&'static str, KeyVerdict), CheckError>;
 
-    /// Looks for the worst damage behind a contradiction, and returns the one that shows it.
-    fn assess(&self, contradiction: Contradiction, operations: &[u32], budget: &Budget) -> Contradiction;
-
-    /// Looks for the earliest contradiction that shows the same damage.
-    fn earliest(&self, contradiction: Contradiction, operations: &[u32], budget: &Budget) -> Contradiction;
+    /// The calls of these operations; `None` if the model does not accept them.
+    fn erased(&self, operations: &[u32]) -> Option<ErasedCalls<'_>>;
 
     /// Returns a legal order of the operations, as their numbers.
     fn legal_order(&self, operations: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, CheckError>;
@@ -151,8 +144,6 @@ pub(crate) trait HistoryCheck<'h>: Sync {
 struct ModelCheck<'h, M> {
     history: &'h History,
     model: M,
-    /// See [`start_of_end_ns`].
-    end_ns: Option<u64>,
 }
 
 impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M> {
@@ -203,28 +194,8 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
         Ok((algorithm, verdict))
     }
 
-    fn assess(&self, found: Contradiction, operations: &[u32], budget: &Budget) -> Contradiction {
-        let Ok(calls) = self.parse_calls(operations) else {
-            return found;
-        };
-        let erased = ErasedCalls::new(&self.model, &calls);
-        let client_at_end = |call: &ErasedCall| {
-            let operation = &self.history.operations[call.number as usize];
-            (operation.start_ns >= self.end_ns?).then(|| self.history.client(operation))
-        };
-        assess(erased.spec(), erased.calls(), found, &client_at_end, budget)
-    }
-
-    fn earliest(&self, found: Contradiction, operations: &[u32], budget: &Budget) -> Contradiction {
-        // Only the last reads show that something is gone for good.
-        if found.suspects.is_empty() || matches!(found.damage, Damage::Lost | Damage::Diverged) {
-            return found;
-        }
-        let Ok(calls) = self.parse_calls(operations) else {
-            return found;
-        };
-        let erased = ErasedCalls::new(&self.model, &calls);
-        earliest(erased.spec(), erased.calls(), found, budget)
+    fn erased(&self, operations: &[u32]) -> Option<ErasedCalls<'_>> {
+        Some(ErasedCalls::new(&self.model, &self.parse_calls(operations).ok()?))
     }
 
     fn legal_order(&self, operations: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, CheckError> {
@@ -327,12 +298,8 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
 
     fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn HistoryCheck<'h> + 'h>, Value)> {
         let (model, value) = self.model.with_found_initial(violation)?;
-        let changed = ModelCheck {
-            history: self.history,
-            model,
-            end_ns: self.end_ns,
-        };
-        Some((Box::new(changed), value))
+        let history = self.history;
+        Some((Box::new(ModelCheck { history, model }), value))
     }
 }
 
@@ -342,13 +309,14 @@ impl<'h, M: HistoryModel<'h>> ModelCheck<'h, M> {
     }
 }
 
-fn assess(
-    spec: &ErasedSpec<'_>,
-    calls: &[ErasedCall],
+/// Looks for the worst damage behind a contradiction, and returns the one that shows it.
+pub(crate) fn assess(
+    erased: &ErasedCalls<'_>,
     found: Contradiction,
     client_at_end: &dyn Fn(&ErasedCall) -> Option<u64>,
     budget: &Budget,
 ) -> Contradiction {
+    let (spec, calls) = (erased.spec(), erased.calls());
     let search = |part: &[ErasedCall]| spec.search(part, budget);
     let (damage, suspects) = damage::assess(spec, calls, &found.suspects, client_at_end, &search);
     if found.suspects.is_empty() {
@@ -358,12 +326,9 @@ fn assess(
     contradiction(found.key, calls, damage, suspects)
 }
 
-fn earliest(
-    spec: &ErasedSpec<'_>,
-    calls: &[ErasedCall],
-    found: Contradiction,
-    budget: &Budget,
-) -> Contradiction {
+/// Looks for the earliest contradiction that shows the same damage.
+pub(crate) fn earliest(erased: &ErasedCalls<'_>, found: Contradiction, budget: &Budget) -> Contradiction {
+    let (spec, calls) = (erased.spec(), erased.calls());
     let is_part = |call: &ErasedCall| found.damage == Damage::Reads || !is_pure(spec, call);
     let part = (0u32..).zip(calls).filter(|(_, call)| is_part(call));
     let (indices, part): (Vec<u32>, Vec<ErasedCall>) = part.map(|(index, call)| (index, *call)).unzip();

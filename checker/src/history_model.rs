@@ -124,12 +124,12 @@ pub(crate) struct KeyHistory<'a, S: SequentialSpec> {
     /// Calls that took effect or may have.
     pub calls: Vec<CallOf<S>>,
     /// Type-erased copy of `calls`, created on first use.
-    pub erased: OnceCell<ErasedCalls<'a, S>>,
+    pub erased: OnceCell<ErasedCalls<'a>>,
 }
 
 impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> KeyHistory<'_, S> {
     /// The specification and its calls without their types, for code that is compiled only once.
-    pub fn erased(&self) -> &ErasedCalls<'_, S> {
+    pub fn erased(&self) -> &ErasedCalls<'_> {
         self.erased
             .get_or_init(|| ErasedCalls::new(self.spec, &self.calls))
     }

@@ -8,8 +8,9 @@
 
 use crate::consistency::WHOLE_MAX;
 use crate::damage::Damage;
+use crate::erased::ErasedCall;
 use crate::groups::Groups;
-use crate::history_check::{ConsistencyBudget, Contradiction, HistoryCheck};
+use crate::history_check::{self, ConsistencyBudget, Contradiction, HistoryCheck};
 use crate::{
     Analysis, Budget, CheckError, Limits, Model, ReasonKind, Settings, Severity, Violation, initial,
 };
@@ -52,9 +53,9 @@ pub(crate) fn explain<'h>(
     options: &Settings,
     elapsed: &Elapsed,
 ) -> Result<Explained, CheckError> {
-    let mut contradictions = assess(check, by_key, contradictions, options, elapsed);
-    let is_lasting = |found: &&Contradiction| matches!(found.damage, Damage::Lost | Damage::Diverged);
-    let lasting = contradictions.iter().filter(is_lasting);
+    let damage_budget = side_budget(options, elapsed);
+    let mut contradictions = assess(check, history, by_key, contradictions, &damage_budget);
+    let lasting = contradictions.iter().filter(|found| found.damage.is_lasting());
     let lasting = lasting.map(|found| (found.key, found.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
     contradictions.sort_by_key(|contradiction| {
@@ -74,7 +75,7 @@ pub(crate) fn explain<'h>(
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
         && (violations.is_empty() || !budget.is_late())
-        && let Some(contradiction) = contradictions.next()
+        && let Some(mut contradiction) = contradictions.next()
     {
         let consistency_budget = |calls: usize| {
             let limits = consistency_limits(&options.limits, calls, history.operations.len(), elapsed);
@@ -84,10 +85,14 @@ pub(crate) fn explain<'h>(
         let is_checked = !model.is_eventual() && violations.len() < Analysis::WEAKER_MAX;
         let consistency_budget = is_checked.then_some(&consistency_budget as ConsistencyBudget<'_>);
         let operations = by_key.get(contradiction.key);
-        let contradiction = match story_budget.is_late() {
-            true => contradiction,
-            false => check.earliest(contradiction, operations, &story_budget),
-        };
+        // Only the last reads show that something is gone for good.
+        let may_be_earlier = !contradiction.suspects.is_empty() && !contradiction.damage.is_lasting();
+        if may_be_earlier
+            && !story_budget.is_late()
+            && let Some(erased) = check.erased(operations)
+        {
+            contradiction = history_check::earliest(&erased, contradiction, &story_budget);
+        }
         let violation = check.explain(&contradiction, operations, &budget, consistency_budget);
         violations.push(violation.map_err(|problem| CheckError::Disagreement {
             key: history.key_name(contradiction.key),
@@ -127,18 +132,23 @@ fn side_budget(options: &Settings, elapsed: &Elapsed) -> Budget {
 /// Looks for the worst damage behind each contradiction.
 fn assess<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
+    history: &History,
     by_key: &Groups,
     contradictions: Vec<Contradiction>,
-    options: &Settings,
-    elapsed: &Elapsed,
+    budget: &Budget,
 ) -> Vec<Contradiction> {
-    let budget = side_budget(options, elapsed);
-    let assess = |contradiction: Contradiction| {
-        let operations = by_key.get(contradiction.key);
-        match budget.is_late() {
-            true => contradiction,
-            false => check.assess(contradiction, operations, &budget),
+    let end_ns = history_check::start_of_end_ns(history);
+    let client_at_end = |call: &ErasedCall| {
+        let operation = &history.operations[call.number as usize];
+        (operation.start_ns >= end_ns?).then(|| history.client(operation))
+    };
+    let assess = |found: Contradiction| {
+        if !budget.is_late()
+            && let Some(erased) = check.erased(by_key.get(found.key))
+        {
+            return history_check::assess(&erased, found, &client_at_end, budget);
         }
+        found
     };
     contradictions.into_par_iter().map(assess).collect()
 }

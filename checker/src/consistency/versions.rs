@@ -20,16 +20,7 @@ pub fn versions<S: SequentialSpec + ?Sized>(
     budget: &Budget,
 ) -> Bound<u32> {
     for k in *min..=VERSIONS_MAX {
-        let last_states = LastStates { spec, k };
-        let retyped: Vec<CallOf<LastStates<'_, S>>> = calls
-            .iter()
-            .map(|call| CallOf::<LastStates<'_, S>> {
-                input: call.input.clone(),
-                output: call.output.clone(),
-                ..*call
-            })
-            .collect();
-        match frontier::search(&last_states, &retyped, budget) {
+        match frontier::search(&LastStates { spec, k }, calls, budget) {
             SearchResult::Legal { .. } => return Bound::AtMost(k),
             SearchResult::Illegal { .. } => *min = k + 1,
             SearchResult::Unknown(_) => return Bound::Unknown,
