@@ -9,7 +9,7 @@ use crate::elements::ElementSummary;
 use crate::isolation_levels::IsolationLevels;
 use crate::{Finding, Label, Limit, Limits, Model, Sample, Span};
 use serde::{Deserialize, Serialize};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 #[doc(hidden)]
 pub use crate::renamed::analysis::*;
@@ -84,6 +84,23 @@ impl Analysis {
     pub const VIOLATIONS_MAX: usize = 100;
     /// Number of violations for which weaker consistency models are checked.
     pub const WEAKER_MAX: usize = 5;
+
+    /// An analysis with these counts, and without violations so far.
+    pub(crate) fn new(model: Model, keys: KeyCounts, stats: Stats, limits: Limits) -> Analysis {
+        Analysis {
+            model,
+            verdict: keys.verdict(),
+            keys,
+            violations: Vec::new(),
+            invalid_keys: Vec::new(),
+            findings: Vec::new(),
+            undecided: Vec::new(),
+            isolation: None,
+            stats,
+            limits,
+            census: None,
+        }
+    }
 }
 
 /// Number of objects by verdict.
@@ -132,6 +149,17 @@ pub struct Stats {
     pub states: usize,
     /// Wall-clock time, including verification.
     pub took: Duration,
+}
+
+impl Stats {
+    pub(crate) fn without_search(algorithm: &str, largest_key_ops: usize, began: Instant) -> Stats {
+        Stats {
+            algorithm: algorithm.to_owned(),
+            largest_key_ops,
+            took: began.elapsed(),
+            ..Stats::default()
+        }
+    }
 }
 
 /// A counterexample for one object, small enough to check on paper.

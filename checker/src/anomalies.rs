@@ -21,6 +21,7 @@ mod watches;
 pub use logs::read_out;
 
 use crate::analysis::{Analysis, KeyCounts, Stats, Violation};
+use crate::history_model::require_functions;
 use crate::proof::{format, parts};
 use crate::{CheckError, Model, Settings, sentence, severity};
 use history::text::count;
@@ -144,24 +145,13 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
         }
     }
     let keys = KeyCounts::new(history.keys.len(), invalid_keys.len(), 0);
+    let stats = Stats::without_search("anomalies, one by one", history.operations.len(), began);
     Ok(Analysis {
-        model,
-        verdict: keys.verdict(),
-        keys,
         findings: severity::by_violation(&violations),
         violations,
         invalid_keys,
-        undecided: Vec::new(),
-        isolation: None,
-        stats: Stats {
-            algorithm: "anomalies, one by one".to_owned(),
-            largest_key_ops: history.operations.len(),
-            peak_bytes: 0,
-            states: 0,
-            took: began.elapsed(),
-        },
-        limits: options.limits,
         census: summary,
+        ..Analysis::new(model, keys, stats, options.limits)
     })
 }
 
@@ -194,22 +184,6 @@ pub(crate) fn others_sentence(others: usize) -> Option<String> {
         0 => None,
         1 => Some("There is one more anomaly like it.".to_owned()),
         _ => Some(format!("There are {} more anomalies like it.", count(others))),
-    }
-}
-
-/// Checks that a history calls only known functions.
-fn require_functions(
-    history: &History,
-    model: &'static str,
-    known: &[&'static str],
-) -> Result<(), CheckError> {
-    match history.functions.iter().find(|f| !known.contains(&f.as_str())) {
-        None => Ok(()),
-        Some(f) => Err(CheckError::UnknownFunction {
-            model,
-            f: format::plain(f),
-            known: format::list(known),
-        }),
     }
 }
 

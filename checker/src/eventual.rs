@@ -41,8 +41,7 @@ pub(crate) fn check(
     watch: &Watch,
 ) -> Result<Analysis, CheckError> {
     if model == Model::EventualCounter {
-        let all: Vec<u32> = (0..history.operations.len() as u32).collect();
-        history_check::new(history, model, options)?.validate(&all)?;
+        history_check::new(history, model, options)?.validate()?;
         let mut analysis = counter::check(history, options);
         divergence::add(history, &mut analysis);
         return Ok(analysis);
@@ -51,8 +50,7 @@ pub(crate) fn check(
     let complete = with_set_functions(history);
     let whole = history_check::new(&complete, Model::Set, options)?;
     if !whole.accepts_all() {
-        let all: Vec<u32> = (0..history.operations.len() as u32).collect();
-        whole.validate(&all)?;
+        whole.validate()?;
     }
     let (reduced, linearizable) = reduced(history, model);
     let check = history_check::new(&reduced, linearizable, options)?;
@@ -173,6 +171,7 @@ fn counter_is_possible(history: &mut History, read: u32, updates: &[u32]) -> boo
 }
 
 /// Bounds of the final value of a counter.
+#[derive(Default)]
 struct SumBounds {
     acknowledged: usize,
     sum: i128,
@@ -183,13 +182,7 @@ struct SumBounds {
 
 impl SumBounds {
     fn new(history: &History, numbers: &[u32]) -> SumBounds {
-        let mut bounds = SumBounds {
-            acknowledged: 0,
-            sum: 0,
-            unknown: 0,
-            least: 0,
-            most: 0,
-        };
+        let mut bounds = SumBounds::default();
         for number in numbers {
             let operation = &history.operations[*number as usize];
             if is_read(history, operation) {

@@ -98,8 +98,8 @@ pub(crate) trait HistoryCheck<'h>: Sync {
     /// See [`responses::problem`].
     fn response_problem(&self, operation: &Operation) -> Option<&'static str>;
 
-    /// Checks that the model accepts these operations.
-    fn validate(&self, operations: &[u32]) -> Result<(), CheckError>;
+    /// Checks that the model accepts all operations of the history, and their responses.
+    fn validate(&self) -> Result<(), CheckError>;
 
     /// Searches for a legal order of one key and verifies it; returns the algorithm, too.
     ///
@@ -160,8 +160,9 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
         responses::problem(&self.model, self.history, operation)
     }
 
-    fn validate(&self, operations: &[u32]) -> Result<(), CheckError> {
-        self.parse_calls(operations).map(drop)
+    fn validate(&self) -> Result<(), CheckError> {
+        let all: Vec<u32> = (0..self.history.operations.len() as u32).collect();
+        self.parse_calls(&all).map(drop)
     }
 
     fn check_key(

@@ -8,7 +8,7 @@ use crate::consistency::{self, RemainingGuarantees};
 use crate::elements::ElementSummary;
 use crate::erased::ErasedCalls;
 use crate::proof::explain;
-use crate::proof::format::{Subject, list, plain};
+use crate::proof::format::{Subject, plain};
 use crate::responses;
 use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Violation};
 use history::{History, Operation, Outcome, Value};
@@ -145,15 +145,9 @@ pub(crate) fn parse_calls<'h, M: HistoryModel<'h>>(
     for number in numbers {
         let operation = &history.operations[*number as usize];
         if let Some(problem) = responses::contradiction(history, operation) {
-            return Err(CheckError::Malformed {
-                event: operation.complete,
-                problem,
-            });
+            return Err(CheckError::malformed(operation.complete, problem));
         }
-        let malformed = |problem| CheckError::Malformed {
-            event: malformed_event(model, operation),
-            problem,
-        };
+        let malformed = |problem| CheckError::malformed(malformed_event(model, operation), problem);
         if let Some((input, output)) = model.parse(operation).map_err(malformed)? {
             calls.push(CallOf::<M> {
                 input,
@@ -189,13 +183,18 @@ pub(crate) fn new<'h, M: HistoryModel<'h>>(
     model: crate::Model,
     options: &crate::Settings,
 ) -> Result<M, CheckError> {
-    let mut functions = history.functions.iter();
-    match functions.find(|f| !M::FUNCTIONS.contains(&f.as_str())) {
-        Some(f) => Err(CheckError::UnknownFunction {
-            model: model.name(),
-            f: plain(f),
-            known: list(M::FUNCTIONS),
-        }),
-        None => M::new(history, options),
+    require_functions(history, model.name(), M::FUNCTIONS)?;
+    M::new(history, options)
+}
+
+/// Checks that a history calls only the functions that a model knows.
+pub(crate) fn require_functions(
+    history: &History,
+    model: &'static str,
+    known: &[&str],
+) -> Result<(), CheckError> {
+    match history.functions.iter().find(|f| !known.contains(&f.as_str())) {
+        Some(f) => Err(CheckError::unknown_function(model, f, known)),
+        None => Ok(()),
     }
 }

@@ -81,11 +81,7 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
         _ => DataType::Lists,
     };
     let report = isolation::check(history, data, options.isolation).map_err(|error| match error {
-        ReadError::UnknownFunction(f) => CheckError::UnknownFunction {
-            model: model.name(),
-            f: plain(&f),
-            known: list(&["txn"]),
-        },
+        ReadError::UnknownFunction(f) => CheckError::unknown_function(model.name(), &f, &["txn"]),
         other => CheckError::Transactions(other),
     })?;
     let stores = history.keys.len();
@@ -103,24 +99,13 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
     let broken = broken.map(|anomaly| violation(history, anomaly));
     let losses = report.losses.iter().map(|found| loss(history, found));
     let violations: Vec<Violation> = losses.chain(broken).take(Analysis::VIOLATIONS_MAX).collect();
+    let stats = Stats::without_search("dependency graph", history.operations.len(), began);
     Ok(Analysis {
-        model,
-        verdict: keys.verdict(),
-        keys,
         findings: severity::by_violation(&violations),
         violations,
         invalid_keys: (0..invalid as u32).collect(),
-        undecided: Vec::new(),
         isolation: Some(levels(&report)),
-        stats: Stats {
-            algorithm: "dependency graph".to_owned(),
-            largest_key_ops: history.operations.len(),
-            peak_bytes: 0,
-            states: 0,
-            took: began.elapsed(),
-        },
-        limits: options.limits,
-        census: None,
+        ..Analysis::new(model, keys, stats, options.limits)
     })
 }
 

@@ -174,6 +174,17 @@ pub enum CheckError {
     },
 }
 
+impl CheckError {
+    pub(crate) fn unknown_function(model: &'static str, f: &str, known: &[&str]) -> CheckError {
+        let (f, known) = (proof::format::plain(f), proof::format::list(known));
+        CheckError::UnknownFunction { model, f, known }
+    }
+
+    pub(crate) fn malformed(event: u32, problem: &'static str) -> CheckError {
+        CheckError::Malformed { event, problem }
+    }
+}
+
 /// Checks a history against a model without limits. Keys are independent objects, and are checked
 /// in parallel.
 ///

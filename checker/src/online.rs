@@ -23,26 +23,19 @@
 //! ```
 
 use crate::objects::decree::{self, Op};
-use crate::proof::format::{list, plain};
 use crate::{CheckError, Model};
 use history::{Follow, History, Operation, Outcome, ReadError, Value};
 use rustc_hash::FxHashMap;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Function {
-    Propose,
-    Read,
-}
-
 /// Checks any number of decrees.
 #[derive(Debug, Default)]
 pub struct Decrees {
     /// Decrees by key, as in `History::keys`.
     decrees: Vec<Decree>,
-    /// Functions as in `History::functions`.
-    functions: Vec<Function>,
+    /// By function number, whether it proposes.
+    proposes: Vec<bool>,
     counts: Counts,
     broken: Option<Broken>,
     error: Option<CheckError>,
@@ -123,28 +116,15 @@ impl Decrees {
 
     fn parse(&mut self, names: &History, operation: &Operation) -> Result<Op, CheckError> {
         let index = operation.f as usize;
-        while self.functions.len() <= index {
-            let name = &names.functions[self.functions.len()];
-            self.functions.push(match name.as_str() {
-                "propose" => Function::Propose,
-                "read" => Function::Read,
-                _ => {
-                    return Err(CheckError::UnknownFunction {
-                        model: Model::Decree.name(),
-                        f: plain(name),
-                        known: list(&["propose", "read"]),
-                    });
-                }
-            });
+        while self.proposes.len() <= index {
+            let (name, known) = (&names.functions[self.proposes.len()], ["propose", "read"]);
+            if !known.contains(&name.as_str()) {
+                return Err(CheckError::unknown_function(Model::Decree.name(), name, &known));
+            }
+            self.proposes.push(name == "propose");
         }
-        match self.functions[index] {
-            Function::Read => Ok(Op::Read),
-            Function::Propose if operation.input.is_null() => Err(CheckError::Malformed {
-                event: operation.invoke,
-                problem: decree::NULL_PROPOSED,
-            }),
-            Function::Propose => Ok(Op::Propose(operation.input)),
-        }
+        decree::op(self.proposes[index], operation.input)
+            .map_err(|problem| CheckError::malformed(operation.invoke, problem))
     }
 
     fn decree(&mut self, key: u32) -> &mut Decree {

@@ -183,10 +183,8 @@ fn difference(surplus: i128) -> String {
 }
 
 fn balances(history: &History, operation: &Operation) -> Result<Balances, CheckError> {
-    serde_json::from_str(&history.values.json(operation.output)).map_err(|_| CheckError::Malformed {
-        event: operation.complete,
-        problem: NO_BALANCES,
-    })
+    serde_json::from_str(&history.values.json(operation.output))
+        .map_err(|_| CheckError::malformed(operation.complete, NO_BALANCES))
 }
 
 #[cfg(test)]

@@ -57,10 +57,7 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
         }
         let steps = steps(history, operation.invoke, operation.output)?;
         if reads_list(&steps) && !has_lists.get_or_init(|| writes_lists(history)) {
-            return Err(CheckError::Malformed {
-                event: operation.invoke,
-                problem: STRANGE_LIST,
-            });
+            return Err(CheckError::malformed(operation.invoke, STRANGE_LIST));
         }
         let mut own: FxHashSet<&str> = FxHashSet::default();
         for (index, step) in steps.iter().enumerate() {
@@ -170,10 +167,7 @@ fn writes(history: &History) -> Result<FxHashMap<(String, String), Write>, Check
 }
 
 fn steps(history: &History, event: u32, value: history::Value) -> Result<Vec<Step>, CheckError> {
-    let malformed = || CheckError::Malformed {
-        event,
-        problem: NO_TRANSACTION,
-    };
+    let malformed = || CheckError::malformed(event, NO_TRANSACTION);
     let transaction = json(history, value);
     let steps = transaction.as_array().ok_or_else(malformed)?.iter();
     let step = |step: &Value| match step.as_array()?.as_slice() {

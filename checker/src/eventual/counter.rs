@@ -31,24 +31,12 @@ pub(super) fn check(history: &History, options: &Settings) -> Analysis {
     let findings = severity::by_violation(&violations);
     violations.truncate(Analysis::VIOLATIONS_MAX);
     let keys = KeyCounts::new(total, invalid_keys.len(), 0);
+    let stats = Stats::without_search("sums of the acknowledged and the unknown", largest_key_ops, began);
     Analysis {
-        model: Model::EventualCounter,
-        verdict: keys.verdict(),
-        keys,
         violations,
         invalid_keys,
         findings,
-        undecided: Vec::new(),
-        isolation: None,
-        stats: Stats {
-            algorithm: "sums of the acknowledged and the unknown".to_owned(),
-            largest_key_ops,
-            peak_bytes: 0,
-            states: 0,
-            took: began.elapsed(),
-        },
-        limits: options.limits,
-        census: None,
+        ..Analysis::new(Model::EventualCounter, keys, stats, options.limits)
     }
 }
 

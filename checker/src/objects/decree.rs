@@ -44,8 +44,16 @@ pub enum Op {
     Read,
 }
 
-/// The problem with a proposal of null.
-pub const NULL_PROPOSED: &str = "a proposal must not be null, which stands for `undecided`";
+const NULL_PROPOSED: &str = "a proposal must not be null, which stands for `undecided`";
+
+/// Parses a proposal or a read.
+pub fn op(is_propose: bool, input: Value) -> Result<Op, &'static str> {
+    match is_propose {
+        true if input.is_null() => Err(NULL_PROPOSED),
+        true => Ok(Op::Propose(input)),
+        false => Ok(Op::Read),
+    }
+}
 
 /// The decided value after an operation; `None` if the operation cannot have returned this
 /// response.
@@ -116,13 +124,7 @@ impl<'h> HistoryModel<'h> for Decree<'h> {
     }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
-        let input = match self.is_propose(operation) {
-            true if operation.input.is_null() => {
-                return Err(NULL_PROPOSED);
-            }
-            true => Op::Propose(operation.input),
-            false => Op::Read,
-        };
+        let input = op(self.is_propose(operation), operation.input)?;
         Ok(match operation.outcome {
             Outcome::Ok => Some((input, Some(operation.output))),
             Outcome::Info => Some((input, None)),

@@ -183,10 +183,7 @@ impl<'h> HistoryModel<'h> for Register<'h> {
             {
                 let elements = register.values.to_mut().elements(operation.input);
                 let Some([old, new]) = elements.as_deref() else {
-                    return Err(CheckError::Malformed {
-                        event: operation.invoke,
-                        problem: CAS_ARGUMENT,
-                    });
+                    return Err(CheckError::malformed(operation.invoke, CAS_ARGUMENT));
                 };
                 register.pairs.insert(operation.input, (*old, *new));
             }

@@ -213,10 +213,7 @@ impl<'h, const MUTEX: bool> HistoryModel<'h> for Semaphore<'h, MUTEX> {
             let number = number
                 .and_then(|number| u32::try_from(number).ok())
                 .filter(|number| *number > 0);
-            let malformed = |problem| CheckError::Malformed {
-                event: operation.invoke,
-                problem,
-            };
+            let malformed = |problem| CheckError::malformed(operation.invoke, problem);
             let number = number.ok_or_else(|| {
                 malformed("the argument of `permits` must be the number of permits, 1 or more")
             })?;

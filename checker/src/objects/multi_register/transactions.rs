@@ -24,12 +24,9 @@ impl Transactions {
     pub fn parse(history: &History, values: &mut Values) -> Result<Transactions, CheckError> {
         let mut transactions = Transactions::default();
         for operation in &history.operations {
-            let malformed = |problem| CheckError::Malformed {
-                event: operation.invoke,
-                problem,
-            };
+            let malformed = || CheckError::malformed(operation.invoke, NO_TRANSACTION);
             if !transactions.by_argument.contains_key(&operation.input) {
-                let steps = parse_steps(operation.input, values).ok_or_else(|| malformed(NO_TRANSACTION))?;
+                let steps = parse_steps(operation.input, values).ok_or_else(malformed)?;
                 let step = |(is_read, register, value)| {
                     let (register, _) = transactions.registers.insert_full(register);
                     match is_read {
