@@ -3,8 +3,8 @@
 //! If A must come before B, and B before A, no order is legal. The shortest cycle is shown.
 
 use crate::{Reason, ReasonKind};
-use petgraph::algo::{condensation, dijkstra};
-use petgraph::graph::{DiGraph, NodeIndex};
+use petgraph::algo::{dijkstra, toposort};
+use petgraph::graph::{DiGraph, EdgeReference, NodeIndex};
 use petgraph::visit::EdgeRef;
 
 #[doc(hidden)]
@@ -40,60 +40,38 @@ impl Argument {
     /// empty if there is none. Each operation number comes with the kind of the edge that leaves
     /// it.
     pub fn shortest_cycle(&self) -> Vec<(u32, ReasonKind)> {
-        // A cycle needs a component of two or more nodes, or an edge from a node to itself.
-        let components = condensation(self.graph.clone(), true);
-        let has_cycle = components.node_weights().any(|component| component.len() > 1);
-        let self_edge = self
-            .graph
-            .edge_references()
-            .find(|edge| edge.source() == edge.target());
-        if let Some(edge) = self_edge {
-            return vec![(self.graph[edge.source()], edge.weight().kind)];
+        let edges = || self.graph.edge_references();
+        let entry = |edge: EdgeReference<'_, Edge>| (self.graph[edge.source()], edge.weight().kind);
+        if let Some(edge) = edges().find(|edge| edge.source() == edge.target()) {
+            return vec![entry(edge)];
         }
-        if !has_cycle {
+        if toposort(&self.graph, None).is_ok() {
             return Vec::new();
         }
-        let cost = |edge: &Edge| 1_000_000 + edge.weight;
-        let shortest = self
-            .graph
-            .edge_references()
-            .filter_map(|edge| {
-                // The shortest path back from the end of the edge to its start.
-                let distances = dijkstra(&self.graph, edge.target(), Some(edge.source()), |step| {
-                    cost(step.weight())
-                });
-                let back = distances.get(&edge.source())?;
-                Some((back + cost(edge.weight()), edge.id()))
-            })
-            .min();
-        let Some((_, first)) = shortest else {
-            return Vec::new();
-        };
-        let (start, mut at) = self
-            .graph
-            .edge_endpoints(first)
-            .expect("the edge is of this graph");
-        let mut cycle = vec![(self.graph[start], self.graph[first].kind)];
+        let first = self.first_step(edges().map(|edge| (edge, edge.source())));
+        let (start, mut at) = (first.source(), first.target());
+        let mut cycle = vec![entry(first)];
         while at != start {
-            let step = self
-                .graph
-                .edges(at)
-                .filter_map(|edge| {
-                    let distances = dijkstra(&self.graph, edge.target(), Some(start), |step| {
-                        cost(step.weight())
-                    });
-                    Some((distances.get(&start)? + cost(edge.weight()), edge.id()))
-                })
-                .min()
-                .expect("every node of the cycle has a path back");
-            cycle.push((self.graph[at], self.graph[step.1].kind));
-            at = self
-                .graph
-                .edge_endpoints(step.1)
-                .expect("the edge is of this graph")
-                .1;
+            let step = self.first_step(self.graph.edges(at).map(|edge| (edge, start)));
+            cycle.push(entry(step));
+            at = step.target();
         }
         cycle
+    }
+
+    /// The edge that begins the shortest path to its goal. Each edge comes with a goal, and one of them
+    /// has to lead there.
+    fn first_step<'a>(
+        &self,
+        edges: impl Iterator<Item = (EdgeReference<'a, Edge>, NodeIndex)>,
+    ) -> EdgeReference<'a, Edge> {
+        let cost = |edge: EdgeReference<'_, Edge>| 1_000_000 + edge.weight().weight;
+        let paths = edges.filter_map(|(edge, goal)| {
+            let distances = dijkstra(&self.graph, edge.target(), Some(goal), cost);
+            Some((distances.get(&goal)? + cost(edge), edge))
+        });
+        let shortest = paths.min_by_key(|(distance, edge)| (*distance, edge.id()));
+        shortest.expect("every node of a cycle has a path back").1
     }
 }
 
