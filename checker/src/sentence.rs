@@ -36,10 +36,14 @@ pub const EXPECTED: &str = "Expected: ";
 /// Formats a rule as an expectation: `Expected: all nodes return the latest value.` Below a violation
 /// of the rule, the rule alone would read like a fact.
 pub(crate) fn expectation(rule: &str) -> String {
-    let mut letters = rule.chars();
+    format!("{EXPECTED}{}", unmarked(&lower_first(rule)))
+}
+
+/// A clause or name for the middle of a sentence: "the lock" for "The lock".
+pub(crate) fn lower_first(text: &str) -> String {
+    let mut letters = text.chars();
     let first = letters.next().map(|first| first.to_ascii_lowercase());
-    let lower = first.into_iter().chain(letters);
-    format!("{EXPECTED}{}", unmarked(&lower.collect::<String>()))
+    first.into_iter().chain(letters).collect()
 }
 
 const VALUE: char = '\u{2}';

@@ -60,6 +60,24 @@ pub enum Response {
     Done,
 }
 
+type AppendCall<'h> = CallOf<Append<'h>>;
+
+/// The list that a read returned.
+fn list_of(call: &AppendCall<'_>) -> Option<u32> {
+    match call.output {
+        Some(Response::List(list)) => Some(list),
+        _ => None,
+    }
+}
+
+/// The element that a call appends.
+fn element_of(call: &AppendCall<'_>) -> Option<u32> {
+    match call.input {
+        Op::Append(element) => Some(element),
+        _ => None,
+    }
+}
+
 impl SequentialSpec for Append<'_> {
     type Input = Op;
     type Output = Response;
@@ -104,13 +122,9 @@ impl SequentialSpec for Append<'_> {
             return SearchResult::not_begun(limit, calls);
         }
         let reads = || {
-            calls
-                .iter()
-                .zip(0u32..)
-                .filter_map(|(call, index)| match call.output {
-                    Some(Response::List(list)) => Some((index, list)),
-                    _ => None,
-                })
+            (0u32..)
+                .zip(calls)
+                .filter_map(|(index, call)| Some((index, list_of(call)?)))
         };
         let Some((longest, longest_list)) = reads().max_by_key(|(_, list)| self.lists.length(*list)) else {
             let order = by_completion(calls);
@@ -236,12 +250,6 @@ impl<'h> HistoryModel<'h> for Append<'h> {
     }
 
     fn element_summary(&self) -> Option<ElementSummary> {
-        Some(self.count())
-    }
-}
-
-impl<'h> Append<'h> {
-    fn count(&self) -> ElementSummary {
         let mut tally = Tally::new(self.history);
         for (operation, number) in self.history.operations.iter().zip(0u32..) {
             if operation.f == self.append {
@@ -250,12 +258,12 @@ impl<'h> Append<'h> {
                 tally.add(number, Observation::Read(self.shown[&operation.output]));
             }
         }
-        tally.finish(
-            |element| self.elements.show(element),
-            |list| self.lists.elements(list),
-        )
+        let name = |element| self.elements.show(element);
+        Some(tally.finish(name, |list| self.lists.elements(list)))
     }
+}
 
+impl<'h> Append<'h> {
     /// Records what an operation appended or returned. Leaves out responses that are no lists.
     fn record(&mut self, operation: &'h Operation) {
         let history = self.history;

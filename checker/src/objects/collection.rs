@@ -25,6 +25,7 @@ mod missing;
 pub(crate) mod ranked;
 pub(crate) mod sequence;
 
+use super::names;
 use super::stop::{self, Stop};
 use crate::elements::{CollectionKind, ElementSummary, summarize};
 use crate::history_model::{HistoryModel, KeyHistory, ParsedCall};
@@ -316,14 +317,7 @@ impl<'h, D: Discipline> HistoryModel<'h> for Collection<'h, D> {
     }
 
     fn name(&self, history: &History, key: u32) -> String {
-        match history.keys[key as usize].is_null() {
-            true => D::TITLE.to_owned(),
-            false => format!(
-                "{} {}",
-                D::TITLE.trim_start_matches("The "),
-                format::value(&history.values, history.keys[key as usize])
-            ),
-        }
+        names::with_noun(history, key, D::TITLE, D::TITLE.trim_start_matches("The "))
     }
 }
 

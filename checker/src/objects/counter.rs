@@ -63,6 +63,8 @@ pub enum Response {
     Done,
 }
 
+type CounterCall<'h> = CallOf<Counter<'h>>;
+
 impl SequentialSpec for Counter<'_> {
     type Input = Op;
     type Output = Response;
@@ -274,7 +276,7 @@ impl Counter<'_> {
 }
 
 /// The amount that a call adds; `None` for a read.
-fn amount(call: &CallOf<Counter<'_>>) -> Option<i128> {
+fn amount(call: &CounterCall<'_>) -> Option<i128> {
     match call.input {
         Op::Read => None,
         Op::Add(amount) => Some(amount),
@@ -282,7 +284,7 @@ fn amount(call: &CallOf<Counter<'_>>) -> Option<i128> {
 }
 
 /// The amount that every update adds, if it is the same for all and not 0.
-fn common_amount(calls: &[CallOf<Counter<'_>>]) -> Option<i128> {
+fn common_amount(calls: &[CounterCall<'_>]) -> Option<i128> {
     let mut amounts = calls.iter().filter_map(amount);
     let first = amounts.next().unwrap_or(1);
     (first != 0 && amounts.all(|other| other == first)).then_some(first)
@@ -292,7 +294,7 @@ fn common_amount(calls: &[CallOf<Counter<'_>>]) -> Option<i128> {
 ///
 /// # Errors
 /// The call that fits nowhere, and the one that took the counter too far for it.
-fn order_of_same_amount(calls: &[CallOf<Counter<'_>>], amount: i128) -> Result<Vec<u32>, (u32, Option<u32>)> {
+fn order_of_same_amount(calls: &[CounterCall<'_>], amount: i128) -> Result<Vec<u32>, (u32, Option<u32>)> {
     let (mut entries, mut indices) = (Vec::new(), Vec::new());
     for (call, index) in calls.iter().zip(0u32..) {
         let role = match (call.input, call.output) {
@@ -328,7 +330,7 @@ fn order_of_same_amount(calls: &[CallOf<Counter<'_>>], amount: i128) -> Result<V
     }
 }
 
-fn returned(call: &CallOf<Counter<'_>>) -> Option<i128> {
+fn returned(call: &CounterCall<'_>) -> Option<i128> {
     match call.output {
         Some(Response::Value(value)) => Some(value),
         _ => None,

@@ -23,6 +23,7 @@
 
 mod explain;
 
+use super::names;
 use crate::consistency::RemainingGuarantees;
 use crate::history_model::{HistoryModel, KeyHistory, ParsedCall};
 use crate::proof::format::value;
@@ -133,10 +134,7 @@ impl<'h> HistoryModel<'h> for Decree<'h> {
     }
 
     fn name(&self, history: &History, key: u32) -> String {
-        match history.keys[key as usize].is_null() {
-            true => "The decree".to_owned(),
-            false => format!("Decree {}", value(&history.values, history.keys[key as usize])),
-        }
+        names::with_noun(history, key, "The decree", "Decree")
     }
 
     // A decree that was decided twice, or undone, keeps no weaker guarantee that is of use.

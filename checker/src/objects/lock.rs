@@ -29,10 +29,10 @@ mod loss;
 mod tests;
 mod tokens;
 
-use super::stop;
+use super::{names, stop};
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::explain::Explanation;
-use crate::proof::format::{plain, value};
+use crate::proof::format::value;
 use crate::search::{self, SearchResult};
 use crate::{Budget, CheckError, SequentialSpec, Settings};
 use history::{History, NEVER, Operation, Outcome, Value};
@@ -331,10 +331,7 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> HistoryModel<'h> for Lock<'h
     }
 
     fn name(&self, history: &History, key: u32) -> String {
-        match history.keys[key as usize].is_null() {
-            true => "The lock".to_owned(),
-            false => format!("Lock {}", plain(&history.key_name(key))),
-        }
+        names::with_noun(history, key, "The lock", "Lock")
     }
 }
 

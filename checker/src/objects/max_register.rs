@@ -16,7 +16,8 @@
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::objects::names::upper_first;
 use crate::objects::recorded::wait;
-use crate::{Budget, Call, CheckError, Explanation, Label, SearchResult, SequentialSpec, Settings, sentence};
+use crate::proof::parts::letter;
+use crate::{Budget, Call, CheckError, Explanation, SearchResult, SequentialSpec, Settings, sentence};
 use history::{History, Operation, Outcome};
 use rustc_hash::FxHashSet;
 use std::cmp::Reverse;
@@ -147,8 +148,7 @@ impl SequentialSpec for MaxRegister<'_> {
         }
         let returned_it = |call: &&MaxRegisterCall| call.input == Op::Read && number(call) == smaller;
         let read = core.iter().position(returned_it)?;
-        let label = sentence::operation(Label::new(read));
-        Some(format!("{label} returned {}.", show(core[read])))
+        Some(format!("{} returned {}.", letter(read), show(core[read])))
     }
 }
 

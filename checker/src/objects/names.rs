@@ -1,11 +1,18 @@
 //! The name of an object within a sentence.
 
+use crate::proof::format::value;
+use history::History;
+use history::text::capitalized;
+
 /// Words that names begin with unless they are the key itself.
 const FIRST_WORDS: [&str; 5] = ["the", "key", "priority", "queue", "stack"];
 
-/// The name for the middle of a sentence: "the lock" for "The lock".
-pub(super) fn lower_first(name: &str) -> String {
-    with_first(name, |first| first.to_lowercase().collect())
+/// The name of an object: `alone` if it has no key, such as "The lock", otherwise "Lock 7".
+pub(super) fn with_noun(history: &History, key: u32, alone: &str, noun: &str) -> String {
+    match history.keys[key as usize] {
+        key if key.is_null() => alone.to_owned(),
+        key => format!("{noun} {}", value(&history.values, key)),
+    }
 }
 
 /// The name for the start of a sentence: "The object" for "the object". A key such as `x` stays as
@@ -13,21 +20,15 @@ pub(super) fn lower_first(name: &str) -> String {
 pub(super) fn upper_first(name: &str) -> String {
     let first_word = name.split(' ').next().unwrap_or_default();
     match name.contains(' ') && FIRST_WORDS.contains(&first_word) {
-        true => with_first(name, |first| first.to_uppercase().collect()),
+        true => capitalized(name),
         false => name.to_owned(),
     }
-}
-
-fn with_first(name: &str, change: impl Fn(char) -> String) -> String {
-    let mut letters = name.chars();
-    letters
-        .next()
-        .map_or_else(String::new, |first| change(first) + letters.as_str())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sentence::lower_first;
 
     #[test]
     fn only_the_words_of_the_checker_change_their_case() {

@@ -1,8 +1,8 @@
 //! How long two clients held the same lock, as the clients saw it. Shared by `lock` and
 //! `semaphore`.
 
-use super::names::lower_first;
 use crate::proof::format::duration;
+use crate::sentence::lower_first;
 use history::holds::{HoldEnd, holds};
 use history::{History, Outcome};
 

@@ -2,7 +2,7 @@
 
 use crate::Call;
 use crate::proof::format::duration;
-use history::{History, Operation};
+use history::{History, Operation, Outcome};
 
 pub(super) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
     &history.operations[call.number as usize]
@@ -21,6 +21,12 @@ pub(super) fn on_same_object<'h, I, O>(
     let key = operation(history, call).key;
     let operations = history.operations.iter();
     operations.filter(move |operation| operation.key == key)
+}
+
+/// The operations on the object of a call that ended `ok`.
+pub(super) fn acknowledged<'h, I, O>(history: &'h History, call: &Call<I, O>) -> Vec<&'h Operation> {
+    let is_ok = |operation: &&Operation| operation.outcome == Outcome::Ok;
+    on_same_object(history, call).filter(is_ok).collect()
 }
 
 /// The time from the completion of one call to the invocation of the other.

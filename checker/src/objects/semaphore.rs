@@ -22,6 +22,7 @@
 mod explain;
 mod greedy;
 
+use super::names;
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::explain::Explanation;
 use crate::search::{self, SearchResult};
@@ -269,15 +270,9 @@ impl<'h, const MUTEX: bool> HistoryModel<'h> for Semaphore<'h, MUTEX> {
     }
 
     fn name(&self, history: &History, key: u32) -> String {
-        let kind = if MUTEX { "lock" } else { "semaphore" };
-        match history.keys[key as usize].is_null() {
-            true => format!("The {kind}"),
-            false => format!(
-                "{}{} {}",
-                kind[..1].to_uppercase(),
-                &kind[1..],
-                crate::proof::format::value(&history.values, history.keys[key as usize])
-            ),
+        match MUTEX {
+            true => names::with_noun(history, key, "The lock", "Lock"),
+            false => names::with_noun(history, key, "The semaphore", "Semaphore"),
         }
     }
 }

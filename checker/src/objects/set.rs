@@ -86,6 +86,8 @@ pub enum Response {
     Set(u32),
 }
 
+type SetCall<'h> = CallOf<Set<'h>>;
+
 impl SequentialSpec for Set<'_> {
     type Input = Op;
     type Output = Response;

@@ -7,21 +7,15 @@
 //! passed in one step.
 
 use super::lists::{EMPTY, Lists};
-use super::{Append, Op, Response};
-use crate::CallOf;
+use super::{AppendCall, Op, element_of, list_of};
 use history::NEVER;
 use rustc_hash::{FxHashMap, FxHashSet};
-
-type AppendCall<'h> = CallOf<Append<'h>>;
 
 /// The indices in `free` of the appends whose element a read of the core returned. After any other
 /// append, no read of the core is possible.
 pub(super) fn relevant<'h>(lists: &Lists, core: &[&AppendCall<'h>], free: &[&AppendCall<'h>]) -> Vec<usize> {
     let (mut known, mut read) = (FxHashSet::default(), FxHashSet::default());
-    for call in core {
-        let Some(Response::List(list)) = call.output else {
-            continue;
-        };
+    for list in core.iter().copied().filter_map(list_of) {
         for prefix in lists.prefixes(list).take_while(|prefix| known.insert(*prefix)) {
             read.extend(lists.split_last(prefix).map(|(element, _)| element));
         }
@@ -80,20 +74,13 @@ fn relevant_lists(
     core: &[&AppendCall<'_>],
     appends: &FxHashMap<u32, Vec<usize>>,
 ) -> FxHashSet<u32> {
-    let core_elements = core.iter().filter_map(|call| match call.input {
-        Op::Append(element) => Some(element),
-        _ => None,
-    });
     // Elements of which each append has to stay a step of its own.
-    let mut special: FxHashSet<u32> = core_elements.collect();
+    let mut special: FxHashSet<u32> = core.iter().copied().filter_map(element_of).collect();
     // All prefixes of the lists that the core read, and their last elements.
     let mut visited = FxHashSet::from_iter([EMPTY]);
     let mut last_elements: FxHashSet<u32> = FxHashSet::default();
     let mut relevant = FxHashSet::from_iter([EMPTY]);
-    for call in core {
-        let Some(Response::List(list)) = call.output else {
-            continue;
-        };
+    for list in core.iter().copied().filter_map(list_of) {
         relevant.insert(list);
         for prefix in lists.prefixes(list) {
             if !visited.insert(prefix) {

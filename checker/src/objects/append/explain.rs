@@ -1,32 +1,17 @@
 //! Explanations of violations of an append list, and the reasons for an order.
 
-use super::{Append, Op, Response};
-use crate::objects::recorded::{on_same_object, operation, wait};
+use super::{Append, AppendCall, element_of, list_of};
+use crate::objects::recorded::{acknowledged, on_same_object, operation, wait};
 use crate::objects::rollback;
-use crate::{CallOf, Explanation, Label, sentence};
-use history::{Operation, Outcome};
+use crate::proof::parts::letter;
+use crate::{Explanation, sentence};
+use history::Outcome;
 use rustc_hash::FxHashMap;
-
-type AppendCall<'h> = CallOf<Append<'h>>;
 
 /// The code of a violation and its sentence.
 type Kind = (&'static str, String);
 
 const RULE: &str = "Appends go to the end of a list, and a read returns the whole list.";
-
-fn list_of(call: &AppendCall<'_>) -> Option<u32> {
-    match call.output {
-        Some(Response::List(list)) => Some(list),
-        _ => None,
-    }
-}
-
-fn element_of(call: &AppendCall<'_>) -> Option<u32> {
-    match call.input {
-        Op::Append(element) => Some(element),
-        _ => None,
-    }
-}
 
 impl Append<'_> {
     /// Classifies a core: the kind of violation, its sentence and the rule that is broken.
@@ -162,9 +147,7 @@ impl Append<'_> {
         let Some(first) = elements.first() else {
             return false;
         };
-        let operations = on_same_object(self.history, read);
-        let operations = operations.filter(|operation| operation.outcome == Outcome::Ok);
-        let operations: Vec<&Operation> = operations.collect();
+        let operations = acknowledged(self.history, read);
         let mut appends = operations.iter().filter(|operation| operation.f == self.append);
         let containing = self.lists.containing(*first);
         !appends.any(|append| elements.contains(&self.appended[&append.input]))
@@ -204,24 +187,18 @@ impl Append<'_> {
         first: usize,
         second: usize,
     ) -> Option<String> {
-        let label = |index: usize| sentence::operation(Label::new(index));
         let (a, b) = (core[first], core[second]);
+        let (first, second) = (letter(first), letter(second));
         match (list_of(a), list_of(b), element_of(a), element_of(b)) {
-            (Some(short), Some(long), ..) if self.lists.is_prefix(short, long) => Some(format!(
-                "{}'s list is a prefix of {}'s.",
-                label(first),
-                label(second)
-            )),
-            (Some(list), _, _, Some(element)) if !self.has(list, element) => Some(format!(
-                "{} did not return {}.",
-                label(first),
-                self.show_value(element)
-            )),
-            (_, Some(list), Some(element), _) if self.has(list, element) => Some(format!(
-                "{} returned {}.",
-                label(second),
-                self.show_value(element)
-            )),
+            (Some(short), Some(long), ..) if self.lists.is_prefix(short, long) => {
+                Some(format!("{first}'s list is a prefix of {second}'s."))
+            }
+            (Some(list), _, _, Some(element)) if !self.has(list, element) => {
+                Some(format!("{first} did not return {}.", self.show_value(element)))
+            }
+            (_, Some(list), Some(element), _) if self.has(list, element) => {
+                Some(format!("{second} returned {}.", self.show_value(element)))
+            }
             (_, _, Some(a), Some(b)) => {
                 let shows_order =
                     |call: &&AppendCall<'_>| list_of(call).is_some_and(|list| self.is_before(list, a, b));
@@ -230,12 +207,8 @@ impl Append<'_> {
                     true => "before",
                     false => "but not",
                 };
-                Some(format!(
-                    "{} returned {} {relation} {}.",
-                    label(read),
-                    self.show_value(a),
-                    self.show_value(b)
-                ))
+                let (a, b) = (self.show_value(a), self.show_value(b));
+                Some(format!("{} returned {a} {relation} {b}.", letter(read)))
             }
             _ => None,
         }

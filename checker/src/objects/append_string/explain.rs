@@ -6,7 +6,7 @@ use crate::objects::recorded::{self, on_same_object, operation};
 use crate::objects::rollback;
 use crate::proof::format::{plain, plain_beside};
 use crate::{CallOf, Explanation, sentence};
-use history::{Operation, Outcome};
+use history::Operation;
 
 type StringCall<'h> = CallOf<AppendString<'h>>;
 
@@ -126,9 +126,7 @@ fn shared_bytes(one: &str, other: &str) -> usize {
 /// Whether the end of a text was rolled back after a get had returned it: no update with a part of it
 /// was acknowledged, and the other gets lack it.
 fn is_rolled_back(string: &AppendString<'_>, get: &StringCall<'_>, text: &str, end: &str) -> bool {
-    let operations = on_same_object(string.history, get);
-    let operations = operations.filter(|operation| operation.outcome == Outcome::Ok);
-    let operations: Vec<&Operation> = operations.collect();
+    let operations = recorded::acknowledged(string.history, get);
     let parsed = |operation: &Operation| string.parse(operation).ok()?;
     let is_part = |operation: &&Operation| match parsed(operation) {
         Some((Op::Put(part) | Op::Append(part), _)) => !part.is_empty() && end.contains(&*part),

@@ -2,7 +2,10 @@
 
 use super::{Collection, CollectionCall, Discipline, Op, Response, element};
 use crate::objects::names::upper_first;
-use crate::{Explanation, Label, sentence};
+use crate::objects::recorded::on_same_object;
+use crate::proof::parts::letter;
+use crate::{Explanation, sentence};
+use history::text::listed;
 use history::{Operation, Outcome, Value};
 
 /// The codes of violations, stable for machines.
@@ -90,7 +93,7 @@ fn explain_empty<D: Discipline>(
     let [added, removed] = D::PAST;
     let name = upper_first(name);
     let (code, sentence) = match held {
-        [element] if !was_removed(collection, removal.number, *element) => (
+        [element] if !was_removed(collection, removal, *element) => (
             D::CODES.lost,
             format!(
                 "{} was {added} but never {removed}.",
@@ -136,13 +139,14 @@ fn explain_element<D: Discipline>(
             "An element is removed only as often as it was added.",
         );
     }
-    if adds > 0 || was_added(collection, removal.number, element) {
+    let attempts = || of_same_key(collection, removal, true).filter(|add| add.input == element);
+    if adds > 0 || attempts().any(|add| add.outcome != Outcome::Fail) {
         (
             D::CODES.early,
             format!("{shown} was {removed} before it was {added}."),
             ADDED_FIRST,
         )
-    } else if add_failed(collection, removal.number, element) {
+    } else if attempts().any(|add| add.outcome == Outcome::Fail) {
         (
             D::CODES.failed,
             format!("{shown} was {removed} although its {} failed.", D::NAMES[0][0]),
@@ -165,7 +169,6 @@ pub(super) fn explain_order<D: Discipline>(
     second: usize,
 ) -> Option<String> {
     let [added, removed] = D::PAST;
-    let label = |index: usize| sentence::operation(Label::new(index));
     let show = |element: Value| collection.show_value(element);
     let (a, b) = (core[first], core[second]);
     match (a.input, a.output, b.input, b.output) {
@@ -174,12 +177,12 @@ pub(super) fn explain_order<D: Discipline>(
         }
         (Op::Remove, Some(Response::Empty), Op::Add(element), _) => Some(format!(
             "{} found nothing, so {} had not been {added}.",
-            label(first),
+            letter(first),
             show(element)
         )),
         (Op::Remove, Some(Response::Element(element)), Op::Remove, Some(Response::Empty)) => Some(format!(
             "{} found nothing, so {} had been {removed}.",
-            label(second),
+            letter(second),
             show(element)
         )),
         (Op::Remove, Some(Response::Element(element)), Op::Remove, Some(Response::Element(_))) => {
@@ -247,41 +250,27 @@ pub(super) fn any_of<D: Discipline>(collection: &Collection<'_, D>, elements: &[
         .iter()
         .map(|element| collection.show_value(*element))
         .collect();
-    match shown.as_slice() {
-        [first @ .., last] if !first.is_empty() => format!("{} or {last}", first.join(", ")),
-        shown => shown.concat(),
-    }
+    listed(&shown, "or")
 }
 
-/// Whether some removal on the same key as the operation `beside` returned an element.
-pub(super) fn was_removed<D: Discipline>(collection: &Collection<'_, D>, beside: u32, value: Value) -> bool {
+/// Whether some removal on the same key as the call `beside` returned an element.
+pub(super) fn was_removed<D: Discipline>(
+    collection: &Collection<'_, D>,
+    beside: &CollectionCall,
+    value: Value,
+) -> bool {
     let returned = |operation: &Operation| operation.outcome == Outcome::Ok && operation.output == value;
     of_same_key(collection, beside, false).any(returned)
 }
 
-/// Whether some addition of an element failed.
-fn add_failed<D: Discipline>(collection: &Collection<'_, D>, beside: u32, value: Value) -> bool {
-    let failed = |operation: &Operation| operation.outcome == Outcome::Fail && operation.input == value;
-    of_same_key(collection, beside, true).any(failed)
-}
-
-/// Whether an element was added, or may have been, at any time.
-fn was_added<D: Discipline>(collection: &Collection<'_, D>, beside: u32, value: Value) -> bool {
-    let added = |operation: &Operation| operation.outcome != Outcome::Fail && operation.input == value;
-    of_same_key(collection, beside, true).any(added)
-}
-
-/// The additions, or the removals, on the same key as the operation `beside`.
+/// The additions, or the removals, on the same key as the call `beside`.
 fn of_same_key<'a, D: Discipline>(
     collection: &'a Collection<'_, D>,
-    beside: u32,
+    beside: &CollectionCall,
     adds: bool,
-) -> impl Iterator<Item = &'a Operation> {
-    let operations = &collection.history.operations;
-    let key = operations[beside as usize].key;
-    let fits =
-        move |operation: &&Operation| operation.key == key && collection.adds[operation.f as usize] == adds;
-    operations.iter().filter(fits)
+) -> impl Iterator<Item = &'a Operation> + use<'a, D> {
+    let is_add = &collection.adds;
+    on_same_object(collection.history, beside).filter(move |operation| is_add[operation.f as usize] == adds)
 }
 
 fn is_add(call: &CollectionCall) -> bool {

@@ -96,7 +96,7 @@ impl Discipline for Fifo {
             (None, None) => return None,
         };
         let [x, y] = [first, second].map(|element| collection.show_value(element));
-        Some(if was_removed(collection, removal.number, first) {
+        Some(if was_removed(collection, removal, first) {
             (
                 Fifo::CODES.order,
                 format!("{x} was enqueued before {y} but dequeued after it."),

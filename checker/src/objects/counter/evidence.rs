@@ -4,10 +4,7 @@
 //! start or from the response of an earlier call. *Too much*: it returned more than can have been
 //! added by its end.
 
-use super::{Counter, Op, amount, returned};
-use crate::CallOf;
-
-type CounterCall<'h> = CallOf<Counter<'h>>;
+use super::{CounterCall, Op, amount, returned};
 
 /// The number of earlier responses that are tried as the start of the count.
 const ANCHORS_MAX: usize = 64;

@@ -1,14 +1,13 @@
 //! Explanations of violations of a counter: the kind, its sentence, and the reasons for an order.
 
-use super::{Counter, Op, Response, amount, returned};
+use super::{Counter, CounterCall, Op, Response, amount, returned};
 use crate::history_model::HistoryModel;
 use crate::objects::names::upper_first;
-use crate::objects::recorded::{on_same_object, operation, wait};
+use crate::objects::recorded::{acknowledged, on_same_object, operation, wait};
 use crate::objects::rollback;
-use crate::{CallOf, Explanation, Label, sentence};
+use crate::proof::parts::letter;
+use crate::{Explanation, sentence};
 use history::{Operation, Outcome};
-
-type CounterCall<'h> = CallOf<Counter<'h>>;
 
 /// The code of a violation and its sentence.
 type Kind = (&'static str, String);
@@ -19,17 +18,13 @@ fn show(value: i128) -> String {
 
 /// Explains why one call of a core must come before another, as the end of a sentence.
 pub(super) fn explain_order(core: &[&CounterCall<'_>], first: usize, second: usize) -> Option<String> {
-    let label = |index: usize| sentence::operation(Label::new(index));
-    match (returned(core[first]), returned(core[second])) {
-        (Some(before), Some(after)) if before != after => Some(format!(
-            "{} returned {}, and {} returned {}.",
-            label(first),
-            show(before),
-            label(second),
-            show(after)
-        )),
-        (Some(before), None) => Some(format!("{} returned only {}.", label(first), show(before))),
-        (None, Some(after)) => Some(format!("{} returned {}.", label(second), show(after))),
+    let (a, b) = (letter(first), letter(second));
+    match (returned(core[first]).map(show), returned(core[second]).map(show)) {
+        (Some(before), Some(after)) if before != after => {
+            Some(format!("{a} returned {before}, and {b} returned {after}."))
+        }
+        (Some(before), None) => Some(format!("{a} returned only {before}.")),
+        (None, Some(after)) => Some(format!("{b} returned {after}.")),
         _ => None,
     }
 }
@@ -100,36 +95,30 @@ impl Counter<'_> {
             return None;
         }
         let value = returned(last)?;
-        let subject = upper_first(name);
+        let (subject, shown) = (upper_first(name), show(value));
         if let [first] = others
             && let Some(before) = returned(first)
         {
             if before == value && first.input != Op::Read && last.input != Op::Read {
                 return Some((
                     "counter.duplicate",
-                    format!("Two additions to {name} both returned {}.", show(value)),
+                    format!("Two additions to {name} both returned {shown}."),
                 ));
             }
             if !first.precedes(last) {
                 return None;
             }
-            let wait = wait(self.history, first, last);
+            let (before, wait) = (show(before), wait(self.history, first, last));
             return Some(match self.is_rolled_back(first, last) {
                 true => (
                     "counter.dirty-read",
                     format!(
-                        "{subject} returned {}, but a part was never committed: {wait} later it returned {}.",
-                        show(before),
-                        show(value)
+                        "{subject} returned {before}, but a part was never committed: {wait} later it returned {shown}."
                     ),
                 ),
                 false => (
                     "counter.going-back",
-                    format!(
-                        "{subject} returned {} and, {wait} later, {}.",
-                        show(before),
-                        show(value)
-                    ),
+                    format!("{subject} returned {before} and, {wait} later, {shown}."),
                 ),
             });
         }
@@ -152,16 +141,11 @@ impl Counter<'_> {
                 ),
             ));
         }
-        let sentence = match read_before {
-            Some(before) => format!(
-                "{subject} was {} and {added} was added, but then it returned {}.",
-                show(before),
-                show(value)
-            ),
-            None => format!(
-                "At least {added} had been added to {name} when it returned {}.",
-                show(value)
-            ),
+        let sentence = match read_before.map(show) {
+            Some(before) => {
+                format!("{subject} was {before} and {added} was added, but then it returned {shown}.")
+            }
+            None => format!("At least {added} had been added to {name} when it returned {shown}."),
         };
         Some(("counter.lost-update", sentence))
     }
@@ -170,9 +154,7 @@ impl Counter<'_> {
     /// ones do not add up to its value, the second read lacks none of them, and no later one needs
     /// more. All updates have to go in one direction.
     fn is_rolled_back(&self, first: &CounterCall<'_>, second: &CounterCall<'_>) -> bool {
-        let operations = on_same_object(self.history, first);
-        let operations = operations.filter(|operation| operation.outcome == Outcome::Ok);
-        let operations: Vec<&Operation> = operations.collect();
+        let operations = acknowledged(self.history, first);
         let parsed = |operation: &Operation| HistoryModel::parse(self, operation).ok()?;
         let (mut sums, mut sum) = (Vec::new(), 0i128);
         let mut completed = 0i128;

@@ -2,9 +2,9 @@
 //! order.
 
 use super::{Lock, LockCall, Owner, Response, token};
-use crate::objects::names::lower_first;
 use crate::objects::overlap::two_holders;
 use crate::objects::recorded;
+use crate::sentence::lower_first;
 use crate::{Explanation, sentence};
 use history::{History, NEVER};
 
@@ -49,19 +49,11 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
             ),
             "Every acquire of a fenced lock returns a token.",
         ),
-        [] => Explanation::new(
-            "lock.released-not-held",
-            format!(
-                "Client {} released {lock} without holding it.",
-                core.first().map_or(0, |call| client(call))
-            ),
-            OWNER_RELEASES,
-        ),
-        [acquire] => Explanation::new(
-            "lock.released-not-held",
-            format!("Client {} released {lock} without holding it.", client(acquire)),
-            OWNER_RELEASES,
-        ),
+        [] | [_] => {
+            let client = acquires.first().or(core.first()).map_or(0, |call| client(call));
+            let sentence = format!("Client {client} released {lock} without holding it.");
+            Explanation::new("lock.released-not-held", sentence, OWNER_RELEASES)
+        }
         [first, second] if first.input.owner != second.input.owner => {
             // Locks that can be lost may have two owners for a while, but no wrong token.
             let can_be_lost = first.input.lost_from != NEVER;

@@ -46,26 +46,21 @@ impl MultiRegister<'_> {
         })?;
         let name = self.transactions.register_name(register, &self.values);
         let from = operation(self.history, first);
-        let (code, sentence, rule) = match self.is_rolled_back(from, register, newer, older) {
+        let is_rolled_back = self.is_rolled_back(from, register, newer, older);
+        let (newer, older) = (self.show(newer, older), self.show(older, newer));
+        let (code, sentence, rule) = match is_rolled_back {
             true => (
                 "multi-register.dirty-read",
                 format!(
-                    "Client {} read {} from {name}, but it was never committed: {} later {name} was back at {}.",
+                    "Client {} read {newer} from {name}, but it was never committed: {} later {name} was back at {older}.",
                     self.history.client(from),
-                    self.show(newer, older),
-                    wait(self.history, first, second),
-                    self.show(older, newer)
+                    wait(self.history, first, second)
                 ),
                 "Only committed values are read.",
             ),
             false => (
                 "multi-register.going-back",
-                format!(
-                    "{name} went back from {} to {} without a write of {} in between.",
-                    self.show(newer, older),
-                    self.show(older, newer),
-                    self.show(older, newer)
-                ),
+                format!("{name} went back from {newer} to {older} without a write of {older} in between."),
                 "A value that was replaced comes back only if it is written again.",
             ),
         };

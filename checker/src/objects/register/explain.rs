@@ -52,11 +52,11 @@ pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Expla
     }
     let case = Case { register, name, core };
     let mut telling = case
-        .unwritten(core)
-        .or_else(|| case.two_winners(core))
-        .or_else(|| case.failed_wrongly(core))
-        .or_else(|| case.going_back(core))
-        .or_else(|| case.stale(core))
+        .unwritten()
+        .or_else(|| case.two_winners())
+        .or_else(|| case.failed_wrongly())
+        .or_else(|| case.going_back())
+        .or_else(|| case.stale())
         .unwrap_or_else(|| Explanation::general(name, core.len()));
     let initial = register.initial;
     if !initial.is_null() && core.iter().any(|call| value_found(call) == Some(initial)) {
@@ -78,8 +78,8 @@ struct Case<'a> {
 
 impl Case<'_> {
     /// A value that had not been written.
-    fn unwritten(&self, core: &[&RegisterCall]) -> Option<Explanation> {
-        let [reader] = core else { return None };
+    fn unwritten(&self) -> Option<Explanation> {
+        let [reader] = self.core else { return None };
         let read = value_found(reader).filter(|read| *read != self.register.initial)?;
         let (found, shown) = (self.found(reader, read), self.show(read));
         let writes = || {
@@ -133,12 +133,12 @@ impl Case<'_> {
     }
 
     /// Several compare-and-sets that replaced the same value.
-    fn two_winners(&self, core: &[&RegisterCall]) -> Option<Explanation> {
+    fn two_winners(&self) -> Option<Explanation> {
         let replaced = |call: &&RegisterCall| match (call.input, call.output) {
             (Op::Cas(old, _), Some(Response::Done)) => Some(old),
             _ => None,
         };
-        let replaced: Vec<Value> = core.iter().map(replaced).collect::<Option<_>>()?;
+        let replaced: Vec<Value> = self.core.iter().map(replaced).collect::<Option<_>>()?;
         let (first, others) = replaced.split_first()?;
         if others.is_empty() || others.iter().any(|other| other != first) {
             return None;
@@ -155,16 +155,16 @@ impl Case<'_> {
     }
 
     /// A compare-and-set that failed although the register held the expected value.
-    fn failed_wrongly(&self, core: &[&RegisterCall]) -> Option<Explanation> {
-        let failed = core.iter().find(|call| call.output == Some(Response::Failed))?;
+    fn failed_wrongly(&self) -> Option<Explanation> {
+        let failed = self
+            .core
+            .iter()
+            .find(|call| call.output == Some(Response::Failed))?;
         let Op::Cas(old, _) = failed.input else {
             return None;
         };
-        let (client, shown, name) = (
-            recorded::client(self.register.history, failed),
-            self.show(old),
-            self.name,
-        );
+        let client = recorded::client(self.register.history, failed);
+        let (shown, name) = (self.show(old), self.name);
         Some(Explanation::new(
             "register.refused-wrongly",
             format!(
@@ -175,7 +175,8 @@ impl Case<'_> {
     }
 
     /// A value was read, then another, then the first again.
-    fn going_back(&self, core: &[&RegisterCall]) -> Option<Explanation> {
+    fn going_back(&self) -> Option<Explanation> {
+        let core = self.core;
         let last = latest(core, |call| value_found(call).is_some())?;
         let old = value_found(last)?;
         let newer = latest(core, |call| {
@@ -224,12 +225,12 @@ impl Case<'_> {
     }
 
     /// A read that began after a write had completed, but returned an older value.
-    fn stale(&self, core: &[&RegisterCall]) -> Option<Explanation> {
-        let mut readers = core.to_vec();
+    fn stale(&self) -> Option<Explanation> {
+        let mut readers = self.core.to_vec();
         readers.sort_by_key(|call| Reverse(call.invoke));
         let (reader, old, write) = readers.into_iter().find_map(|reader| {
             let old = value_found(reader)?;
-            let write = latest(core, |call| {
+            let write = latest(self.core, |call| {
                 let is_other = value_written(call).is_some_and(|written| written != old);
                 is_other && call.precedes(reader) && self.is_older(old, call, reader)
             })?;
@@ -315,11 +316,8 @@ impl Case<'_> {
 
     /// The start of a sentence about a value that a call found: "Client 7 read 9 from x".
     fn found(&self, call: &RegisterCall, found: Value) -> String {
-        let (client, shown, name) = (
-            recorded::client(self.register.history, call),
-            self.show(found),
-            self.name,
-        );
+        let client = recorded::client(self.register.history, call);
+        let (shown, name) = (self.show(found), self.name);
         match call.input {
             Op::Read => format!("Client {client} read {shown} from {name}"),
             _ => format!("Client {client} replaced {shown} in {name}"),

@@ -2,9 +2,9 @@
 
 use super::{Response, Semaphore, SemaphoreCall};
 use crate::Explanation;
-use crate::objects::names::lower_first;
 use crate::objects::overlap::two_holders;
 use crate::objects::recorded;
+use crate::sentence::lower_first;
 
 const ONE_HOLDER: &str = "Only one client holds a lock at a time.";
 const ACQUIRED_FIRST: &str = "A release needs an acquire before it.";

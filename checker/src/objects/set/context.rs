@@ -5,12 +5,9 @@
 //! same reads return two such elements, and both can be added and removed equally often, they can
 //! be merged, because elements do not affect each other.
 
-use super::{Op, Response, Set};
-use crate::CallOf;
+use super::{Op, Response, Set, SetCall};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
-
-type SetCall<'h> = CallOf<Set<'h>>;
 
 /// The element that a call is about; `None` for reads.
 pub(super) fn element(call: &SetCall<'_>) -> Option<u32> {

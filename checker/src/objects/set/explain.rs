@@ -1,14 +1,13 @@
 //! Explanations of violations of a set: the kind, its sentence, and the reasons for an order.
 
-use super::{Function, Op, ReadSet, Response, Set, context::element};
+use super::{Function, Op, ReadSet, Response, Set, SetCall, context::element};
 use crate::history_model::HistoryModel;
 use crate::objects::recorded::{on_same_object, operation, wait};
 use crate::objects::rollback;
-use crate::{CallOf, Explanation, Label, sentence};
+use crate::proof::parts::letter;
+use crate::{Explanation, sentence};
 use history::{Operation, Outcome};
 use rustc_hash::FxHashSet;
-
-type SetCall<'h> = CallOf<Set<'h>>;
 
 /// The code of a violation and its sentence.
 type Kind = (&'static str, String);
@@ -150,7 +149,7 @@ impl Set<'_> {
             left.is_some() && found.is_some() && left != found
         })?;
         let saw = |index: usize, is_present: bool| {
-            let (call, shown) = (sentence::operation(Label::new(index)), self.show_value(differing));
+            let (call, shown) = (letter(index), self.show_value(differing));
             match is_present {
                 true => format!("{call} found {shown}."),
                 false => format!("{call} did not find {shown}."),

@@ -18,18 +18,16 @@
 
 mod configuration;
 
-use super::{ReadSet, Set, context};
+use super::{ReadSet, Set, SetCall, context};
 use crate::budget::Account;
 use crate::call::by_completion;
 use crate::search::Inconclusive;
 use crate::search::trail::{START, Trail};
-use crate::{Budget, CallOf, Limit, SearchResult};
+use crate::{Budget, Limit, SearchResult};
 use configuration::{Configuration, Indices, Need, Pending, differences, distinct, forget_if_idle, need};
 use history::NEVER;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
-
-type SetCall<'h> = CallOf<Set<'h>>;
 
 /// The number of steps between two looks at the budget.
 const STEPS_PER_LOOK: usize = 4096;

@@ -5,7 +5,7 @@ use super::LocalProof;
 use crate::proof::format::{Subject, plain};
 use crate::proof::parts;
 use crate::proof::shrink::relaxation;
-use crate::sentence::{response, unmarked};
+use crate::sentence::{lower_first, response, unmarked};
 use crate::{CallOf, PossibleStates, Reason, ReasonKind, SequentialSpec, Violation};
 use history::text::listed;
 use std::time::Duration;
@@ -215,11 +215,4 @@ fn timestamp(time_ns: u64) -> String {
         1_000_000..1_000_000_000 => format!("{:.2} ms", time_ns as f64 / 1e6),
         _ => format!("{:.3} s", time_ns as f64 / 1e9),
     }
-}
-
-/// The clause without its capital letter, to follow a colon.
-fn lower_first(clause: &str) -> String {
-    let mut letters = clause.chars();
-    let first = letters.next().map(|first| first.to_ascii_lowercase());
-    first.into_iter().chain(letters).collect()
 }

@@ -3,10 +3,9 @@
 
 use super::Case;
 use crate::objects::decree::Op;
-use crate::objects::names::lower_first;
 use crate::proof::format::{duration, value_beside};
 use crate::proof::parts::{self, letter};
-use crate::sentence::{self, expectation, unmarked};
+use crate::sentence::{self, expectation, lower_first, unmarked};
 use crate::{BrokenOrder, CoreOperation, ReasonKind, SequentialSpec, Violation};
 use history::{Operation, Outcome, Value};
 

@@ -1,7 +1,7 @@
 //! The reasons why the values of a register force one call before another.
 
 use super::{Case, Op, Register, RegisterCall, value_found, value_written};
-use crate::{Label, sentence};
+use crate::proof::parts::letter;
 use history::Value;
 
 /// Explains why one call of a core must come before another, as the end of a sentence.
@@ -16,17 +16,16 @@ pub fn explain_order(
         name: "",
         core,
     };
-    let label = |index: usize| sentence::operation(Label::new(index));
     let found = |index: usize, found: Value| match core[index].input {
-        Op::Read => format!("{} read {}", label(index), case.show(found)),
-        _ => format!("{} replaced {}", label(index), case.show(found)),
+        Op::Read => format!("{} read {}", letter(index), case.show(found)),
+        _ => format!("{} replaced {}", letter(index), case.show(found)),
     };
     // A third call of the core may have written the value. Without it the reason would not hold.
     let source = |value: Value| {
         let mut writers = (0..core.len()).filter(|index| value_written(core[*index]) == Some(value));
         let writer = writers.find(|index| *index != first && *index != second);
         writer.map_or_else(String::new, |writer| {
-            format!(", which {} had written", label(writer))
+            format!(", which {} had written", letter(writer))
         })
     };
     // If a value may have been written several times, its reads say nothing about the order.
@@ -36,13 +35,13 @@ pub fn explain_order(
         (_, Some(written), Some(read), _) if written == read && is_unique(read) => Some(format!(
             "{}, which {} had written.",
             found(second, read),
-            label(first)
+            letter(first)
         )),
         (Some(read), _, _, Some(written)) if written != read && is_unique(read) => Some(format!(
             "{}{}, and {} replaced it by {}.",
             found(first, read),
             source(read),
-            label(second),
+            letter(second),
             case.show(written)
         )),
         (Some(read), _, Some(later), _) if read != later && is_unique(read) => Some(format!(
@@ -56,8 +55,8 @@ pub fn explain_order(
             Some(format!(
                 "{}, which {} had written, not the value of {}.",
                 found(reader, written),
-                label(second),
-                label(first)
+                letter(second),
+                letter(first)
             ))
         }
         _ => None,

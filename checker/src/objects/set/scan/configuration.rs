@@ -1,13 +1,11 @@
 //! A configuration of the scan: the elements of the set, and the pending calls.
 
 use super::super::members::Members;
-use super::super::{Op, ReadSet, Response, Set};
-use crate::CallOf;
+use super::super::{Op, ReadSet, Response, SetCall};
 use rustc_hash::{FxBuildHasher, FxHashMap};
 use smallvec::SmallVec;
 use std::sync::Arc;
 
-type SetCall<'h> = CallOf<Set<'h>>;
 pub(super) type Indices = SmallVec<[u32; 2]>;
 /// A map whose copies share everything that has not changed.
 type Map<V> = imbl::GenericHashMap<u32, V, FxBuildHasher, imbl::shared_ptr::DefaultSharedPtr>;
