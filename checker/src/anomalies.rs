@@ -165,14 +165,8 @@ pub(crate) fn violation(history: &History, anomaly: Anomaly, others: usize) -> V
     let mut operations = anomaly.operations;
     operations.sort_unstable();
     operations.dedup();
-    let core = parts::core(operations);
-    let mut violation = parts::violation(
-        key,
-        anomaly.code,
-        &anomaly.sentence,
-        core,
-        history.operations.len(),
-    );
+    let from = history.operations.len();
+    let mut violation = parts::violation(key, anomaly.code, &anomaly.sentence, &operations, from);
     violation.detail.extend(others_sentence(others));
     violation.detail.push(sentence::expectation(anomaly.rule));
     violation

@@ -12,6 +12,19 @@ pub use linearizable_core::call::*;
 // A completion that never happened has the same number in histories and in the search.
 const _: () = assert!(history::NEVER == linearizable_core::NEVER);
 
+/// Copies of the calls, or of their numbers, at these indices.
+pub(crate) fn select<T: Clone>(all: &[T], indices: &[u32]) -> Vec<T> {
+    indices.iter().map(|index| all[*index as usize].clone()).collect()
+}
+
+/// The same call with unknown outcome. Unlike a relaxed one, it keeps its invocation.
+pub(crate) fn unanswered<I: Clone, O: Clone>(call: &Call<I, O>) -> Call<I, O> {
+    Call {
+        invoke: call.invoke,
+        ..call.clone().relaxed()
+    }
+}
+
 /// Explains why the calls of one object have no legal order, if that is so and no limit ends it.
 pub fn explain<S: SequentialSpec>(
     spec: &S,

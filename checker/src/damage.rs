@@ -4,6 +4,7 @@
 //! The updates are judged alone, and then together with the last reads. If these contradict each
 //! other, the damage stays. Without the other reads a history can only become more legal.
 
+use crate::call::select;
 use crate::spec::is_pure;
 use crate::{Call, CallOf, SearchResult, SequentialSpec};
 use rustc_hash::FxHashMap;
@@ -39,15 +40,9 @@ pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     search: &dyn Fn(&[CallOf<S>]) -> SearchResult,
 ) -> (Damage, Vec<u32>) {
     // The suspects among these calls, if they have no legal order.
-    let contradiction = |part: &[u32]| {
-        let calls: Vec<CallOf<S>> = part.iter().map(|index| calls[*index as usize].clone()).collect();
-        match search(&calls) {
-            SearchResult::Illegal { suspects } => {
-                let suspects = suspects.into_iter().map(|index| part[index as usize]);
-                Some(suspects.collect::<Vec<u32>>())
-            }
-            SearchResult::Legal { .. } | SearchResult::Unknown(_) => None,
-        }
+    let contradiction = |part: &[u32]| match search(&select(calls, part)) {
+        SearchResult::Illegal { suspects } => Some(select(part, &suspects)),
+        SearchResult::Legal { .. } | SearchResult::Unknown(_) => None,
     };
     let indices = 0..calls.len() as u32;
     let updates: Vec<u32> = indices

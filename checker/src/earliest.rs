@@ -4,10 +4,10 @@
 //! value. The beginning of a legal history is legal, too. So a binary search finds the first event
 //! up to which the calls have no legal order.
 
+use crate::call::unanswered;
 use crate::proof::shrink::relaxation;
 use crate::spec::is_pure;
-use crate::{Call, CallOf, SearchResult, SequentialSpec, Violation};
-use history::NEVER;
+use crate::{CallOf, SearchResult, SequentialSpec, Violation};
 
 /// The calls up to an event, with their indices. Those that had not completed by then are pending. If
 /// the later response of one says that it changed nothing, it is left out: pending, it might.
@@ -22,11 +22,7 @@ pub(crate) fn up_to<S: SequentialSpec + ?Sized>(
         let call = match call.complete <= event {
             true => call.clone(),
             false if is_pure(spec, call) => return None,
-            false => Call {
-                output: None,
-                complete: NEVER,
-                ..call.clone()
-            },
+            false => unanswered(call),
         };
         Some((index, call))
     });
@@ -84,9 +80,11 @@ pub(crate) fn count_others<S: SequentialSpec + ?Sized>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::Call;
     use crate::search::frontier;
     use crate::test_register::BYTE_REGISTER;
     use crate::{Budget, Calls, Limits};
+    use history::NEVER;
 
     /// The index of the call that completes the earliest contradiction, and the number of searches, for
     /// calls one after another: `Some` writes, and `None` reads the second number.

@@ -125,16 +125,12 @@ fn levels(report: &Report) -> IsolationLevels {
 
 /// Data that is gone in the end, which no isolation level forbids.
 fn loss(history: &History, loss: &Loss) -> Violation {
-    let label = |number: u32| {
-        let index = loss.transactions.binary_search(&number);
-        Label::new(index.unwrap_or_default())
-    };
     let anomaly = anomalies::Anomaly {
         code: match loss.nodes_differ {
             true => "store.diverged",
             false => "store.lost",
         },
-        sentence: marked(&loss.sentence, &label),
+        sentence: marked(&loss.sentence, &loss.transactions),
         rule: WRITES_STAY,
         operations: loss.transactions.clone(),
     };
@@ -142,18 +138,14 @@ fn loss(history: &History, loss: &Loss) -> Violation {
 }
 
 fn violation(history: &History, anomaly: &Anomaly) -> Violation {
-    let label = |number: u32| {
-        let index = anomaly.transactions.binary_search(&number);
-        Label::new(index.unwrap_or_default())
-    };
     let code = CODES
         .iter()
         .find(|code| code.strip_prefix("transactions.") == Some(anomaly.name));
     let mut violation = parts::violation(
         history.operations[anomaly.transactions[0] as usize].key,
         code.copied().unwrap_or("transactions.anomaly"),
-        &marked(&anomaly.sentence, &label),
-        parts::core(anomaly.transactions.iter().copied()),
+        &marked(&anomaly.sentence, &anomaly.transactions),
+        &anomaly.transactions,
         history.operations.len(),
     );
     violation.detail.extend(others_sentence(anomaly.others));
@@ -182,12 +174,11 @@ fn rule(anomaly: &Anomaly) -> String {
 fn reason(history: &History, anomaly: &Anomaly, edge: &Edge) -> Reason {
     let index = |number: u32| anomaly.transactions.binary_search(&number).unwrap_or_default();
     let (from, to) = (index(edge.from), index(edge.to));
-    let label = |number: u32| Label::new(index(number));
     let operation = |number: u32| -> &Operation { &history.operations[number as usize] };
     let gap_ns = operation(edge.to)
         .start_ns
         .saturating_sub(operation(edge.from).end_ns);
-    let (one, other) = (label(edge.from), label(edge.to));
+    let (one, other) = (Label::new(from), Label::new(to));
     let access = match (&edge.key, &edge.value) {
         (Some(key), Some(value)) => format!("{} in {}", plain(value), plain(key.trim_matches('"'))),
         _ => String::new(),
@@ -208,18 +199,19 @@ fn reason(history: &History, anomaly: &Anomaly, edge: &Edge) -> Reason {
         EdgeKind::Overwritten => format!("{one} missed {access}"),
         EdgeKind::Written => format!("{other} wrote {access} later"),
     };
-    parts::reason(from, to, kind, &marked(&edge.sentence, &label), &short)
+    let sentence = marked(&edge.sentence, &anomaly.transactions);
+    parts::reason(from, to, kind, &sentence, &short)
 }
 
-/// Formats a sentence with marks, and letters for the transactions.
-fn marked(text: &Sentence, label: &dyn Fn(u32) -> Label) -> String {
+/// Formats a sentence with marks, and letters for the transactions of a core.
+fn marked(text: &Sentence, core: &[u32]) -> String {
     let values = text.0.iter().filter_map(|part| match part {
         Part::Value(value) => Some(value.as_str()),
         _ => None,
     });
     let part = |part: &Part| match part {
         Part::Text(text) => text.clone(),
-        Part::Transaction(number) => sentence::operation(label(*number)),
+        Part::Transaction(number) => parts::letter(core.binary_search(number).unwrap_or_default()),
         Part::Key(key) => plain(key.trim_matches('"')),
         Part::Value(value) => sentence::value(&plain_beside(value, values.clone())),
     };

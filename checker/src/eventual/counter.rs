@@ -4,7 +4,7 @@
 //! all additions together, so the counterexample is that read alone, with the bounds.
 
 use super::{SumBounds, by_key, final_reads, is_read};
-use crate::analysis::{Analysis, BrokenOrder, KeyCounts, Stats, Violation};
+use crate::analysis::{Analysis, KeyCounts, Stats, Violation};
 use crate::proof::format::{plain, through};
 use crate::proof::parts;
 use crate::{Model, Settings, sentence, severity};
@@ -58,9 +58,8 @@ fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers
     let reads = numbers
         .iter()
         .filter(|number| is_read(history, &history.operations[**number as usize]));
-    let core = parts::core([read]);
     let code = "eventual-counter.impossible-sum";
-    let mut violation = parts::violation(key, code, &sentence, core, numbers.len());
+    let mut violation = parts::violation(key, code, &sentence, &[read], numbers.len());
     violation.detail = vec![
         format!(
             "The {} acknowledged additions sum up to {}; with {} of unknown outcome the sum is {expected}.",
@@ -75,11 +74,8 @@ fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers
         sentence::value(&expected),
         sentence::value(&output)
     );
-    violation.orders = vec![BrokenOrder {
-        must: Some(expected),
-        was: Some(output),
-        ..parts::broken_order(&[0], 0, &order)
-    }];
+    let order = parts::broken_order(&[0], 0, Some(&expected), Some(&output), &order);
+    violation.orders = vec![order];
     violation.weakened.dropped_reads = reads.count() - 1;
     // Nothing was searched or verified: the proof are the two sums.
     violation.shrink.steps.dedup();

@@ -16,6 +16,7 @@ mod graph;
 mod transactions;
 
 use super::register::{self, op_table};
+use crate::call::select;
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::format::value;
 use crate::search;
@@ -262,10 +263,7 @@ impl<'h> HistoryModel<'h> for MultiRegister<'h> {
             if let Some((_, SearchResult::Illegal { suspects })) =
                 register::judge(&table, budget, &|_, _| None)
             {
-                let suspects = suspects
-                    .into_iter()
-                    .map(|index| register.calls[index as usize])
-                    .collect();
+                let suspects = select(&register.calls, &suspects);
                 return ("registers one by one", SearchResult::Illegal { suspects });
             }
         }

@@ -10,8 +10,9 @@ mod reasons;
 use super::format::Subject;
 use super::free_updates::{FreeUpdates, ReachedState};
 use super::shrink::{Core, free, relaxation, shrink};
-use super::{local, parts, parts::letter, verify};
-use crate::sentence::{expectation, response, unmarked};
+use super::{local, parts, verify};
+use crate::call::{select, unanswered};
+use crate::sentence::{expectation, response};
 use crate::{BrokenOrder, Budget, CallOf, SequentialSpec, Shrink, ShrinkEnd, Violation};
 use reasons::REASONED_MAX;
 use rustc_hash::FxHashSet;
@@ -74,7 +75,11 @@ pub(crate) fn explain_core<S: SequentialSpec + ?Sized>(
     began: Instant,
 ) -> Result<Violation, String> {
     let counterexample = Counterexample::new(spec, subject, calls, core);
-    let verified = counterexample.verify()?;
+    // The independent checker gives up on large cores, which then stay unverified.
+    let verified = match verify::no_order_works(spec, &counterexample.kept, &counterexample.free) {
+        Ok(false) => return Err("some order of the counterexample is legal".to_owned()),
+        result => result.is_ok(),
+    };
     Ok(counterexample.violation(verified, began.elapsed()))
 }
 
@@ -94,21 +99,12 @@ struct Counterexample<'a, S: SequentialSpec + ?Sized> {
 
 impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
     fn new(spec: &'a S, subject: &'a Subject, calls: &'a [CallOf<S>], core: Core) -> Self {
-        let kept = core
-            .members
-            .iter()
-            .zip(&core.answer_counts)
-            .map(|(index, response_matters)| {
-                let call = calls[*index as usize].clone();
-                match response_matters {
-                    true => call,
-                    false => CallOf::<S> {
-                        invoke: call.invoke,
-                        ..call.relaxed()
-                    },
-                }
-            });
-        let kept: Vec<CallOf<S>> = kept.collect();
+        let mut kept = select(calls, &core.members);
+        for (call, answer_counts) in kept.iter_mut().zip(&core.answer_counts) {
+            if !answer_counts {
+                *call = unanswered(call);
+            }
+        }
         let members: Vec<&CallOf<S>> = kept.iter().collect();
         Counterexample {
             free: spec.around(&members, free(spec, calls, &core.members)),
@@ -121,54 +117,32 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
     }
 
-    /// Whether the independent checker confirmed the core; it is not asked about large ones.
-    fn verify(&self) -> Result<bool, String> {
-        match verify::no_order_works(self.spec, &self.kept, &self.free) {
-            Ok(true) => Ok(true),
-            Ok(false) => Err("some order of the counterexample is legal".to_owned()),
-            Err(_) => Ok(false),
-        }
-    }
-
     fn violation(&self, verified: bool, took: Duration) -> Violation {
-        let originals: Vec<&CallOf<S>> = self
-            .core
-            .members
-            .iter()
-            .map(|index| &self.calls[*index as usize])
-            .collect();
-        let mut core = parts::core(originals.iter().map(|call| call.number));
-        for (member, response_matters) in core.iter_mut().zip(&self.core.answer_counts) {
+        let originals = select(self.calls, &self.core.members);
+        let originals: Vec<&CallOf<S>> = originals.iter().collect();
+        let numbers: Vec<u32> = originals.iter().map(|call| call.number).collect();
+        let Explanation { code, sentence, rule } = self.spec.tell(&self.subject.name, &originals);
+        let mut violation = parts::violation(self.subject.key, code, &sentence, &numbers, self.calls.len());
+        for (member, response_matters) in violation.core.iter_mut().zip(&self.core.answer_counts) {
             member.answer_counts = *response_matters;
         }
-        let explanation = self.spec.tell(&self.subject.name, &originals);
         let orders = self.orders();
         Violation {
-            detail: self.detail(&originals, &explanation.rule),
+            detail: self.detail(&originals, &rule),
             reasons: self.reasons(),
-            frontier: match orders.is_empty() {
-                true => self.longest_prefix(),
-                false => None,
-            },
+            frontier: orders.is_empty().then(|| self.longest_prefix()).flatten(),
             orders,
             weakened: relaxation(self.spec, self.calls, &self.core.members),
             shrink: Shrink {
-                from: self.calls.len(),
-                to: self.kept.len(),
                 steps: self.core.steps.clone(),
                 checks: self.core.checks,
                 took,
                 minimal: self.core.minimal,
                 ended_early: self.core.ended_early,
                 verified,
+                ..violation.shrink
             },
-            ..parts::violation(
-                self.subject.key,
-                explanation.code,
-                &explanation.sentence,
-                core,
-                self.calls.len(),
-            )
+            ..violation
         }
     }
 
@@ -186,11 +160,6 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
             detail.push(expectation(rule));
         }
         detail
-    }
-
-    /// Formats a response, with marks.
-    fn show_output(&self, output: &S::Output) -> String {
-        response(&self.spec.show_output(output))
     }
 
     /// Whether real time forces the first member before the second.
@@ -264,10 +233,9 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         reached: &FxHashSet<ReachedState<S>>,
     ) -> BrokenOrder {
         let call = &self.kept[index];
-        let label = letter(index);
         let show = |output: &S::Output, other: Option<&S::Output>| match other {
             Some(other) => response(&self.spec.show_output_beside(output, other)),
-            None => self.show_output(output),
+            None => response(&self.spec.show_output(output)),
         };
         let answers: Vec<S::Output> = reached
             .iter()
@@ -280,17 +248,8 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         // Beside several, none is the right one.
         let only = answers.first().filter(|_| expected.len() == 1);
         let was = call.output.as_ref().map(|output| show(output, only));
-        let sentence = match (expected.as_slice(), &was) {
-            ([must], Some(was)) => format!("{label} must return {must} here, but returned {was}."),
-            (_, Some(was)) => format!("{label} cannot return {was} here."),
-            (_, None) => format!("{label} cannot take effect here."),
-        };
         let must = expected.pop().filter(|_| expected.is_empty());
-        BrokenOrder {
-            must: must.map(|must| unmarked(&must)),
-            was: was.map(|was| unmarked(&was)),
-            ..parts::broken_order(order, index, &sentence)
-        }
+        parts::wrong_response(order, index, must.as_deref(), was.as_deref())
     }
 }
 

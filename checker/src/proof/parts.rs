@@ -9,25 +9,14 @@ pub fn letter(index: usize) -> String {
     sentence::operation(Label::new(index))
 }
 
-/// A core of operations, all of whose responses matter.
-pub fn core(operations: impl IntoIterator<Item = u32>) -> Vec<CoreOperation> {
-    let members = operations.into_iter().enumerate();
-    let member = |(index, operation)| CoreOperation {
+/// A violation that consists of its sentence and the operations of its core, found among `from`. All
+/// their responses matter.
+pub fn violation(key: u32, code: &'static str, sentence: &str, core: &[u32], from: usize) -> Violation {
+    let member = |(index, operation): (usize, &u32)| CoreOperation {
         label: Label::new(index),
-        operation,
+        operation: *operation,
         answer_counts: true,
     };
-    members.map(member).collect()
-}
-
-/// A violation that consists of its sentence and its core, found among `from` operations.
-pub fn violation(
-    key: u32,
-    code: &'static str,
-    sentence: &str,
-    core: Vec<CoreOperation>,
-    from: usize,
-) -> Violation {
     let (sentence, spans) = split(sentence);
     Violation {
         key,
@@ -49,7 +38,7 @@ pub fn violation(
         still: Default::default(),
         possible: None,
         stream: None,
-        core,
+        core: core.iter().enumerate().map(member).collect(),
     }
 }
 
@@ -80,21 +69,43 @@ pub fn by_value(from: usize, to: usize, why: &str) -> Reason {
     reason(from, to, ReasonKind::Value, &sentence, why.trim_end_matches('.'))
 }
 
-/// An order that breaks at a member, for another reason than its response.
-pub fn broken_order(order: &[usize], fails_at: usize, sentence: &str) -> BrokenOrder {
+/// An order that breaks at a member, which returned `was` instead of `must`, as far as these are known.
+pub fn broken_order(
+    order: &[usize],
+    fails_at: usize,
+    must: Option<&str>,
+    was: Option<&str>,
+    sentence: &str,
+) -> BrokenOrder {
     let (sentence, spans) = split(sentence);
     BrokenOrder {
         order: order.to_vec(),
         fails_at,
-        must: None,
-        was: None,
+        must: must.map(unmarked),
+        was: was.map(unmarked),
         sentence,
         spans,
     }
 }
 
+/// The same with the usual sentence.
+pub fn wrong_response(
+    order: &[usize],
+    fails_at: usize,
+    must: Option<&str>,
+    was: Option<&str>,
+) -> BrokenOrder {
+    let label = letter(fails_at);
+    let sentence = match (must, was) {
+        (Some(must), Some(was)) => format!("{label} must return {must} here, but returned {was}."),
+        (None, Some(was)) => format!("{label} cannot return {was} here."),
+        (_, None) => format!("{label} cannot take effect here."),
+    };
+    broken_order(order, fails_at, must, was, &sentence)
+}
+
 /// An order that breaks at `early`, because `late` had completed before `early` began.
 pub fn too_early(order: &[usize], late: usize, early: usize) -> BrokenOrder {
     let sentence = format!("{} completed before {} began.", letter(late), letter(early));
-    broken_order(order, early, &sentence)
+    broken_order(order, early, None, None, &sentence)
 }

@@ -5,6 +5,7 @@
 //! So if the kept calls have no legal order, the history has none. The core is minimal when no
 //! further call can be relaxed.
 
+use crate::call::{select, unanswered};
 use crate::spec::is_pure;
 use crate::{Budget, Call, CallOf, Limit, Relaxation, SearchResult, SequentialSpec, ShrinkEnd};
 use history::NEVER;
@@ -58,13 +59,11 @@ pub fn shrink<S: SequentialSpec + ?Sized>(
     let mut steps = vec![calls.len()];
     let all = (0..calls.len() as u32).collect();
     // If the algorithm suspected too few calls, all calls are tried.
-    for mut suspects in [suspected.clone(), all] {
-        match Shrinker::new(spec, calls, &shrink_budget, &mut effort).keep_last(&mut suspects) {
-            Ok(true) => {
-                kept = suspects;
-                break;
-            }
-            Ok(false) => kept = suspects,
+    for suspects in [suspected.clone(), all] {
+        kept = suspects;
+        match Shrinker::new(spec, calls, &shrink_budget, &mut effort).keep_last(&mut kept) {
+            Ok(true) => break,
+            Ok(false) => {}
             Err(limit) => {
                 let whole = Shrinker::new(spec, calls, budget, &mut effort);
                 return whole.unshrunk(suspected, limit.into());
@@ -73,10 +72,7 @@ pub fn shrink<S: SequentialSpec + ?Sized>(
     }
     // Only the kept calls and those that can matter to them are needed from here on.
     let relevant: Vec<u32> = with_free(spec, calls, &kept);
-    let calls: Vec<CallOf<S>> = relevant
-        .iter()
-        .map(|index| calls[*index as usize].clone())
-        .collect();
+    let calls = select(calls, &relevant);
     let mut kept: Vec<u32> = (0..relevant.len() as u32)
         .filter(|index| kept.binary_search(&relevant[*index as usize]).is_ok())
         .collect();
@@ -86,7 +82,7 @@ pub fn shrink<S: SequentialSpec + ?Sized>(
     let (answer_counts, relaxed) = shrinker.relax_responses(&kept);
     let ended_early = minimised.and(relaxed).err();
     Core {
-        members: kept.into_iter().map(|index| relevant[index as usize]).collect(),
+        members: select(&relevant, &kept),
         answer_counts,
         steps: distinct(steps),
         checks: effort.checks,
@@ -242,9 +238,7 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
     }
 
     fn is_illegal(&mut self, kept: &[u32]) -> Result<bool, Limit> {
-        let core = kept.iter().map(|index| self.calls[*index as usize].clone());
-        let core = core.collect();
-        self.is_illegal_with(core, kept)
+        self.is_illegal_with(select(self.calls, kept), kept)
     }
 
     fn is_illegal_with(&mut self, core: Vec<CallOf<S>>, kept: &[u32]) -> Result<bool, Limit> {
@@ -266,51 +260,46 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
     fn minimise(&mut self, kept: &mut Vec<u32>, steps: &mut Vec<usize>) -> Result<(), ShrinkEnd> {
         let mut chunk = kept.len().div_ceil(2);
         loop {
-            let mut start = 0;
-            let mut changed = false;
-            while start < kept.len() && kept.len() > 1 {
-                let mut candidate = kept.clone();
-                candidate.drain(start..(start + chunk).min(kept.len()));
-                if self.effort.calls_searched > CALLS_MAX {
-                    steps.push(kept.len());
-                    return Err(ShrinkEnd::Steps);
-                }
-                match self.is_illegal(&candidate) {
-                    Ok(true) => {
-                        *kept = candidate;
-                        changed = true;
-                    }
-                    Ok(false) => start += chunk,
-                    Err(limit) => {
-                        steps.push(kept.len());
-                        return Err(limit.into());
-                    }
-                }
-            }
+            let before = kept.len();
+            let pass = self.relax_chunks(kept, chunk);
             steps.push(kept.len());
+            pass?;
             match chunk {
-                0 | 1 if !changed => return Ok(()),
+                0 | 1 if kept.len() == before => return Ok(()),
                 0 | 1 => {}
                 _ => chunk = chunk.div_ceil(2).min(kept.len().div_ceil(2)).max(1),
             }
         }
     }
 
+    /// Relaxes every chunk of this size without which the kept calls still have no legal order.
+    fn relax_chunks(&mut self, kept: &mut Vec<u32>, chunk: usize) -> Result<(), ShrinkEnd> {
+        let mut start = 0;
+        while start < kept.len() && kept.len() > 1 {
+            if self.effort.calls_searched > CALLS_MAX {
+                return Err(ShrinkEnd::Steps);
+            }
+            let mut candidate = kept.clone();
+            candidate.drain(start..(start + chunk).min(kept.len()));
+            match self.is_illegal(&candidate)? {
+                true => *kept = candidate,
+                false => start += chunk,
+            }
+        }
+        Ok(())
+    }
+
     /// Finds the kept calls whose response matters; of the others, only the invocation does. Also
     /// returns the reason if it stopped early.
     fn relax_responses(&mut self, kept: &[u32]) -> (Vec<bool>, Result<(), ShrinkEnd>) {
-        let mut core: Vec<CallOf<S>> = kept
-            .iter()
-            .map(|index| self.calls[*index as usize].clone())
-            .collect();
+        let mut core = select(self.calls, kept);
         let mut counts = vec![true; kept.len()];
         for index in 0..core.len() {
             if self.effort.calls_searched > CALLS_MAX {
                 return (counts, Err(ShrinkEnd::Steps));
             }
             let original = core[index].clone();
-            core[index].output = None;
-            core[index].complete = NEVER;
+            core[index] = unanswered(&original);
             match self.is_illegal_with(core.clone(), kept) {
                 Ok(true) => counts[index] = false,
                 Ok(false) => core[index] = original,

@@ -14,6 +14,7 @@ mod contradiction;
 mod violation;
 
 use super::{Decree, Op};
+use crate::call::unanswered;
 use crate::history_model::{HistoryModel, KeyHistory};
 use crate::proof::format::Subject;
 use crate::proof::verify;
@@ -92,10 +93,7 @@ impl Case<'_> {
         let calls = self.calls.iter().filter_map(|call| {
             Some(match member(kept, call.number)?.answer_counts {
                 true => *call,
-                false => CallOf::<Decree> {
-                    invoke: call.invoke,
-                    ..call.relaxed()
-                },
+                false => unanswered(call),
             })
         });
         let free = self.operations.iter().filter(|number| {

@@ -20,7 +20,7 @@ mod configuration;
 
 use super::{ReadSet, Set, SetCall, context};
 use crate::budget::Account;
-use crate::call::by_completion;
+use crate::call::{by_completion, select};
 use crate::search::Inconclusive;
 use crate::search::trail::{START, Trail};
 use crate::{Budget, Limit, SearchResult};
@@ -71,17 +71,8 @@ pub(super) fn scan(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> Sea
     elements.sort_unstable();
     let mut placed = Vec::with_capacity(calls.len());
     for indices in elements {
-        let element_calls: Vec<SetCall<'_>> = indices
-            .iter()
-            .map(|index| calls[*index as usize].clone())
-            .collect();
-        let to_all = |order: Vec<u32>| {
-            order
-                .into_iter()
-                .map(|index| indices[index as usize])
-                .collect::<Vec<u32>>()
-        };
-        match scan_together(set, &element_calls, budget) {
+        let to_all = |own: Vec<u32>| select(&indices, &own);
+        match scan_together(set, &select(calls, &indices), budget) {
             SearchResult::Legal { order } => {
                 let mut latest = 0;
                 for index in to_all(order) {

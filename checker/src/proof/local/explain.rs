@@ -48,9 +48,8 @@ pub(in crate::proof) fn explain<S: SequentialSpec + ?Sized>(
         detail.push(format!("Since then {}.", unmarked(&updates)));
     }
     detail.push(justification.clone());
-    let core = proof.core.iter().map(|index| case.call(*index).number);
-    let core = parts::core(core);
-    let mut violation = parts::violation(subject.key, "impossible-response", &sentence, core, calls.len());
+    let core: Vec<u32> = proof.core.iter().map(|index| case.call(*index).number).collect();
+    let mut violation = parts::violation(subject.key, "impossible-response", &sentence, &core, calls.len());
     violation.detail = detail;
     violation.reasons = vec![case.reason(&known)];
     violation.weakened = relaxation(spec, calls, &proof.core);

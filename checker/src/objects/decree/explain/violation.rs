@@ -154,7 +154,7 @@ impl Case<'_> {
             others.partition(|other| self.decree.is_propose(other));
         let has_taken_effect = proposals.iter().filter(|other| other.outcome != Outcome::Fail);
         let (key, count) = (self.subject.key, self.operations.len());
-        let mut violation = parts::violation(key, code, sentence, parts::core(core), count);
+        let mut violation = parts::violation(key, code, sentence, &core, count);
         violation.weakened.dropped_reads = reads.len();
         violation.weakened.optional_updates = has_taken_effect.count();
         violation.detail = violation
@@ -195,27 +195,15 @@ impl Case<'_> {
 
     /// An order that breaks at an operation which returned `was` instead of `must`.
     fn wrong_response(&self, order: &[usize], fails_at: usize, must: Value, was: Value) -> BrokenOrder {
-        let (a, right, wrong) = (letter(fails_at), self.show(must), self.show(was));
-        let sentence = format!("{a} must return {right} here, but returned {wrong}.");
-        BrokenOrder {
-            must: Some(unmarked(&right)),
-            was: Some(unmarked(&wrong)),
-            ..parts::broken_order(order, fails_at, &sentence)
-        }
+        parts::wrong_response(order, fails_at, Some(&self.show(must)), Some(&self.show(was)))
     }
 
     /// An order that breaks at an operation which cannot have returned `was`, for the reason in
     /// `why`.
     fn impossible_response(&self, order: &[usize], fails_at: usize, was: Value, why: &str) -> BrokenOrder {
         let (a, wrong) = (letter(fails_at), self.show(was));
-        BrokenOrder {
-            was: Some(unmarked(&wrong)),
-            ..parts::broken_order(
-                order,
-                fails_at,
-                &format!("{a} cannot return {wrong} here: {why}."),
-            )
-        }
+        let sentence = format!("{a} cannot return {wrong} here: {why}.");
+        parts::broken_order(order, fails_at, None, Some(&wrong), &sentence)
     }
 
     /// Formats a value and marks it. Long ones are cut so that they differ from the others of the
