@@ -133,6 +133,16 @@ pub trait SequentialSpec: Sync {
     }
 }
 
+/// The state after a call; `None` if the call cannot return its response in `state`.
+#[inline]
+pub(crate) fn after<S: SequentialSpec + ?Sized>(
+    spec: &S,
+    state: &S::State,
+    call: &CallOf<S>,
+) -> Option<S::State> {
+    spec.step(state, &call.input, call.output.as_ref())
+}
+
 /// Whether a call certainly left the state unchanged.
 pub fn is_pure<S: SequentialSpec + ?Sized>(spec: &S, call: &Call<S::Input, S::Output>) -> bool {
     spec.is_pure(&call.input, call.output.as_ref())

@@ -10,7 +10,7 @@
 //! Read next: `violation` for how the calls are described.
 
 use linearizable_core::search::frontier::{Contradiction, contradiction};
-use linearizable_core::{Budget, CallOf, SequentialSpec};
+use linearizable_core::{Budget, CallOf, SequentialSpec, minimise};
 use std::collections::{BTreeSet, HashSet};
 use std::time::Duration;
 
@@ -111,31 +111,17 @@ fn smaller<S: SequentialSpec>(
     calls: impl Fn(&[u32]) -> Vec<CallOf<S>>,
 ) -> Option<Core<S>> {
     let mut smallest = None;
-    minimise(candidates, budget, |kept| {
+    // The last rest that is enough is the smallest.
+    minimise(candidates, |kept| {
+        if budget.is_late() {
+            return None;
+        }
         let found = Core::new(spec, calls(kept), budget).filter(|found| found.agrees_with(core));
         let is_found = found.is_some();
         smallest = found.or_else(|| smallest.take());
-        is_found
+        Some(is_found)
     });
     smallest
-}
-
-/// Removes items as long as the rest passes: all at once, then ever smaller parts (delta debugging:
-/// Zeller and Hildebrandt, 2002). The last rest that passed is the smallest.
-fn minimise(mut items: Vec<u32>, budget: &Budget, mut passes: impl FnMut(&[u32]) -> bool) {
-    let mut size = items.len();
-    while size > 0 {
-        let mut start = 0;
-        while start < items.len() && !budget.is_late() {
-            let mut rest = items.clone();
-            rest.drain(start..items.len().min(start + size));
-            match passes(&rest) {
-                true => items = rest,
-                false => start += size,
-            }
-        }
-        size /= 2;
-    }
 }
 
 /// The calls at `indices`, and all others that must not be removed as long as these are kept.

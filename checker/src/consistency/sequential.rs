@@ -8,8 +8,8 @@ use super::Answer;
 use crate::spec::is_pure;
 use crate::{Budget, CallOf, SequentialSpec};
 use history::NEVER;
-use indexmap::IndexSet;
-use rustc_hash::{FxBuildHasher, FxHashMap};
+use indexmap::{IndexMap, IndexSet};
+use rustc_hash::FxBuildHasher;
 
 const CONFIGURATIONS_MAX: usize = 200_000;
 /// Maximum memory for them.
@@ -57,9 +57,7 @@ struct Client {
 }
 
 /// Calls with equal inputs, each with the client that has to reach it first, if any.
-struct Class {
-    members: Vec<(Option<usize>, u32)>,
-}
+type Class = Vec<(Option<usize>, u32)>;
 
 /// Number of executed calls by client and by class, and the state of the object.
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -164,7 +162,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             let is_executable = |(client, call): &&(Option<usize>, u32)| {
                 client.is_none_or(is_reached) && self.calls[*call as usize].invoke <= deadline
             };
-            let mut executable = class.members.iter().filter(is_executable);
+            let mut executable = class.iter().filter(is_executable);
             if let Some((_, call)) = executable.nth(from.done[counter] as usize)
                 && let Some(state) = self
                     .spec
@@ -219,16 +217,11 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
 
 /// Groups the calls by process.
 fn by_client(processes: &[u32]) -> Vec<Client> {
-    let mut clients: Vec<Client> = Vec::new();
-    let mut client_of: FxHashMap<u32, usize> = FxHashMap::default();
+    let mut clients: IndexMap<u32, Client, FxBuildHasher> = IndexMap::default();
     for (process, call) in processes.iter().zip(0u32..) {
-        let client = *client_of.entry(*process).or_insert(clients.len());
-        if client == clients.len() {
-            clients.push(Client::default());
-        }
-        clients[client].calls.push(call);
+        clients.entry(*process).or_default().calls.push(call);
     }
-    clients
+    clients.into_values().collect()
 }
 
 /// Moves the last call of each client into a class if its outcome is unknown, and removes clients
@@ -237,25 +230,18 @@ fn split_off_classes<S: SequentialSpec + ?Sized>(
     clients: &mut Vec<Client>,
     calls: &[CallOf<S>],
 ) -> Vec<Class> {
-    let mut classes: Vec<Class> = Vec::new();
-    let mut class_of: FxHashMap<&S::Input, usize> = FxHashMap::default();
+    let mut classes: IndexMap<&S::Input, Class, FxBuildHasher> = IndexMap::default();
     let mut kept_clients = 0;
     for client in clients.iter_mut() {
         let is_unknown = |call: &mut u32| !calls[*call as usize].is_required();
         let last = client.calls.pop_if(is_unknown);
         let has_more = !client.calls.is_empty();
         if let Some(last) = last {
-            let input = &calls[last as usize].input;
-            let class = *class_of.entry(input).or_insert(classes.len());
-            if class == classes.len() {
-                classes.push(Class { members: Vec::new() });
-            }
-            classes[class]
-                .members
-                .push((has_more.then_some(kept_clients), last));
+            let class = classes.entry(&calls[last as usize].input).or_default();
+            class.push((has_more.then_some(kept_clients), last));
         }
         kept_clients += usize::from(has_more);
     }
     clients.retain(|client| !client.calls.is_empty());
-    classes
+    classes.into_values().collect()
 }

@@ -94,18 +94,7 @@ impl SequentialSpec for Counter<'_> {
     }
 
     fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
-        if let Some(amount) = common_amount(calls) {
-            return match order_of_same_amount(calls, amount) {
-                Ok(order) => SearchResult::Legal { order },
-                Err((call, by)) => SearchResult::Illegal {
-                    suspects: evidence::same_amount(calls, amount, call, by),
-                },
-            };
-        }
-        match evidence::bounds(calls) {
-            Some(suspects) => SearchResult::Illegal { suspects },
-            None => search::search(self, calls, budget),
-        }
+        self.decide(calls, budget).1
     }
 
     fn around(&self, core: &[&CallOf<Self>], free: Vec<CallOf<Self>>) -> Vec<CallOf<Self>> {
@@ -214,8 +203,14 @@ impl<'h> HistoryModel<'h> for Counter<'h> {
     }
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
-        if common_amount(calls).is_some() {
-            return ("counter, one scan", self.search(calls, budget));
+        if let Some(amount) = common_amount(calls) {
+            let result = match order_of_same_amount(calls, amount) {
+                Ok(order) => SearchResult::Legal { order },
+                Err((call, by)) => SearchResult::Illegal {
+                    suspects: evidence::same_amount(calls, amount, call, by),
+                },
+            };
+            return (Self::ALGORITHM, result);
         }
         match evidence::bounds(calls) {
             Some(suspects) => ("counter, bounds", SearchResult::Illegal { suspects }),

@@ -1,7 +1,8 @@
 //! The updates around a core, by input: it matters how many took effect, not which ones.
 
 use crate::{CallOf, SequentialSpec};
-use rustc_hash::{FxHashMap, FxHashSet};
+use indexmap::IndexMap;
+use rustc_hash::{FxBuildHasher, FxHashSet};
 
 /// Maximum number of combinations of updates that are tracked exactly.
 const COMBINATIONS_MAX: u32 = 512;
@@ -17,15 +18,11 @@ pub(super) type ReachedState<S> = (Vec<u32>, <S as SequentialSpec>::State);
 
 impl<'a, S: SequentialSpec + ?Sized> FreeUpdates<'a, S> {
     pub fn new(free: &'a [CallOf<S>]) -> Self {
-        let mut all: Vec<(&S::Input, u32)> = Vec::new();
-        let mut group_of: FxHashMap<&S::Input, usize> = FxHashMap::default();
+        let mut times: IndexMap<&S::Input, u32, FxBuildHasher> = IndexMap::default();
         for call in free {
-            let group = *group_of.entry(&call.input).or_insert(all.len());
-            match all.get_mut(group) {
-                Some((_, times)) => *times += 1,
-                None => all.push((&call.input, 1)),
-            }
+            *times.entry(&call.input).or_default() += 1;
         }
+        let all = times.into_iter().collect();
         FreeUpdates { all }
     }
 

@@ -18,7 +18,7 @@ mod linked_indices;
 
 use super::{Inconclusive, SearchResult};
 use crate::call::by_completion;
-use crate::spec::is_pure;
+use crate::spec::{after, is_pure};
 use crate::{Budget, CallOf, Limit, NEVER, SequentialSpec};
 use linked_indices::LinkedIndices;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
@@ -213,7 +213,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
                     self.steps += 1;
                     // Pure calls were tried before.
                     if !is_pure(self.spec, call)
-                        && let Some(state) = self.spec.step(&self.state, &call.input, call.output.as_ref())
+                        && let Some(state) = after(self.spec, &self.state, call)
                         && self.is_new(index, &state)
                     {
                         return Some((index, state, next));
@@ -258,11 +258,10 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         while self.is_open(index, deadline) {
             let call = &self.calls[index as usize];
             self.steps += 1;
-            if is_pure(self.spec, call) {
-                let state = self.spec.step(&self.state, &call.input, call.output.as_ref());
-                if let Some(state) = state {
-                    return Some((index, state));
-                }
+            if is_pure(self.spec, call)
+                && let Some(state) = after(self.spec, &self.state, call)
+            {
+                return Some((index, state));
             }
             index = self.remaining.after(index);
         }

@@ -22,7 +22,7 @@ use super::configuration::Configuration;
 use super::trail::{START, Trail};
 use super::{Inconclusive, SearchResult};
 use crate::call::{CallOf, by_completion};
-use crate::spec::{SequentialSpec, is_pure};
+use crate::spec::{SequentialSpec, after, is_pure};
 use crate::{Budget, Limit};
 use rustc_hash::{FxBuildHasher, FxHashSet};
 use std::cmp::Reverse;
@@ -167,15 +167,10 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             for reached in &mut self.frontier {
                 self.steps += 1;
                 let configuration = &mut reached.configuration;
-                if let Some(state) = self
-                    .spec
-                    .step(&configuration.state, &call.input, call.output.as_ref())
-                {
+                if let Some(state) = after(self.spec, &configuration.state, call) {
                     configuration.state = state;
                     configuration.done.insert(slot);
-                    let path = self.trail.then(reached.path, index);
-                    self.trail.release(reached.path);
-                    reached.path = path;
+                    self.trail.extend(&mut reached.path, index);
                 }
             }
         }
@@ -253,10 +248,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             }
             let call = &calls[index as usize];
             self.steps += 1;
-            if let Some(state) = self
-                .spec
-                .step(&from.configuration.state, &call.input, call.output.as_ref())
-            {
+            if let Some(state) = after(self.spec, &from.configuration.state, call) {
                 let mut configuration = from.configuration.clone();
                 configuration.state = state;
                 configuration.done.insert(slot);
@@ -301,15 +293,10 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
                 continue;
             }
             self.steps += 1;
-            if let Some(state) = self
-                .spec
-                .step(&configuration.state, &call.input, call.output.as_ref())
-            {
+            if let Some(state) = after(self.spec, &configuration.state, call) {
                 configuration.state = state;
                 configuration.done.insert(slot);
-                let longer = self.trail.then(path, index);
-                self.trail.release(path);
-                path = longer;
+                self.trail.extend(&mut path, index);
             }
         }
         Reached { configuration, path }

@@ -49,6 +49,14 @@ impl<C: Copy> Trail<C> {
         }
     }
 
+    /// Appends a call to a path, and moves the caller's reference to its new end.
+    #[inline]
+    pub fn extend(&mut self, path: &mut u32, call: C) {
+        let end = self.then(*path, call);
+        self.release(*path);
+        *path = end;
+    }
+
     /// Adds a reference.
     pub fn retain(&mut self, node: u32) {
         if node != START {

@@ -199,6 +199,6 @@ fn smallest_part(elements: &Elements, part: Vec<u32>) -> Vec<u32> {
             unknown: Vec::new(),
             has_repeated: false,
         };
-        nest(&elements, &[]).is_err()
+        Some(nest(&elements, &[]).is_err())
     })
 }

@@ -14,7 +14,7 @@
 //! so the search branches by element only. It tries narrow layers first, which find an order
 //! quickly if there are many.
 
-use super::elements::{AFTER, NO_CALL};
+use super::elements::AFTER;
 use super::fifo::Schedule;
 use super::{CollectionCall, Op, Response};
 use crate::budget::Account;
@@ -113,6 +113,7 @@ pub(crate) fn search(calls: &[CollectionCall], budget: &Budget) -> SearchResult 
     unreachable!("the widest search leaves nothing out")
 }
 
+#[derive(Default)]
 struct Search<'a> {
     calls: &'a [CollectionCall],
     adds: Vec<Span>,
@@ -133,15 +134,7 @@ impl<'a> Search<'a> {
     fn new(calls: &'a [CollectionCall]) -> Self {
         let mut search = Search {
             calls,
-            adds: Vec::new(),
-            removes: Vec::new(),
-            empties: Vec::new(),
-            unknown_removes: Vec::new(),
-            classes: FxHashMap::default(),
-            unknown_adds: Vec::new(),
-            depth: 0,
-            width: 0,
-            last: Configuration::default(),
+            ..Search::default()
         };
         for (call, index) in calls.iter().zip(0u32..) {
             let span = |value| Span {
@@ -193,15 +186,8 @@ impl<'a> Search<'a> {
                         break;
                     }
                     if seen.insert(configuration.clone()) {
-                        let added = trail.then(reached.by, add);
-                        let by = match remove {
-                            NO_CALL => added,
-                            remove => {
-                                let by = trail.then(added, remove);
-                                trail.release(added);
-                                by
-                            }
-                        };
+                        let mut by = trail.then(reached.by, add);
+                        trail.extend(&mut by, remove);
                         account.add_states(1);
                         next.push(Reached { configuration, by });
                     }
@@ -245,9 +231,7 @@ impl<'a> Search<'a> {
             let Some(index) = pending.iter().find(fits) else {
                 return;
             };
-            let by = trail.then(reached.by, self.empties[*index as usize].call);
-            trail.release(reached.by);
-            reached.by = by;
+            trail.extend(&mut reached.by, self.empties[*index as usize].call);
             configuration.empties.take(*index);
         }
     }
@@ -277,25 +261,21 @@ impl<'a> Search<'a> {
                 .min_by_key(|index| self.adds[**index as usize].last)
                 .copied()
         };
-        let mut ready: SmallVec<[Span; 8]> = SmallVec::new();
-        let mut indices: SmallVec<[u32; 8]> = SmallVec::new();
+        let mut ready: SmallVec<[(u32, Span); 8]> = SmallVec::new();
         let fits = |index: &&u32| self.removes[**index as usize].first <= remove_limit;
         for index in removes.iter().filter(fits) {
             let span = self.removes[*index as usize];
-            let is_better = |other: &Span| {
+            let is_better = |(_, other): &(u32, Span)| {
                 other.value == span.value && other.first <= span.first && other.last <= span.last
             };
             if !ready.iter().any(is_better) {
-                ready.push(span);
-                indices.push(*index);
+                ready.push((*index, span));
             }
         }
-        let mut numbers: SmallVec<[usize; 8]> = (0..ready.len()).collect();
-        numbers.sort_by_key(|number| ready[*number].last);
-        for number in numbers {
-            let remove = ready[number];
+        ready.sort_by_key(|(_, span)| span.last);
+        for (index, remove) in ready {
             let mut next = configuration.clone();
-            next.removes.take(indices[number]);
+            next.removes.take(index);
             if let Some(add) = best_add(remove.value) {
                 next.adds.take(add);
                 pairs.push((self.adds[add as usize].call, remove.call, next));

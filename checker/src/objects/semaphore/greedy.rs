@@ -16,7 +16,7 @@
 
 use super::{Response, SemaphoreCall};
 use crate::budget::Account;
-use crate::call::by_completion;
+use crate::call::{by_completion, select};
 use crate::search::{Inconclusive, SearchResult};
 use crate::{Budget, Limit};
 use std::cmp::Reverse;
@@ -34,8 +34,11 @@ pub(super) fn decide(calls: &[SemaphoreCall], budget: &Budget) -> SearchResult {
         Ok(Some(failed)) => failed,
         Err((limit, event)) => {
             return SearchResult::Unknown(Inconclusive {
+                placed: sweep.order.len(),
+                event,
+                width: 1,
                 course: account.take_profile(),
-                ..sweep.stuck(limit, event)
+                ..Inconclusive::at_start(limit, calls)
             });
         }
     };
@@ -82,7 +85,7 @@ fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec
         let mut kept: Vec<u32> = acquires
             .filter(|index| {
                 let call = &calls[*index as usize];
-                call.input.acquire && call.output.is_some() && call.output != Some(Response::Failed)
+                call.input.acquire && call.output == Some(Response::Done)
             })
             .take(after[cut] as usize)
             .collect();
@@ -92,11 +95,7 @@ fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec
                 .filter(|index| calls[**index as usize].complete > point),
         );
         kept.sort_unstable();
-        let suspects: Vec<SemaphoreCall> = kept.iter().map(|index| calls[*index as usize]).collect();
-        if !matches!(
-            Sweep::new(&suspects).run(&mut budget.account()),
-            Ok(None) | Err(_)
-        ) {
+        if let Ok(Some(_)) = Sweep::new(&select(calls, &kept)).run(&mut budget.account()) {
             return kept;
         }
         back *= 2;
@@ -209,19 +208,6 @@ impl<'a> Sweep<'a> {
                     self.order.push(index);
                 }
             }
-        }
-    }
-
-    fn stuck(&self, limit: Limit, event: u32) -> Inconclusive {
-        let required = self.calls.iter().filter(|call| call.is_required());
-        Inconclusive {
-            limit,
-            placed: self.order.len(),
-            of: required.count(),
-            event,
-            width: 1,
-            open: Vec::new(),
-            course: Vec::new(),
         }
     }
 }

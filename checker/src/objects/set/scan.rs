@@ -252,13 +252,8 @@ impl<'a, 'h> Scan<'a, 'h> {
 
     fn record(&mut self, configuration: &mut Configuration, call: u32) {
         configuration.time += 2;
-        self.record_at(configuration, call, configuration.time);
-    }
-
-    fn record_at(&mut self, configuration: &mut Configuration, call: u32, time: u64) {
-        let by = self.trail.then(configuration.by, (call, time));
-        self.trail.release(configuration.by);
-        configuration.by = by;
+        self.trail
+            .extend(&mut configuration.by, (call, configuration.time));
     }
 
     /// Copies a configuration, to continue it differently.
@@ -511,7 +506,7 @@ impl<'a, 'h> Scan<'a, 'h> {
         match is_ensured {
             true => self.record(configuration, index),
             // The element was as the call ensures before its last change.
-            false => self.record_at(configuration, index, changed - 1),
+            false => self.trail.extend(&mut configuration.by, (index, changed - 1)),
         }
         None
     }

@@ -35,6 +35,7 @@ pub struct Snapshot {
 }
 
 /// The snapshots, and the event at which the search died.
+#[derive(Default)]
 pub struct Backtrack {
     is_enabled: bool,
     snapshots: VecDeque<Snapshot>,
@@ -50,10 +51,7 @@ impl Backtrack {
     pub fn new(is_enabled: bool) -> Backtrack {
         Backtrack {
             is_enabled,
-            snapshots: VecDeque::new(),
-            died_at: 0,
-            attempts: 0,
-            distance: 0,
+            ..Backtrack::default()
         }
     }
 
