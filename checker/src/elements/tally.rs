@@ -87,6 +87,8 @@ impl<'h> Tally<'h> {
             Observation::Add(element) => {
                 let state = state_of(&mut self.states, key, element);
                 self.summary.attempts += 1;
+                state.first.get_or_insert(number);
+                state.additions += u32::from(operation.outcome != Outcome::Fail);
                 match operation.outcome {
                     Outcome::Ok => {
                         self.summary.acknowledged += 1;
@@ -97,14 +99,8 @@ impl<'h> Tally<'h> {
                         self.summary.unknown += 1;
                         state.unknown += 1;
                     }
-                    Outcome::Fail => {
-                        self.summary.failed += 1;
-                        state.first = state.first.or(Some(number));
-                        return;
-                    }
+                    Outcome::Fail => self.summary.failed += 1,
                 }
-                state.additions += 1;
-                state.first = state.first.or(Some(number));
             }
             Observation::Remove(element) if operation.outcome != Outcome::Fail => {
                 let state = state_of(&mut self.states, key, element);
@@ -188,11 +184,13 @@ impl<'h> Tally<'h> {
             if state.taken.max(state.copies) > state.additions {
                 summary.duplicated.add(named);
             }
+            // When it became known, and when the last read began that missed it afterwards.
+            let missed = state
+                .known
+                .zip(state.absent)
+                .filter(|(known, absent)| absent.0 > known.0);
             // The latest reads do not return it, although it was acknowledged before.
-            let was_missed = matches!(
-                (state.known, state.absent),
-                (Some((event, _)), Some((missing, _))) if missing > event && state.absent > state.present
-            );
+            let was_missed = missed.is_some() && state.absent > state.present;
             if state.removed || state.perhaps_taken && (state.gone || was_missed) {
                 summary.removed += 1;
                 if state.acknowledged > 0 && !state.certainly_removed && (state.gone || was_missed) {
@@ -200,17 +198,14 @@ impl<'h> Tally<'h> {
                 }
             } else if state.present > state.absent || state.taken > 0 {
                 summary.stable += 1;
-                if let (Some((event, known)), Some((missing, at))) = (state.known, state.absent)
-                    && missing > event
+                if let Some(((_, known), (_, at))) = missed
                     // A taken element is missing for a good reason.
                     && state.taken == 0
                 {
                     summary.stale.add(named);
                     stale_for.push(at.saturating_sub(known));
                 }
-            } else if let (Some((event, known)), Some((missing, _))) = (state.known, state.absent)
-                && missing > event
-            {
+            } else if let Some(((_, known), _)) = missed {
                 summary.lost.add(named);
                 lost_after.push(state.present.map_or(0, |(_, at)| at.saturating_sub(known)));
             } else if state.acknowledged > 0 {
