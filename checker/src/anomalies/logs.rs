@@ -42,7 +42,7 @@ pub fn anomalies(history: &History) -> Result<Vec<Anomaly>, CheckError> {
         anomalies.extend(never_polled(history, &logs));
     }
     anomalies.extend(divergent(history, &logs));
-    anomalies.extend(duplicated(history, &logs));
+    anomalies.extend(duplicated(&logs));
     anomalies.extend(unexpected(history, &logs));
     anomalies.extend(precommitted(history, &logs));
     anomalies.extend(polls::anomalies(history, &logs));
@@ -54,15 +54,11 @@ pub fn anomalies(history: &History) -> Result<Vec<Anomaly>, CheckError> {
 fn never_polled(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let (mut lost, mut unseen) = (Vec::new(), Vec::new());
     for log in &logs.logs {
-        let messages = log
-            .messages
-            .iter()
-            .map(|message| &logs.messages[*message as usize]);
-        let polled = messages
-            .clone()
+        let polled = logs
+            .messages_of(log)
             .filter_map(|message| Some((message.first?, message.reader?)));
         let last_polled = polled.max_by_key(|(position, _)| *position);
-        for message in messages.filter(|message| message.reader.is_none()) {
+        for message in logs.messages_of(log).filter(|message| message.reader.is_none()) {
             let Some(sender) = message.acknowledged else {
                 continue;
             };
@@ -109,11 +105,9 @@ fn divergent(history: &History, logs: &Logs) -> Vec<Anomaly> {
             divergent.push(Anomaly {
                 code: "kafka.inconsistent-offsets",
                 sentence: format!(
-                    "Offset {offset} of log {} is message {}{} and message {}{}.",
+                    "Offset {offset} of log {} is message {first}{} and message {second}{}.",
                     plain(&log.name),
-                    first,
                     through(history, *by_one),
-                    second,
                     through(history, *by_other),
                 ),
                 rule: "An offset of a log has one message, the same for all clients.",
@@ -125,14 +119,10 @@ fn divergent(history: &History, logs: &Logs) -> Vec<Anomaly> {
 }
 
 /// Messages at several offsets.
-fn duplicated(_: &History, logs: &Logs) -> Vec<Anomaly> {
+fn duplicated(logs: &Logs) -> Vec<Anomaly> {
     let mut duplicated = Vec::new();
     for log in &logs.logs {
-        for (number, message) in log
-            .messages
-            .iter()
-            .map(|message| (message, &logs.messages[*message as usize]))
-        {
+        for (number, message) in log.messages.iter().zip(logs.messages_of(log)) {
             if message.first == message.last {
                 continue;
             }
@@ -162,11 +152,7 @@ fn duplicated(_: &History, logs: &Logs) -> Vec<Anomaly> {
 fn unexpected(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let mut unexpected = Vec::new();
     for log in &logs.logs {
-        for message in log
-            .messages
-            .iter()
-            .map(|message| &logs.messages[*message as usize])
-        {
+        for message in logs.messages_of(log) {
             let Some(reader) = message.reader else { continue };
             let (text, name) = (marked(&message.text), plain(&log.name));
             let through = through(history, reader);

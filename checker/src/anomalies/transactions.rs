@@ -49,7 +49,7 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
     require_functions(history, model.name(), &["txn"])?;
     let writes = writes(history)?;
     let has_lists = OnceCell::new();
-    let mut found = Found::default();
+    let [mut unwritten, mut aborted, mut intermediate, mut future] = [const { Vec::new() }; 4];
     let mut reads = Vec::new();
     for (reader, operation) in (0u32..).zip(&history.operations) {
         if operation.outcome != Outcome::Ok {
@@ -69,13 +69,9 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
                 continue;
             }
             let write = writes.get(&(step.register.clone(), step.value.to_string()));
-            let reading = Reading {
-                history,
-                reader,
-                step,
-            };
+            let anomaly = |kind: &Kind, writer| kind.anomaly(history, reader, step, writer);
             let Some(write) = write else {
-                found.unwritten.push(reading.unwritten());
+                unwritten.push(anomaly(&UNWRITTEN, None));
                 continue;
             };
             if own.contains(step.register.as_str()) {
@@ -83,25 +79,25 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
             }
             if write.transaction == reader {
                 debug_assert!(write.index > index, "reads after an own write were skipped");
-                found.future.push(reading.future());
+                future.push(anomaly(&FUTURE, None));
                 continue;
             }
             if history.operations[write.transaction as usize].outcome == Outcome::Fail {
-                found.aborted.push(reading.aborted(write.transaction));
+                aborted.push(anomaly(&ABORTED, Some(write.transaction)));
                 continue;
             }
             if !write.is_last {
-                found.intermediate.push(reading.intermediate(write.transaction));
+                intermediate.push(anomaly(&INTERMEDIATE, Some(write.transaction)));
             }
             reads.push((write.transaction, reader));
         }
     }
     if model == Model::ReadUncommitted {
-        return Ok(found.unwritten);
+        return Ok(unwritten);
     }
     let cyclic = isolation::find_cycle(history.operations.len(), &reads);
     let cyclic = cyclic.map(|transactions| cyclic_reads(history, transactions));
-    let kinds = [found.aborted, found.intermediate, found.future, found.unwritten];
+    let kinds = [aborted, intermediate, future, unwritten];
     Ok(kinds.into_iter().flatten().chain(cyclic).collect())
 }
 
@@ -129,14 +125,6 @@ fn writes_lists(history: &History) -> bool {
     let inputs = history.operations.iter().map(|operation| operation.input);
     let mut steps = inputs.filter_map(|input| steps(history, 0, input).ok()).flatten();
     steps.any(|step| step.is_write && is_list(&step.value))
-}
-
-#[derive(Default)]
-struct Found {
-    unwritten: Vec<Anomaly>,
-    aborted: Vec<Anomaly>,
-    intermediate: Vec<Anomaly>,
-    future: Vec<Anomaly>,
 }
 
 /// Finds the write of each value, by register and value.
@@ -181,57 +169,46 @@ fn steps(history: &History, event: u32, value: history::Value) -> Result<Vec<Ste
     steps.map(|value| step(value).ok_or_else(malformed)).collect()
 }
 
-struct Reading<'a> {
-    history: &'a History,
-    reader: u32,
-    step: &'a Step,
+/// A kind of anomaly that one read shows.
+struct Kind {
+    code: &'static str,
+    /// The end of the sentence about the read.
+    problem: &'static str,
+    rule: &'static str,
 }
 
-impl Reading<'_> {
-    fn anomaly(&self, code: &'static str, problem: &str, rule: &'static str, writer: Option<u32>) -> Anomaly {
+const UNWRITTEN: Kind = Kind {
+    code: "transactions.unwritten-read",
+    problem: "which was never written to it",
+    rule: "A read returns a value that was written to the register.",
+};
+const ABORTED: Kind = Kind {
+    code: "transactions.G1a",
+    problem: "whose transaction had failed",
+    rule: "Read committed never returns a write of a failed transaction (G1a).",
+};
+const INTERMEDIATE: Kind = Kind {
+    code: "transactions.G1b",
+    problem: "which its transaction had replaced",
+    rule: "Read committed returns only the last write of a transaction to a register (G1b).",
+};
+const FUTURE: Kind = Kind {
+    code: "transactions.future-read",
+    problem: "before it wrote that value itself",
+    rule: "A transaction does not read its own future writes.",
+};
+
+impl Kind {
+    fn anomaly(&self, history: &History, reader: u32, step: &Step, writer: Option<u32>) -> Anomaly {
+        let Kind { code, problem, rule } = *self;
+        let (value, register) = (marked(&step.value.to_string()), plain(&step.register));
+        let through = through(history, reader);
         Anomaly {
             code,
-            sentence: format!(
-                "A transaction{} read {} in register {}, {problem}.",
-                through(self.history, self.reader),
-                marked(&self.step.value.to_string()),
-                plain(&self.step.register)
-            ),
+            sentence: format!("A transaction{through} read {value} in register {register}, {problem}."),
             rule,
-            operations: writer.into_iter().chain([self.reader]).collect(),
+            operations: writer.into_iter().chain([reader]).collect(),
         }
-    }
-
-    fn unwritten(&self) -> Anomaly {
-        let rule = "A read returns a value that was written to the register.";
-        self.anomaly(
-            "transactions.unwritten-read",
-            "which was never written to it",
-            rule,
-            None,
-        )
-    }
-
-    fn aborted(&self, writer: u32) -> Anomaly {
-        let rule = "Read committed never returns a write of a failed transaction (G1a).";
-        let problem = "whose transaction had failed";
-        self.anomaly("transactions.G1a", problem, rule, Some(writer))
-    }
-
-    fn intermediate(&self, writer: u32) -> Anomaly {
-        let rule = "Read committed returns only the last write of a transaction to a register (G1b).";
-        let problem = "which its transaction had replaced";
-        self.anomaly("transactions.G1b", problem, rule, Some(writer))
-    }
-
-    fn future(&self) -> Anomaly {
-        let rule = "A transaction does not read its own future writes.";
-        self.anomaly(
-            "transactions.future-read",
-            "before it wrote that value itself",
-            rule,
-            None,
-        )
     }
 }
 

@@ -17,9 +17,9 @@ mod order;
 mod tests;
 mod writes;
 
-use super::{Anomaly, require_functions};
-use crate::proof::format::{plain, through};
-use crate::{CheckError, Settings, Stream, sentence};
+use super::{Anomaly, marked, require_functions};
+use crate::proof::format::plain;
+use crate::{CheckError, Settings, Stream};
 use changes::{Change, Changes};
 use history::{EventPromise, History, Subscription, Value};
 use std::collections::BTreeMap;
@@ -141,13 +141,8 @@ pub(super) fn anomalies(history: &History, settings: &Settings) -> Result<Vec<Wa
     let mut anomalies = Vec::new();
     for code in CODES {
         let unlisted = found.others.get(code).copied().unwrap_or(0);
-        for (index, (anomaly, place)) in found
-            .by_code
-            .remove(code)
-            .unwrap_or_default()
-            .into_iter()
-            .enumerate()
-        {
+        let kept = found.by_code.remove(code).unwrap_or_default();
+        for (index, (anomaly, place)) in kept.into_iter().enumerate() {
             let is_explained = index < super::EXPLAINED_PER_KIND_MAX;
             anomalies.push(WatchAnomaly {
                 anomaly,
@@ -210,11 +205,6 @@ fn about(history: &History, subscription: &Subscription) -> String {
     )
 }
 
-/// The same with a capital letter, for the beginning of a sentence.
-fn about_capitalized(history: &History, subscription: &Subscription) -> String {
-    about(history, subscription).replacen("client", "Client", 1)
-}
-
 /// `x`, or `key 60`: a bare number would read like a value.
 fn key_name(history: &History, key: Value) -> String {
     let name = plain(&history.values.json(key));
@@ -237,16 +227,22 @@ fn described(history: &History, change: &Change) -> String {
     }
 }
 
-fn value(history: &History, value: Value) -> String {
-    sentence::value(&plain(&history.values.json(value)))
+/// The same for a sentence that has named the key already.
+fn described_without_key(history: &History, change: &Change) -> String {
+    let key = key_name(history, change.key);
+    described(history, change).replacen(&format!(" of {key}"), "", 1)
 }
 
-/// Names the client of an operation and its node.
-fn client(history: &History, operation: u32) -> String {
-    let operation = &history.operations[operation as usize];
-    format!(
-        "client {}{}",
-        history.client(operation),
-        through(history, operation)
-    )
+/// A marked value, or `a deletion` for null.
+fn value(history: &History, value: Value) -> String {
+    match value.is_null() {
+        true => "a deletion".to_owned(),
+        false => marked(&history.values.json(value)),
+    }
+}
+
+/// The client that received an event, given its index in `History::watch_events`.
+fn receiver(history: &History, event: u32) -> u64 {
+    let subscription = history.watch_events[event as usize].subscription;
+    history.subscriber(&history.subscriptions[subscription as usize])
 }

@@ -1,7 +1,7 @@
 //! Checks that each client polls the messages of a log in order and without gaps.
 
 use super::super::{Anomaly, marked};
-use super::read::{Logs, Position};
+use super::read::{Log, Logs, Position};
 use crate::proof::format::plain;
 use history::History;
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -28,18 +28,13 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
         for (log, messages) in &poll.messages {
             let mut before = last.get(&(process(poll.operation), *log)).copied();
             for message in messages {
-                if let Some((previous, by)) = before {
-                    let step = Step {
-                        history,
-                        logs,
-                        log: *log,
-                        previous: (previous, by),
-                        next: (*message, poll.operation),
-                    };
-                    skips.extend(step.skip());
+                let next = (*message, poll.operation);
+                if let Some(step) = before.and_then(|previous| Step::new(history, logs, *log, previous, next))
+                {
+                    skips.extend(step.skip(logs));
                     backwards.extend(step.back());
                 }
-                before = Some((*message, poll.operation));
+                before = Some(next);
             }
             if !subscribed.contains(&process(poll.operation)) {
                 last.extend(before.map(|last| ((process(poll.operation), *log), last)));
@@ -50,82 +45,76 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
     skips
 }
 
-/// Two consecutive messages that a client polled, each with the poll that returned it.
+/// Two consecutive messages that a client polled.
 struct Step<'a> {
-    history: &'a History,
-    logs: &'a Logs,
-    log: u32,
-    previous: (u32, u32),
-    next: (u32, u32),
+    client: u64,
+    log: &'a Log,
+    /// Their positions in the log.
+    before: usize,
+    after: usize,
+    polls: [u32; 2],
 }
 
-impl Step<'_> {
-    fn positions(&self) -> Option<(usize, usize)> {
-        let position = |message: u32| self.logs.messages[message as usize].position();
-        Some((position(self.previous.0)?, position(self.next.0)?))
+impl<'a> Step<'a> {
+    /// Each message comes with the poll that returned it. `None` if one has no single position.
+    fn new(
+        history: &History,
+        logs: &'a Logs,
+        log: u32,
+        previous: (u32, u32),
+        next: (u32, u32),
+    ) -> Option<Self> {
+        let position = |message: u32| logs.messages[message as usize].position();
+        Some(Step {
+            before: position(previous.0)?,
+            after: position(next.0)?,
+            client: history.client(&history.operations[next.1 as usize]),
+            log: &logs.logs[log as usize],
+            polls: [previous.1, next.1],
+        })
     }
 
-    fn client(&self) -> u64 {
-        let poll = &self.history.operations[self.next.1 as usize];
-        self.history.client(poll)
+    /// `Client 3 polled offset 7 of log x after offset 5`.
+    fn described(&self) -> String {
+        let [after, before] = [self.after, self.before].map(|position| self.log.offset(Some(position)));
+        let polled = format!(
+            "Client {} polled offset {after} of log {}",
+            self.client,
+            plain(&self.log.name)
+        );
+        match self.after == self.before {
+            true => format!("{polled} twice"),
+            false => format!("{polled} after offset {before}"),
+        }
     }
 
-    fn skip(&self) -> Option<Anomaly> {
-        let (before, after) = self.positions()?;
-        if after <= before + 1 {
+    fn skip(&self, logs: &Logs) -> Option<Anomaly> {
+        if self.after <= self.before + 1 {
             return None;
         }
-        let log = &self.logs.logs[self.log as usize];
-        let (_, skipped) = log.offsets.iter().nth(before + 1)?;
-        let (message, _) = skipped.first()?;
-        let message = &self.logs.messages[*message as usize];
-        let is_same_poll = self.previous.1 == self.next.1;
-        let mut operations = vec![self.previous.1, self.next.1];
-        operations.extend(message.acknowledged);
+        let (_, skipped) = self.log.offsets.iter().nth(self.before + 1)?;
+        let message = &logs.messages[skipped.first()?.0 as usize];
+        let skipped = marked(&message.text);
         Some(Anomaly {
-            code: if is_same_poll {
-                "kafka.int-poll-skip"
-            } else {
-                "kafka.poll-skip"
+            code: match self.polls[0] == self.polls[1] {
+                true => "kafka.int-poll-skip",
+                false => "kafka.poll-skip",
             },
-            sentence: format!(
-                "Client {} polled offset {} of log {} after offset {}, and skipped message {} in between.",
-                self.client(),
-                log.offset(Some(after)),
-                plain(&log.name),
-                log.offset(Some(before)),
-                marked(&message.text),
-            ),
+            sentence: format!("{}, and skipped message {skipped} in between.", self.described()),
             rule: "A client polls every message of a log that it has assigned to itself, in order.",
-            operations,
+            operations: self.polls.into_iter().chain(message.acknowledged).collect(),
         })
     }
 
     fn back(&self) -> Option<Anomaly> {
-        let (before, after) = self.positions()?;
-        if after > before {
-            return None;
-        }
-        let log = &self.logs.logs[self.log as usize];
-        let is_same_poll = self.previous.1 == self.next.1;
-        let offset = log.offset(Some(after));
-        let action = match after == before {
-            true => format!("polled offset {offset} of log {} twice", plain(&log.name)),
-            false => format!(
-                "polled offset {offset} of log {} after offset {}",
-                plain(&log.name),
-                log.offset(Some(before))
-            ),
-        };
-        Some(Anomaly {
-            code: if is_same_poll {
-                "kafka.int-nonmonotonic-poll"
-            } else {
-                "kafka.nonmonotonic-poll"
+        (self.after <= self.before).then(|| Anomaly {
+            code: match self.polls[0] == self.polls[1] {
+                true => "kafka.int-nonmonotonic-poll",
+                false => "kafka.nonmonotonic-poll",
             },
-            sentence: format!("Client {} {action}.", self.client()),
+            sentence: format!("{}.", self.described()),
             rule: "The offsets that a client polls grow, unless it assigns the log to itself again.",
-            operations: vec![self.previous.1, self.next.1],
+            operations: self.polls.to_vec(),
         })
     }
 }

@@ -8,6 +8,15 @@ use rustc_hash::FxHashMap;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
+const FUNCTIONS: &[&str] = &[
+    "send",
+    "poll",
+    "txn",
+    "assign",
+    "subscribe",
+    "crash",
+    "debug-topic-partitions",
+];
 /// What is wrong with an operation that does not belong to this workload.
 const PROBLEM: &str = "a send, poll or txn has to be a list of [\"send\", log, message] and [\"poll\"], and return [\"send\", log, \
                        [offset, message]] and [\"poll\", {log: [[offset, message], ...]}] in their places; an assign has to \
@@ -111,19 +120,7 @@ impl Logs {
     /// # Errors
     /// At the first operation that does not belong to this workload.
     pub fn read(history: &History) -> Result<Logs, CheckError> {
-        require_functions(
-            history,
-            "kafka",
-            &[
-                "send",
-                "poll",
-                "txn",
-                "assign",
-                "subscribe",
-                "crash",
-                "debug-topic-partitions",
-            ],
-        )?;
+        require_functions(history, "kafka", FUNCTIONS)?;
         let mut logs = Logs::default();
         for (number, operation) in (0u32..).zip(&history.operations) {
             let read = logs.read_operation(history, number, operation);
@@ -139,12 +136,17 @@ impl Logs {
         Ok(logs)
     }
 
+    pub fn messages_of(&self, log: &Log) -> impl Iterator<Item = &Message> {
+        log.messages
+            .iter()
+            .map(|message| &self.messages[*message as usize])
+    }
+
     /// Adds an operation; `None` if it does not belong to this workload.
     fn read_operation(&mut self, history: &History, number: u32, operation: &Operation) -> Option<()> {
         match (history.function_name(operation), operation.outcome) {
             ("send" | "poll" | "txn", _) => self.read_steps(history, number, operation),
-            ("assign", Outcome::Ok) => self.read_assign(history, number, operation, false),
-            ("subscribe", Outcome::Ok) => self.read_assign(history, number, operation, true),
+            ("assign" | "subscribe", Outcome::Ok) => self.read_assign(history, number, operation),
             _ => Some(()),
         }
     }
@@ -237,13 +239,8 @@ impl Logs {
         Some(())
     }
 
-    fn read_assign(
-        &mut self,
-        history: &History,
-        number: u32,
-        operation: &Operation,
-        is_subscription: bool,
-    ) -> Option<()> {
+    fn read_assign(&mut self, history: &History, number: u32, operation: &Operation) -> Option<()> {
+        let is_subscription = history.function_name(operation) == "subscribe";
         let (logs, position) = match json(history, operation.input) {
             Value::Array(names) => {
                 let position = match is_subscription {

@@ -2,7 +2,7 @@
 //! their revisions.
 
 use super::writes::{self, Writer, Writes};
-use super::{Found, Place, about_change, described, value};
+use super::{Found, Place, about_change, described, receiver, value};
 use crate::anomalies::Anomaly;
 use history::{History, Outcome, Value};
 use rustc_hash::FxHashMap;
@@ -128,19 +128,11 @@ impl Changes {
 
 /// An event that tells something else than the answer to the write, or than the event of another client.
 fn different(history: &History, change: &Change, event: u32) -> (Anomaly, Option<Place>) {
+    let (client, described) = (receiver(history, event), described(history, change));
     let event = &history.watch_events[event as usize];
-    let subscription = &history.subscriptions[event.subscription as usize];
-    let (client, described) = (history.subscriber(subscription), described(history, change));
-    let told = match event.value.is_null() {
-        true => "a deletion".to_owned(),
-        false => value(history, event.value),
-    };
+    let told = value(history, event.value);
     let source = match change.first_event {
-        Some(first) => {
-            let first = &history.watch_events[first as usize];
-            let other = &history.subscriptions[first.subscription as usize];
-            format!("client {} received {described}", history.subscriber(other))
-        }
+        Some(first) => format!("client {} received {described}", receiver(history, first)),
         None => format!("{described} was acknowledged"),
     };
     let sentence = format!(

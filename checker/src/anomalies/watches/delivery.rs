@@ -10,6 +10,7 @@ use super::{Found, Promised, about_change};
 use crate::groups::Groups;
 use history::{EventPromise, History, Note, Outcome, Phase, Subscription, Value, WatchEvent, WatchEventKind};
 use rustc_hash::{FxHashMap, FxHashSet};
+use sentences::Sentences;
 
 pub const MISSING: &str = "watch.missing-event";
 pub const RESUME_GAP: &str = "watch.resume-gap";
@@ -281,26 +282,20 @@ impl Pass<'_> {
         if before.is_some_and(|before| before.value == event.previous) {
             return;
         }
-        let (history, subscription) = (self.history, self.subscription);
-        self.add_with(OTHER_PREVIOUS, Some(EventPromise::Reliable), event, || {
-            sentences::other_previous(history, subscription, event, known)
+        self.add_with(OTHER_PREVIOUS, Some(EventPromise::Reliable), event, |sentences| {
+            sentences.other_previous(event, known)
         });
     }
 
     fn report_gaps(&mut self) {
         let is_ordered =
             self.promised.has(EventPromise::Ordered) || self.promised.has(EventPromise::OrderedByKey);
-        for Gap {
-            change,
-            event,
-            instead,
-        } in std::mem::take(&mut self.gaps)
-        {
-            let change = self.changes.get(change);
+        for gap in std::mem::take(&mut self.gaps) {
+            let change = self.changes.get(gap.change);
             if self.late.contains(&(change.revision, change.key)) {
                 continue;
             }
-            let event = &self.history.watch_events[event as usize];
+            let event = &self.history.watch_events[gap.event as usize];
             let (code, promise) = match event.kind {
                 WatchEventKind::Progress => (EARLY_PROGRESS, EventPromise::Bookmarkable),
                 // Without an order, it might still have come.
@@ -310,17 +305,13 @@ impl Pass<'_> {
                 }
                 _ => (MISSING, EventPromise::Reliable),
             };
-            let (history, subscription) = (self.history, self.subscription);
-            if let Some(instead) = instead {
-                let instead = self.changes.get(instead);
-                self.add_change(DIFFERENT, promise, change, event.event, || {
-                    sentences::other_change(history, subscription, change, instead)
-                });
-                continue;
-            }
-            self.add_change(code, promise, change, event.event, || {
-                sentences::gap(history, subscription, code, change, event)
-            });
+            let instead = gap.instead.map(|instead| self.changes.get(instead));
+            let code = if instead.is_some() { DIFFERENT } else { code };
+            let sentence = |sentences: Sentences<'_>| match instead {
+                Some(instead) => sentences.other_change(change, instead),
+                None => sentences.gap(code, change, event),
+            };
+            self.add_change(code, Some(promise), change, event.event, sentence);
         }
     }
 
@@ -349,19 +340,18 @@ impl Pass<'_> {
             if has_come || since_ns.saturating_add(due.within_ns) > end_ns {
                 continue;
             }
-            let (history, subscription) = (self.history, self.subscription);
-            let last = subscription.complete;
-            self.add_change(UNDELIVERED, EventPromise::Delivered, change, last, || {
-                sentences::undelivered(history, subscription, change)
+            let (promise, last) = (Some(EventPromise::Delivered), self.subscription.complete);
+            self.add_change(UNDELIVERED, promise, change, last, |sentences| {
+                sentences.undelivered(change)
             });
         }
     }
 
     /// Adds an anomaly of an event that came.
     fn add(&mut self, code: &'static str, promise: Option<EventPromise>, event: &WatchEvent) {
-        let (history, subscription, last) = (self.history, self.subscription, self.last);
-        self.add_with(code, promise, event, || {
-            sentences::event(history, subscription, code, event, last)
+        let last = self.last;
+        self.add_with(code, promise, event, |sentences| {
+            sentences.event(code, event, last)
         });
     }
 
@@ -370,44 +360,35 @@ impl Pass<'_> {
         code: &'static str,
         promise: Option<EventPromise>,
         event: &WatchEvent,
-        sentence: impl FnOnce() -> String,
+        sentence: impl FnOnce(Sentences<'_>) -> String,
     ) {
         let of_key = self.changes.of(Some(event.key));
         let index = self.changes.since(of_key, event.revision);
-        let Some(change) = of_key.get(index).map(|number| *self.changes.get(*number)) else {
-            return;
-        };
-        match promise {
-            Some(promise) => self.add_change(code, promise, &change, event.event, sentence),
-            None => self.push(code, sentences::OWN_KEYS, &change, event.event, sentence),
+        if let Some(change) = of_key.get(index).map(|number| self.changes.get(*number)) {
+            self.add_change(code, promise, change, event.event, sentence);
         }
     }
 
-    /// Adds an anomaly about a change, if the promise was given.
+    /// Adds an anomaly about a change, unless it breaks only a promise that was not given.
     fn add_change(
         &mut self,
         code: &'static str,
-        promise: EventPromise,
+        promise: Option<EventPromise>,
         change: &Change,
         event: u32,
-        sentence: impl FnOnce() -> String,
+        sentence: impl FnOnce(Sentences<'_>) -> String,
     ) {
-        if self.promised.has(promise) {
-            self.push(code, promise.rule(), change, event, sentence);
+        if promise.is_some_and(|promise| !self.promised.has(promise)) {
+            return;
         }
-    }
-
-    fn push(
-        &mut self,
-        code: &'static str,
-        rule: &'static str,
-        change: &Change,
-        event: u32,
-        sentence: impl FnOnce() -> String,
-    ) {
-        let (history, place) = (self.history, (self.number, event));
+        let rule = promise.map_or(sentences::OWN_KEYS, EventPromise::rule);
+        let (history, subscription, place) = (self.history, self.subscription, (self.number, event));
         self.found.add(code, || {
-            about_change(history, (code, rule), change, place, sentence())
+            let sentence = sentence(Sentences {
+                history,
+                subscription,
+            });
+            about_change(history, (code, rule), change, place, sentence)
         });
     }
 }

@@ -4,10 +4,12 @@
 //! highest revision that some client knew of. An operation that begins afterwards must not come before it.
 //! [`Anomaly`]s name the client that knew.
 
-use super::changes::{Change, Changes};
+use super::changes::Changes;
 use super::writes::{Writer, Writes};
-use super::{Found, client, described, key_name, value};
+use super::{Found, described_without_key, key_name, receiver, value};
 use crate::anomalies::Anomaly;
+use crate::proof::format::client;
+use history::text::capitalized;
 use history::{EventPromise, History, NEVER, Outcome, Value};
 use rustc_hash::FxHashMap;
 
@@ -172,7 +174,7 @@ impl<'a> Order<'a> {
         let operation = &self.history.operations[number as usize];
         let key = self.history.keys[operation.key as usize];
         let latest = self.changes.get(latest);
-        let (client, key) = (client(self.history, number), key_name(self.history, key));
+        let (client, key) = (client(self.history, operation), key_name(self.history, key));
         let result = match operation.output.is_null() {
             true => format!("found no value at {key}"),
             false => format!("read {} from {key}", value(self.history, operation.output)),
@@ -181,21 +183,16 @@ impl<'a> Order<'a> {
             "{} {result}, but began after {}, which follows {}.",
             capitalized(&client),
             self.knowledge(before),
-            self.described_without_key(latest)
+            described_without_key(self.history, latest)
         );
         let writer = latest.writer.filter(|writer| *writer != number);
         self.anomaly(STALE_READ, sentence, [Some(number), writer, operation_of(before)])
     }
 
-    fn described_without_key(&self, change: &Change) -> String {
-        let key = key_name(self.history, change.key);
-        described(self.history, change).replacen(&format!(" of {key}"), "", 1)
-    }
-
     fn too_early(&self, number: u32, revision: u64, before: Known) -> Anomaly {
         let sentence = format!(
             "The change that {} made has revision {revision}, but it began after {}.",
-            client(self.history, number),
+            client(self.history, &self.history.operations[number as usize]),
             self.knowledge(before)
         );
         self.anomaly(
@@ -210,13 +207,11 @@ impl<'a> Order<'a> {
         let revision = known.revision;
         match known.witness {
             Witness::Event(index) => {
-                let event = &self.history.watch_events[index as usize];
-                let subscription = &self.history.subscriptions[event.subscription as usize];
-                let client = self.history.subscriber(subscription);
+                let client = receiver(self.history, index);
                 format!("client {client} had received revision {revision}")
             }
             Witness::Operation(number) => {
-                let client = client(self.history, number);
+                let client = client(self.history, &self.history.operations[number as usize]);
                 format!("{client} had seen revision {revision}")
             }
             Witness::Nothing => format!("revision {revision}"),
@@ -238,10 +233,6 @@ fn operation_of(known: Known) -> Option<u32> {
         Witness::Operation(number) => Some(number),
         Witness::Event(_) | Witness::Nothing => None,
     }
-}
-
-fn capitalized(client: &str) -> String {
-    client.replacen("client", "Client", 1)
 }
 
 enum Moment {

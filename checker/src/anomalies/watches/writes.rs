@@ -1,7 +1,7 @@
 //! The operations that change keys. Each value is written once to a key, so an event shows its write.
 
 use super::changes::{Change, Changes};
-use super::{Found, about_change, described};
+use super::{Found, about_change, described, receiver};
 use crate::anomalies::json;
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::FxHashMap;
@@ -19,6 +19,7 @@ pub enum Writer {
     Several,
 }
 
+#[derive(Default)]
 pub struct Writes {
     by_value: FxHashMap<(Value, Value), Writer>,
     /// Deletions of a key that may have taken effect, in the order of their invocations.
@@ -27,10 +28,7 @@ pub struct Writes {
 
 impl Writes {
     pub fn new(history: &History) -> Writes {
-        let mut writes = Writes {
-            by_value: FxHashMap::default(),
-            deletions: FxHashMap::default(),
-        };
+        let mut writes = Writes::default();
         for (number, operation) in (0u32..).zip(&history.operations) {
             for (key, value) in changed(history, operation) {
                 if value.is_null() {
@@ -89,18 +87,14 @@ pub fn changed(history: &History, operation: &Operation) -> Vec<(Value, Value)> 
 /// Finds events about changes that no client made, or only later.
 pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut Found) {
     for change in &changes.all {
-        let Some(event) = change.first_event else { continue };
-        let event = &history.watch_events[event as usize];
+        let Some(index) = change.first_event else { continue };
+        let event = &history.watch_events[index as usize];
         let Some(problem) = problem(history, writes, change, event.event) else {
             continue;
         };
         found.add(UNWRITTEN, || {
-            let subscription = &history.subscriptions[event.subscription as usize];
-            let client = history.subscriber(subscription);
-            let sentence = format!(
-                "Client {client} received {}, but {problem}.",
-                described(history, change)
-            );
+            let (client, described) = (receiver(history, index), described(history, change));
+            let sentence = format!("Client {client} received {described}, but {problem}.");
             let place = (event.subscription, event.event);
             about_change(history, (UNWRITTEN, RULE), change, place, sentence)
         });
