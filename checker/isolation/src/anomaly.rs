@@ -93,24 +93,24 @@ pub enum Part {
 }
 
 impl Sentence {
-    pub(crate) fn text(mut self, text: &str) -> Sentence {
-        self.0.push(Part::Text(text.to_owned()));
-        self
+    /// Fills the places of a text, such as `{key}`, with the parts of these names. The text is a
+    /// literal, so that nothing from the system under test is taken for a place.
+    pub(crate) fn new(text: &'static str, parts: &[(&str, Part)]) -> Sentence {
+        let mut sentence = Vec::new();
+        // Every second piece is between braces.
+        for (index, piece) in text.split(['{', '}']).enumerate() {
+            if index % 2 == 1 {
+                let named = parts.iter().find(|(name, _)| *name == piece);
+                sentence.push(named.expect("every place has a part").1.clone());
+            } else if !piece.is_empty() {
+                sentence.push(Part::Text(piece.to_owned()));
+            }
+        }
+        Sentence(sentence)
     }
 
-    pub(crate) fn transaction(mut self, number: u32) -> Sentence {
-        self.0.push(Part::Transaction(number));
-        self
-    }
-
-    pub(crate) fn key(mut self, key: &str) -> Sentence {
-        self.0.push(Part::Key(key.to_owned()));
-        self
-    }
-
-    pub(crate) fn value(mut self, value: &str) -> Sentence {
-        self.0.push(Part::Value(value.to_owned()));
-        self
+    pub(crate) fn text(self, text: &'static str) -> Sentence {
+        self.then(Sentence::new(text, &[]))
     }
 
     /// Adds another sentence or clause.

@@ -2,7 +2,7 @@
 //!
 //! `A did not see B's append of 5 to x, so it came before B; yet B completed before A began.`
 
-use crate::anomaly::{Anomaly, Edge, Sentence};
+use crate::anomaly::{Anomaly, Edge, Part, Sentence};
 use crate::link::Link;
 use crate::name::{lost_update, members, name};
 use crate::record::Record;
@@ -18,17 +18,18 @@ pub(crate) fn anomaly(
     level: Level,
     cycle: &[Link<'_>],
 ) -> Anomaly {
-    let name = name(transactions, cycle);
     let words = Words {
         data: transactions.data,
     };
     let mut numbers = members(cycle);
-    numbers.extend(missing_readers(transactions, seen, &numbers));
+    let records = Record::all(transactions, &numbers);
+    let name = name(transactions.data, &records, cycle);
+    numbers.extend(missing_readers(&records, seen));
     numbers.sort_unstable();
     Anomaly {
         name,
         level,
-        sentence: special(transactions, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
+        sentence: special(transactions, &records, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
         transactions: numbers,
         edges: cycle.iter().map(|link| words.edge(link)).collect(),
         others: 0,
@@ -37,9 +38,7 @@ pub(crate) fn anomaly(
 
 /// For each transaction of unknown outcome whose writes none of the others read, one that did. It
 /// shows that the transaction has committed.
-fn missing_readers(transactions: &Transactions<'_>, seen: &FxHashMap<u32, u32>, numbers: &[u32]) -> Vec<u32> {
-    let record = |number: &u32| Record::new(transactions, *number);
-    let members: Vec<Record<'_>> = numbers.iter().filter_map(record).collect();
+fn missing_readers(members: &[Record<'_>], seen: &FxHashMap<u32, u32>) -> Vec<u32> {
     let is_read = |writer: &Record<'_>| {
         let steps = members.iter().flat_map(|member| &member.steps);
         let mut reads = steps.filter(|step| !step.is_write);
@@ -60,52 +59,53 @@ fn missing_readers(transactions: &Transactions<'_>, seen: &FxHashMap<u32, u32>, 
 }
 
 /// A sentence for cycles that have a simpler explanation than their edges.
-fn special(transactions: &Transactions<'_>, name: &str, cycle: &[Link<'_>]) -> Option<Sentence> {
-    let numbers = members(cycle);
-    let records: Vec<Record<'_>> = numbers
-        .iter()
-        .filter_map(|number| Record::new(transactions, *number))
-        .collect();
+fn special(
+    transactions: &Transactions<'_>,
+    records: &[Record<'_>],
+    name: &str,
+    cycle: &[Link<'_>],
+) -> Option<Sentence> {
     match name {
         "lost-update" => cycle.iter().find_map(|link| {
-            let one = records.iter().find(|member| member.number == link.from)?;
-            let other = records.iter().find(|member| member.number == link.to)?;
-            let key = lost_update(one, other)?;
+            let key = lost_update(records, link)?;
             let (first, second) = (link.from.min(link.to), link.from.max(link.to));
+            let mut pair = Link::new(first, second, link.kind);
+            pair.key = key;
             let [earlier, later] = [first, second].map(|number| transactions.operation(number));
-            if earlier.precedes(later) {
+            Some(match earlier.precedes(later) {
                 // No race explains this, but a crash between the two does.
-                return Some(
-                    Sentence::default()
-                        .key(key)
-                        .text(" lost what ")
-                        .transaction(first)
-                        .text(" had written: ")
-                        .transaction(second)
-                        .text(" began later, but found the state before it."),
-                );
-            }
-            Some(
-                Sentence::default()
-                    .transaction(first)
-                    .text(" and ")
-                    .transaction(second)
-                    .text(" both changed ")
-                    .key(key)
-                    .text(" after reading the same state of it, so one update was lost."),
-            )
+                true => about(&pair, LOST_LATER),
+                false => about(&pair, LOST_IN_RACE),
+            })
         }),
-        "cyclic-versions" => {
-            let key = cycle.iter().find(|link| !link.key.is_empty())?.key;
-            Some(
-                Sentence::default()
-                    .text("An old value of ")
-                    .key(key)
-                    .text(" came back after a newer one was read, but each was written only once."),
-            )
-        }
+        "cyclic-versions" => Some(about(cycle.iter().find(|link| !link.key.is_empty())?, CAME_BACK)),
         _ => None,
     }
+}
+
+const LOST_LATER: &str =
+    "{key} lost what {from} had written: {to} began later, but found the state before it.";
+const LOST_IN_RACE: &str =
+    "{from} and {to} both changed {key} after reading the same state of it, so one update was lost.";
+const CAME_BACK: &str =
+    "An old value of {key} came back after a newer one was read, but each was written only once.";
+
+/// Fills the places of a text with the fields of a link.
+fn about(link: &Link<'_>, text: &'static str) -> Sentence {
+    let replaced = if link.replaced.is_empty() {
+        "null"
+    } else {
+        link.replaced
+    };
+    let parts = [
+        ("from", Part::Transaction(link.from)),
+        ("to", Part::Transaction(link.to)),
+        ("witness", Part::Transaction(link.witness)),
+        ("key", Part::Key(link.key.to_owned())),
+        ("value", Part::Value(link.value.to_owned())),
+        ("replaced", Part::Value(replaced.to_owned())),
+    ];
+    Sentence::new(text, &parts)
 }
 
 /// Words for what transactions do with their data.
@@ -115,18 +115,12 @@ struct Words {
 
 impl Words {
     fn edge(&self, link: &Link<'_>) -> Edge {
-        let verb = match link.kind {
-            EdgeKind::Process | EdgeKind::RealTime => " comes before ",
-            _ => " must come before ",
+        let order = match link.kind {
+            EdgeKind::Process | EdgeKind::RealTime => "{from} comes before {to}: ",
+            _ => "{from} must come before {to}: ",
         };
-        let sentence = Sentence::default()
-            .transaction(link.from)
-            .text(verb)
-            .transaction(link.to)
-            .text(": ")
-            .then(self.clause(link))
-            .then(self.because(link))
-            .text(".");
+        let reason = self.clause(link).then(self.because(link));
+        let sentence = about(link, order).then(reason).text(".");
         let has_key = !link.key.is_empty();
         Edge {
             from: link.from,
@@ -140,81 +134,31 @@ impl Words {
 
     /// What happened between two transactions.
     fn clause(&self, link: &Link<'_>) -> Sentence {
-        let (from, to) = (link.from, link.to);
-        let clause = Sentence::default();
-        match (link.kind, self.data) {
-            (EdgeKind::RealTime, _) => clause
-                .transaction(from)
-                .text(" completed before ")
-                .transaction(to)
-                .text(" began"),
-            (EdgeKind::Process, _) => clause
-                .text("one process ran ")
-                .transaction(from)
-                .text(" and then ")
-                .transaction(to),
-            (EdgeKind::Read, DataType::Lists) => clause
-                .transaction(to)
-                .text(" saw ")
-                .transaction(from)
-                .text("'s append of ")
-                .value(link.value)
-                .text(" to ")
-                .key(link.key),
-            (EdgeKind::Read, DataType::Registers) => clause
-                .transaction(to)
-                .text(" read ")
-                .value(link.value)
-                .text(" from ")
-                .key(link.key)
-                .text(", which ")
-                .transaction(from)
-                .text(" wrote"),
-            (EdgeKind::Overwritten, DataType::Lists) => clause
-                .transaction(from)
-                .text(" did not see ")
-                .transaction(to)
-                .text("'s append of ")
-                .value(link.value)
-                .text(" to ")
-                .key(link.key),
-            (EdgeKind::Overwritten, DataType::Registers) => clause
-                .transaction(from)
-                .text(" read ")
-                .value(if link.replaced.is_empty() {
-                    "null"
-                } else {
-                    link.replaced
-                })
-                .text(" from ")
-                .key(link.key)
-                .text(" and not ")
-                .transaction(to)
-                .text("'s ")
-                .value(link.value),
-            (EdgeKind::Written, data) => clause
-                .transaction(from)
-                .text("'s ")
-                .value(link.replaced)
-                .text(" came before ")
-                .transaction(to)
-                .text("'s ")
-                .value(link.value)
-                .text(match data {
-                    DataType::Lists => " in list ",
-                    DataType::Registers => " in register ",
-                })
-                .key(link.key),
-        }
+        let text = match (link.kind, self.data) {
+            (EdgeKind::RealTime, _) => "{from} completed before {to} began",
+            (EdgeKind::Process, _) => "one process ran {from} and then {to}",
+            (EdgeKind::Read, DataType::Lists) => "{to} saw {from}'s append of {value} to {key}",
+            (EdgeKind::Read, DataType::Registers) => "{to} read {value} from {key}, which {from} wrote",
+            (EdgeKind::Overwritten, DataType::Lists) => {
+                "{from} did not see {to}'s append of {value} to {key}"
+            }
+            (EdgeKind::Overwritten, DataType::Registers) => {
+                "{from} read {replaced} from {key} and not {to}'s {value}"
+            }
+            (EdgeKind::Written, DataType::Lists) => {
+                "{from}'s {replaced} came before {to}'s {value} in list {key}"
+            }
+            (EdgeKind::Written, DataType::Registers) => {
+                "{from}'s {replaced} came before {to}'s {value} in register {key}"
+            }
+        };
+        about(link, text)
     }
 
     /// What the order of two writes rests on. Empty if none matters, or if it is obvious.
     fn because(&self, link: &Link<'_>) -> Sentence {
         if link.witness != NONE {
-            return Sentence::default()
-                .text(", as ")
-                .transaction(link.witness)
-                .text(" read");
+            return about(link, ", as {witness} read");
         }
         let mut sentence = Sentence::default();
         for (index, reason) in link.grounds().into_iter().enumerate() {
@@ -237,30 +181,21 @@ impl Words {
         };
         let sentence = self
             .clause(first)
-            .text(", so ")
-            .transaction(first.from)
-            .text(" came before ")
-            .transaction(first.to)
-            .text("; yet ");
+            .then(about(first, ", so {from} came before {to}; yet "));
         let others: Vec<&Link<'_>> = cycle.iter().filter(|link| !std::ptr::eq(*link, first)).collect();
         if let [other] = others.as_slice() {
             return sentence.then(self.clause(other)).text(".");
         }
-        let mut sentence = sentence
-            .transaction(first.to)
-            .text(" came before ")
-            .transaction(first.from)
-            .text(" by way of ");
+        let mut sentence = sentence.then(about(first, "{to} came before {from} by way of "));
         // The others begin with the edge that leaves `first.to`, wherever the cycle was cut.
-        let mut between: Vec<u32> = others.iter().map(|link| link.from).collect();
-        between.retain(|number| *number != first.to);
-        for (index, number) in between.iter().enumerate() {
-            let joined = match index {
-                0 => "",
-                _ if index + 1 == between.len() => " and ",
-                _ => ", ",
+        let between: Vec<&Link<'_>> = others.into_iter().filter(|link| link.from != first.to).collect();
+        for (index, link) in between.iter().enumerate() {
+            let text = match index {
+                0 => "{from}",
+                _ if index + 1 == between.len() => " and {from}",
+                _ => ", {from}",
             };
-            sentence = sentence.text(joined).transaction(*number);
+            sentence = sentence.then(about(link, text));
         }
         sentence.text(".")
     }

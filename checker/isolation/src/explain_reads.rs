@@ -1,7 +1,7 @@
 //! Explains the anomalies that single reads show, from the texts of the transactions.
 
 use crate::DataType;
-use crate::anomaly::{Anomaly, Sentence};
+use crate::anomaly::{Anomaly, Part, Sentence};
 use crate::direct::{Finding, Kind};
 use crate::record::{Record, RecordStep};
 use crate::transactions::{NONE, OtherList, Seen, Step, Transactions};
@@ -79,14 +79,17 @@ impl<'h> Reading<'_, 'h> {
         self.steps(record).filter(|step| step.is_write)
     }
 
-    /// `A read 5 from x`
-    fn read(&self, value: &str, key: &str) -> Sentence {
-        Sentence::default()
-            .transaction(self.reader.number)
-            .text(" read ")
-            .value(value)
-            .text(" from ")
-            .key(key)
+    /// Fills the places `{reader}`, `{other}` and `{key}` of a text, and `{0}` and `{1}` with values.
+    fn sentence(&self, text: &'static str, key: &str, values: &[&str]) -> Sentence {
+        let other = self.other.as_ref().map_or(NONE, |other| other.number);
+        let mut parts = vec![
+            ("reader", Part::Transaction(self.reader.number)),
+            ("other", Part::Transaction(other)),
+            ("key", Part::Key(key.to_owned())),
+        ];
+        let values = values.iter().map(|value| Part::Value((*value).to_owned()));
+        parts.extend(["0", "1"].into_iter().zip(values));
+        Sentence::new(text, &parts)
     }
 
     fn unwritten(&self) -> Option<Sentence> {
@@ -98,7 +101,8 @@ impl<'h> Reading<'_, 'h> {
                 _ => None,
             })?;
         let value = step.values.get(index)?;
-        Some(self.read(value, step.key).text(", but nobody wrote it."))
+        let text = "{reader} read {0} from {key}, but nobody wrote it.";
+        Some(self.sentence(text, step.key, &[value]))
     }
 
     /// The index of the first element that nobody wrote.
@@ -123,8 +127,8 @@ impl<'h> Reading<'_, 'h> {
             let (_, value) = values.find(|(index, value)| read.values[..*index].contains(value))?;
             Some((*value, read.key))
         })?;
-        let sentence = self.read(value, key);
-        Some(sentence.text(" twice: one append took effect more than once."))
+        let text = "{reader} read {0} from {key} twice: one append took effect more than once.";
+        Some(self.sentence(text, key, &[value]))
     }
 
     fn aborted(&self) -> Option<Sentence> {
@@ -135,28 +139,15 @@ impl<'h> Reading<'_, 'h> {
             let value = values.find(|value| writer.has_written(read.key, value))?;
             Some((*value, read.key))
         })?;
-        let sentence = self
-            .read(value, key)
-            .text(", which ")
-            .transaction(writer.number)
-            .text(" had written, but that transaction failed.");
-        has_failed.then_some(sentence)
+        let text = "{reader} read {0} from {key}, which {other} had written, but that transaction failed.";
+        has_failed.then(|| self.sentence(text, key, &[value]))
     }
 
     fn dirty_update(&self) -> Option<Sentence> {
         let failed = self.other.as_ref()?;
         let (later, earlier) = (self.writes(&self.reader).next()?, self.writes(failed).next()?);
-        let sentence = Sentence::default()
-            .transaction(self.reader.number)
-            .text(" appended ")
-            .value(later.values[0])
-            .text(" to ")
-            .key(later.key)
-            .text(" after ")
-            .transaction(failed.number)
-            .text("'s ")
-            .value(earlier.values[0])
-            .text(", but that transaction failed.");
+        let text = "{reader} appended {0} to {key} after {other}'s {1}, but that transaction failed.";
+        let sentence = self.sentence(text, later.key, &[later.values[0], earlier.values[0]]);
         (failed.operation.outcome == Outcome::Fail).then_some(sentence)
     }
 
@@ -168,14 +159,8 @@ impl<'h> Reading<'_, 'h> {
             let index = writes.iter().position(|write| write.values == [*value])?;
             Some((*value, *writes.get(index + 1)?))
         })?;
-        let sentence = self
-            .read(value, later.key)
-            .text(" before ")
-            .transaction(writer.number)
-            .text(" had also written ")
-            .value(later.values[0])
-            .text(", so it saw that transaction halfway.");
-        Some(sentence)
+        let text = "{reader} read {0} from {key} before {other} had also written {1}, so it saw that transaction halfway.";
+        Some(self.sentence(text, later.key, &[value, later.values[0]]))
     }
 
     fn future(&self) -> Option<Sentence> {
@@ -185,7 +170,8 @@ impl<'h> Reading<'_, 'h> {
             let write = later.find(|write| !read.is_write && read.values.contains(&write.values[0]))?;
             Some((write.values[0], read.key))
         })?;
-        Some(self.read(value, key).text(" before it wrote that itself."))
+        let text = "{reader} read {0} from {key} before it wrote that itself.";
+        Some(self.sentence(text, key, &[value]))
     }
 
     fn incompatible(&self) -> Option<Sentence> {
@@ -197,14 +183,9 @@ impl<'h> Reading<'_, 'h> {
             let two = others.find(|two| !is_beginning(one, two) && !is_beginning(two, one))?;
             Some((one, two))
         })?;
-        let sentence = self
-            .read(&shown(one, DataType::Lists), one.key)
-            .text(", but ")
-            .transaction(other.number)
-            .text(" read ")
-            .value(&shown(two, DataType::Lists))
-            .text(": neither begins with the other.");
-        Some(sentence)
+        let text = "{reader} read {0} from {key}, but {other} read {1}: neither begins with the other.";
+        let [first, second] = [one, two].map(|read| shown(read, DataType::Lists));
+        Some(self.sentence(text, one.key, &[&first, &second]))
     }
 
     /// A read that contradicts what the transaction itself has read and written before.
@@ -221,18 +202,15 @@ impl<'h> Reading<'_, 'h> {
             if let (false, Some((elements, is_end))) = (step.is_write, &expected)
                 && (!step.values.ends_with(elements) || !is_end && step.values.len() > elements.len())
             {
-                let own = elements.join(",");
-                let sentence = self.read(&shown(step, data), step.key);
-                return Some(match (data, is_end) {
-                    (DataType::Lists, true) => sentence.text(" right after it had appended ").value(&own),
-                    (DataType::Lists, false) => sentence
-                        .text(", but its own steps before had left ")
-                        .value(&format!("[{own}]")),
-                    (DataType::Registers, _) => sentence
-                        .text(", but its own steps before had left ")
-                        .value(if own.is_empty() { "null" } else { &own }),
-                })
-                .map(|sentence| sentence.text("."));
+                let left = "{reader} read {0} from {key}, but its own steps before had left {1}.";
+                let appended = "{reader} read {0} from {key} right after it had appended {1}.";
+                let (text, own) = match (data, is_end, elements.join(",")) {
+                    (DataType::Lists, true, own) => (appended, own),
+                    (DataType::Lists, false, own) => (left, format!("[{own}]")),
+                    (DataType::Registers, _, own) if own.is_empty() => (left, "null".to_owned()),
+                    (DataType::Registers, _, own) => (left, own),
+                };
+                return Some(self.sentence(text, step.key, &[&shown(step, data), &own]));
             }
             expected = Some((step.values.clone(), false));
         }

@@ -9,8 +9,8 @@
 //! content had been read.
 
 use crate::DataType;
-use crate::anomaly::Sentence;
-use crate::record::Record;
+use crate::anomaly::{Part, Sentence};
+use crate::record::{Record, RecordStep};
 use crate::transactions::{NONE, Seen, Step, Transactions, Write};
 use history::text::counted;
 use history::timeline::{CATCH_UP_NS, phases, settled_ns};
@@ -277,11 +277,9 @@ fn describe(transactions: &Transactions<'_>, group: &[Missing]) -> Option<Loss> 
         .iter()
         .position(|step| *step == Step::Write(first.write));
     let step = &record.steps[index?];
-    let (key, value) = (step.key, *step.values.first()?);
-    let writes: usize = group.iter().map(|missing| missing.count).sum();
     let sentence = match first.shown_to {
-        None => lost(transactions, first, write.key, group.len(), writes, key, value)?,
-        Some(shown_to) => differing(transactions, first, shown_to, group.len(), key, value),
+        None => lost(transactions, group, step)?,
+        Some(shown_to) => differing(transactions, group, shown_to, step),
     };
     let mut members: Vec<u32> = [write.transaction, first.reader]
         .into_iter()
@@ -298,79 +296,68 @@ fn describe(transactions: &Transactions<'_>, group: &[Missing]) -> Option<Loss> 
 }
 
 /// `10 lists lost 12 acknowledged appends: in the end, x no longer had 5, for example.`
-fn lost(
-    transactions: &Transactions<'_>,
-    first: &Missing,
-    key_number: u32,
-    keys: usize,
-    writes: usize,
-    key: &str,
-    value: &str,
-) -> Option<Sentence> {
-    let (noun, write) = match transactions.data {
+fn lost(transactions: &Transactions<'_>, group: &[Missing], write: &RecordStep<'_>) -> Option<Sentence> {
+    let (noun, write_noun) = nouns(transactions.data);
+    let key = Part::Key(write.key.to_owned());
+    let (keys, key) = match group.len() {
+        1 => (key, Part::Text("it".to_owned())),
+        keys => (Part::Text(counted(keys, noun)), key),
+    };
+    let writes: usize = group.iter().map(|missing| missing.count).sum();
+    let mut parts = vec![
+        ("keys", keys),
+        ("writes", Part::Text(counted(writes, write_noun))),
+        ("key", key),
+        ("value", Part::Value(write.values[0].to_owned())),
+    ];
+    let text = match transactions.data {
+        DataType::Lists => "{keys} lost {writes}: in the end, {key} did not have {value}",
+        DataType::Registers => {
+            let reader = Record::new(transactions, group[0].reader)?;
+            let mut steps = reader.steps.iter().rev();
+            let read = steps.find(|step| !step.is_write && step.key_number == write.key_number)?;
+            let held = read.values.first().copied().unwrap_or("null");
+            parts.push(("held", Part::Value(held.to_owned())));
+            "{keys} lost {writes}: in the end, {key} held {held} and not {value}"
+        }
+    };
+    Some(Sentence::new(text, &parts).text(if writes > 1 { ", for example." } else { "." }))
+}
+
+/// The nouns for a key and for a write.
+fn nouns(data: DataType) -> (&'static str, &'static str) {
+    match data {
         DataType::Lists => ("list", "acknowledged append"),
         DataType::Registers => ("register", "acknowledged write"),
-    };
-    let sentence = match keys {
-        1 => Sentence::default().key(key),
-        _ => Sentence::default().text(&counted(keys, noun)),
-    };
-    let an_example = if writes > 1 { ", for example" } else { "" };
-    let sentence = sentence.text(&format!(" lost {}: in the end, ", counted(writes, write)));
-    let sentence = match keys {
-        1 => sentence.text("it"),
-        _ => sentence.key(key),
-    };
-    Some(match transactions.data {
-        DataType::Lists => sentence
-            .text(" did not have ")
-            .value(value)
-            .text(&format!("{an_example}.")),
-        DataType::Registers => {
-            let reader = Record::new(transactions, first.reader)?;
-            let mut steps = reader.steps.iter().rev();
-            let read = steps.find(|step| !step.is_write && step.key_number == key_number)?;
-            let held = read.values.first().copied().unwrap_or("null");
-            sentence
-                .text(" held ")
-                .value(held)
-                .text(" and not ")
-                .value(value)
-                .text(&format!("{an_example}."))
-        }
-    })
+    }
 }
 
 /// `Nodes differ for good: in the end, n1 had 5 in x, and n2 did not.`
 fn differing(
     transactions: &Transactions<'_>,
-    first: &Missing,
+    group: &[Missing],
     shown_to: u32,
-    keys: usize,
-    key: &str,
-    value: &str,
+    write: &RecordStep<'_>,
 ) -> Sentence {
     let node = |reader: u32, unknown: &str| {
         let node = transactions.history.node_name(transactions.operation(reader));
-        node.map_or_else(|| unknown.to_owned(), |node| history::text::visible(node, 40))
+        Part::Text(history::text::visible(node.unwrap_or(unknown), 40))
     };
-    let (in_keys, an_example) = match (keys, transactions.data) {
-        (1, _) => (String::new(), ""),
-        (_, DataType::Lists) => (format!(" in {}", counted(keys, "list")), ", for example"),
-        (_, DataType::Registers) => (format!(" in {}", counted(keys, "register")), ", for example"),
+    let (noun, _) = nouns(transactions.data);
+    let parts = [
+        ("keys", Part::Text(counted(group.len(), noun))),
+        ("one", node(shown_to, "one read")),
+        ("other", node(group[0].reader, "another")),
+        ("key", Part::Key(write.key.to_owned())),
+        ("value", Part::Value(write.values[0].to_owned())),
+    ];
+    let text = match group.len() {
+        1 => "Nodes differ for good: in the end, {one} had {value} in {key}, and {other} did not.",
+        _ => {
+            "Nodes differ for good in {keys}: in the end, {one} had {value} in {key}, for example, and {other} did not."
+        }
     };
-    Sentence::default()
-        .text(&format!(
-            "Nodes differ for good{in_keys}: in the end, {} had ",
-            node(shown_to, "one read")
-        ))
-        .value(value)
-        .text(" in ")
-        .key(key)
-        .text(&format!(
-            "{an_example}, and {} did not.",
-            node(first.reader, "another")
-        ))
+    Sentence::new(text, &parts)
 }
 
 #[cfg(test)]

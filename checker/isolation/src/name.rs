@@ -2,26 +2,16 @@
 
 use crate::link::Link;
 use crate::record::Record;
-use crate::transactions::{NONE, Transactions};
+use crate::transactions::NONE;
 use crate::{DataType, EdgeKind};
 use history::Outcome;
 
-/// Names a cycle by its kinds of edges and by what its transactions did.
-pub(crate) fn name(transactions: &Transactions<'_>, cycle: &[Link<'_>]) -> &'static str {
-    let members = members(cycle);
-    let records: Vec<Record<'_>> = members
-        .iter()
-        .filter_map(|number| Record::new(transactions, *number))
-        .collect();
-    if transactions.data == DataType::Registers && has_cyclic_versions(&records) {
+/// Names a cycle by its kinds of edges and by what its transactions, the `records`, did.
+pub(crate) fn name(data: DataType, records: &[Record<'_>], cycle: &[Link<'_>]) -> &'static str {
+    if data == DataType::Registers && has_cyclic_versions(records) {
         return "cyclic-versions";
     }
-    let member = |number: u32| records.iter().find(|member| member.number == number);
-    let is_lost = |link: &Link<'_>| match (member(link.from), member(link.to)) {
-        (Some(one), Some(other)) => lost_update(one, other).is_some(),
-        _ => false,
-    };
-    if has(cycle, EdgeKind::Overwritten) && cycle.iter().any(is_lost) {
+    if has(cycle, EdgeKind::Overwritten) && cycle.iter().any(|link| lost_update(records, link).is_some()) {
         return "lost-update";
     }
     let all: Vec<&Link<'_>> = cycle.iter().flat_map(Link::all).collect();
@@ -70,8 +60,10 @@ fn names(cycle: &[Link<'_>]) -> [&'static str; 3] {
     }
 }
 
-/// The key that two transactions both changed after they had read the same state of it.
-pub(crate) fn lost_update<'h>(one: &Record<'h>, other: &Record<'h>) -> Option<&'h str> {
+/// The key that both transactions of a link changed after they had read the same state of it.
+pub(crate) fn lost_update<'h>(records: &[Record<'h>], link: &Link<'_>) -> Option<&'h str> {
+    let record = |number: u32| records.iter().find(|record| record.number == number);
+    let (one, other) = (record(link.from)?, record(link.to)?);
     let has_written =
         |record: &Record<'h>, key: &str| record.steps.iter().any(|step| step.is_write && step.key == key);
     let mut reads = one.reads();

@@ -72,6 +72,12 @@ impl<'h> Record<'h> {
         })
     }
 
+    /// Reads several transactions.
+    pub fn all(transactions: &Transactions<'h>, numbers: &[u32]) -> Vec<Record<'h>> {
+        let records = numbers.iter().map(|number| Record::new(transactions, *number));
+        records.flatten().collect()
+    }
+
     /// The reads of keys that the transaction had not written itself.
     pub fn reads(&self) -> impl Iterator<Item = &RecordStep<'h>> {
         let steps = self.steps.iter().enumerate();
