@@ -55,53 +55,6 @@ pub(crate) enum Order {
     RealTime,
 }
 
-/// Each level with its names: first that of Elle, then others.
-static NAMES: [(Level, &[&str]); 13] = [
-    (Level::ReadUncommitted, &["read-uncommitted", "ru", "pl-1"]),
-    (
-        Level::SessionReadUncommitted,
-        &["strong-session-read-uncommitted", "strong-session-pl-1"],
-    ),
-    (
-        Level::StrongReadUncommitted,
-        &["strong-read-uncommitted", "strong-pl-1"],
-    ),
-    (Level::ReadCommitted, &["read-committed", "rc", "pl-2"]),
-    (
-        Level::SessionReadCommitted,
-        &["strong-session-read-committed", "strong-session-pl-2"],
-    ),
-    (
-        Level::StrongReadCommitted,
-        &["strong-read-committed", "strong-pl-2"],
-    ),
-    (
-        Level::SnapshotIsolation,
-        &["snapshot-isolation", "si", "snapshot", "pl-si"],
-    ),
-    (
-        Level::SessionSnapshotIsolation,
-        &["strong-session-snapshot-isolation", "strong-session-si"],
-    ),
-    (
-        Level::StrongSnapshotIsolation,
-        &["strong-snapshot-isolation", "strong-si"],
-    ),
-    (Level::RepeatableRead, &["repeatable-read", "rr", "pl-2.99"]),
-    (
-        Level::Serializable,
-        &["serializable", "ser", "pl-3", "conflict-serializable"],
-    ),
-    (
-        Level::SessionSerializable,
-        &["strong-session-serializable", "session-serializable"],
-    ),
-    (
-        Level::StrictSerializable,
-        &["strict-serializable", "strong-serializable", "strict", "pl-ss"],
-    ),
-];
-
 /// Names of a product, and its levels by their names there.
 type ProductLevels = (&'static [&'static str], &'static [(&'static str, Level)]);
 
@@ -205,7 +158,26 @@ impl Level {
 
     /// Name of the level, as in Elle.
     pub fn name(self) -> &'static str {
-        NAMES[self as usize].1[0]
+        self.names()[0]
+    }
+
+    /// The name in Elle, followed by others.
+    fn names(self) -> &'static [&'static str] {
+        match self {
+            Level::ReadUncommitted => &["read-uncommitted", "ru", "pl-1"],
+            Level::SessionReadUncommitted => &["strong-session-read-uncommitted", "strong-session-pl-1"],
+            Level::StrongReadUncommitted => &["strong-read-uncommitted", "strong-pl-1"],
+            Level::ReadCommitted => &["read-committed", "rc", "pl-2"],
+            Level::SessionReadCommitted => &["strong-session-read-committed", "strong-session-pl-2"],
+            Level::StrongReadCommitted => &["strong-read-committed", "strong-pl-2"],
+            Level::SnapshotIsolation => &["snapshot-isolation", "si", "snapshot", "pl-si"],
+            Level::SessionSnapshotIsolation => &["strong-session-snapshot-isolation", "strong-session-si"],
+            Level::StrongSnapshotIsolation => &["strong-snapshot-isolation", "strong-si"],
+            Level::RepeatableRead => &["repeatable-read", "rr", "pl-2.99"],
+            Level::Serializable => &["serializable", "ser", "pl-3", "conflict-serializable"],
+            Level::SessionSerializable => &["strong-session-serializable", "session-serializable"],
+            Level::StrictSerializable => &["strict-serializable", "strong-serializable", "strict", "pl-ss"],
+        }
     }
 
     /// Names that products have for levels: `postgres:repeatable-read`, with the level that each
@@ -233,8 +205,8 @@ impl Level {
                 .find(|(known, _)| *known == name)
                 .map(|(_, level)| *level);
         }
-        let found = NAMES.iter().find(|(_, names)| names.contains(&name.as_str()));
-        found.map(|(level, _)| *level)
+        let has_name = |level: &Level| level.names().contains(&name.as_str());
+        Level::ALL.into_iter().find(has_name)
     }
 
     /// Whether a transaction sees everything that had been committed before it began.
@@ -242,38 +214,29 @@ impl Level {
         self.order() == Order::RealTime
     }
 
-    pub(crate) fn base(self) -> Base {
+    fn definition(self) -> (Base, Order) {
         match self {
-            Level::ReadUncommitted | Level::SessionReadUncommitted | Level::StrongReadUncommitted => {
-                Base::Writes
-            }
-            Level::ReadCommitted | Level::SessionReadCommitted | Level::StrongReadCommitted => Base::Reads,
-            Level::SnapshotIsolation | Level::SessionSnapshotIsolation | Level::StrongSnapshotIsolation => {
-                Base::Snapshots
-            }
-            Level::RepeatableRead
-            | Level::Serializable
-            | Level::SessionSerializable
-            | Level::StrictSerializable => Base::Everything,
+            Level::ReadUncommitted => (Base::Writes, Order::Any),
+            Level::SessionReadUncommitted => (Base::Writes, Order::Process),
+            Level::StrongReadUncommitted => (Base::Writes, Order::RealTime),
+            Level::ReadCommitted => (Base::Reads, Order::Any),
+            Level::SessionReadCommitted => (Base::Reads, Order::Process),
+            Level::StrongReadCommitted => (Base::Reads, Order::RealTime),
+            Level::SnapshotIsolation => (Base::Snapshots, Order::Any),
+            Level::SessionSnapshotIsolation => (Base::Snapshots, Order::Process),
+            Level::StrongSnapshotIsolation => (Base::Snapshots, Order::RealTime),
+            Level::RepeatableRead | Level::Serializable => (Base::Everything, Order::Any),
+            Level::SessionSerializable => (Base::Everything, Order::Process),
+            Level::StrictSerializable => (Base::Everything, Order::RealTime),
         }
     }
 
+    pub(crate) fn base(self) -> Base {
+        self.definition().0
+    }
+
     pub(crate) fn order(self) -> Order {
-        match self {
-            Level::SessionReadUncommitted
-            | Level::SessionReadCommitted
-            | Level::SessionSnapshotIsolation
-            | Level::SessionSerializable => Order::Process,
-            Level::StrongReadUncommitted
-            | Level::StrongReadCommitted
-            | Level::StrongSnapshotIsolation
-            | Level::StrictSerializable => Order::RealTime,
-            Level::ReadUncommitted
-            | Level::ReadCommitted
-            | Level::SnapshotIsolation
-            | Level::RepeatableRead
-            | Level::Serializable => Order::Any,
-        }
+        self.definition().1
     }
 
     /// Whether every history that satisfies this level also satisfies `other`.
@@ -328,10 +291,10 @@ mod tests {
 
     #[test]
     fn every_level_is_found_by_all_its_names() {
-        for (index, (level, names)) in NAMES.iter().enumerate() {
-            assert_eq!((*level as usize, Level::ALL[index]), (index, *level));
-            for name in *names {
-                assert_eq!(Level::from_name(name), Some(*level), "{name}");
+        for (index, level) in Level::ALL.into_iter().enumerate() {
+            assert_eq!(level as usize, index);
+            for name in level.names() {
+                assert_eq!(Level::from_name(name), Some(level), "{name}");
             }
         }
         assert_eq!(Level::from_name("Repeatable Read"), Some(Level::RepeatableRead));
