@@ -2,10 +2,8 @@
 //!
 //! Tarjan's algorithm (1972) with a stack of its own, because a path may have millions of nodes.
 
+use crate::transactions::NONE;
 use std::ops::Range;
-
-/// Stands for a node that was not visited yet.
-const NONE: u32 = u32::MAX;
 
 /// The edges of a graph by the node that they leave.
 pub(crate) struct Edges {

@@ -7,14 +7,13 @@ use crate::accesses::Accesses;
 use crate::candidate::Candidate;
 use crate::components::{Components, Edges};
 use crate::graph::{Graph, Writes};
+use crate::transactions::NONE;
 use crate::{Level, minimise};
 
 /// Number of nodes of a component from which to search.
 const STARTS: usize = 8;
 /// Maximum number of cycles that are looked at more closely.
 const CORES_MAX: usize = 10;
-/// Stands for a node that was not reached.
-const NONE: u32 = u32::MAX;
 
 /// The transactions that are on cycles, sorted.
 pub(crate) fn cyclic_transactions(graph: &Graph, components: &Components) -> Vec<u32> {

@@ -13,7 +13,7 @@ pub(crate) struct OwnView {
     last_write: u32,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 struct KeyView {
     turn: u32,
     /// What the last read returned, or the last write to a register.
@@ -35,14 +35,8 @@ struct Appended {
 
 impl OwnView {
     pub fn new(keys: usize) -> OwnView {
-        let view = KeyView {
-            turn: 0,
-            seen: None,
-            longest: 0,
-            appended: None,
-        };
         OwnView {
-            keys: vec![view; keys],
+            keys: vec![KeyView::default(); keys],
             turn: 0,
             last_write: NONE,
         }
@@ -56,12 +50,8 @@ impl OwnView {
     fn key(&mut self, key: u32) -> &mut KeyView {
         let view = &mut self.keys[key as usize];
         if view.turn != self.turn {
-            *view = KeyView {
-                turn: self.turn,
-                seen: None,
-                longest: 0,
-                appended: None,
-            };
+            *view = KeyView::default();
+            view.turn = self.turn;
         }
         view
     }

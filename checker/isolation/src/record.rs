@@ -4,10 +4,9 @@
 //! graphs that led to it. A mistake there cannot become a wrong accusation.
 
 use crate::DataType;
-use crate::transactions::{Step, Transactions};
+use crate::transactions::{Step, Transactions, steps_text};
 use history::{Operation, Outcome};
 use serde_json::value::RawValue;
-use std::borrow::Cow;
 
 #[derive(Debug)]
 pub(crate) struct Record<'h> {
@@ -32,10 +31,7 @@ impl<'h> Record<'h> {
     pub fn new(transactions: &Transactions<'h>, number: u32) -> Option<Record<'h>> {
         let operation = transactions.operation(number);
         let is_ok = operation.outcome == Outcome::Ok;
-        let value = if is_ok { operation.output } else { operation.input };
-        let Cow::Borrowed(text) = transactions.history.values.json(value) else {
-            return None;
-        };
+        let text = steps_text(transactions.history, operation);
         let raw: Vec<(&'h str, &'h RawValue, &'h RawValue)> = serde_json::from_str(text).ok()?;
         let mut known = transactions.steps(number).iter();
         let mut steps = Vec::new();

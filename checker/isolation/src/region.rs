@@ -62,16 +62,6 @@ struct Conclusion {
 }
 
 impl Region {
-    /// Whether some transactions contradict a level, whatever all others did.
-    pub fn is_contradictory(
-        accesses: &Accesses<'_>,
-        candidate: &Candidate,
-        level: Level,
-        members: &[u32],
-    ) -> bool {
-        Region::new(accesses, candidate, level, members).contradicts()
-    }
-
     /// The dependencies that are known from the start.
     pub fn new(accesses: &Accesses<'_>, candidate: &Candidate, level: Level, members: &[u32]) -> Region {
         let mut members: Vec<u32> = members
@@ -191,9 +181,8 @@ impl Region {
             if !self.find_paths() {
                 return true;
             }
-            let conclusions = self.conclusions();
             let mut is_new = false;
-            for conclusion in conclusions {
+            for conclusion in self.conclusions() {
                 is_new |= self.add(conclusion);
             }
             if !is_new {

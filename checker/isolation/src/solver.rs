@@ -153,14 +153,13 @@ impl<'a, 'h> Solver<'a, 'h> {
         let order = self.candidate.order();
         let mut members: Vec<u32> = ranks.iter().map(|rank| order[*rank]).collect();
         while cores.len() < CORES_MAX {
-            let mut region = Region::new(self.accesses, &self.candidate, level, &members);
+            let region_of = |members: &[u32]| Region::new(self.accesses, &self.candidate, level, members);
+            let mut region = region_of(&members);
             if !region.contradicts() {
                 self.candidate.rearrange(&region.order());
                 return;
             }
-            let is_bad =
-                |members: &[u32]| Region::is_contradictory(self.accesses, &self.candidate, level, members);
-            let mut core = minimise(members.clone(), &is_bad);
+            let mut core = minimise(members.clone(), &|members| region_of(members).contradicts());
             members.retain(|member| !core.contains(member));
             core.sort_unstable();
             cores.push(core);

@@ -134,24 +134,18 @@ pub fn response_problem(history: &History, operation: &Operation, data: DataType
             keys: vec![Value::NULL],
             ..History::default()
         };
-        let text = steps_text(
-            history,
-            &Operation {
-                outcome,
-                ..*operation
-            },
-        );
-        let value = alone.values.parse(text).unwrap_or(Value::NULL);
-        let (input, output) = (value, value);
-        let (key, f) = (0, 0);
-        alone.operations = vec![Operation {
-            input,
-            output,
-            key,
-            f,
+        let mut only = Operation {
+            key: 0,
+            f: 0,
             outcome,
             ..*operation
-        }];
+        };
+        let value = alone
+            .values
+            .parse(steps_text(history, &only))
+            .unwrap_or(Value::NULL);
+        (only.input, only.output) = (value, value);
+        alone.operations.push(only);
         match Transactions::new(&alone, data) {
             Err(ReadError::Malformed { problem, .. }) => Some(problem),
             _ => None,
@@ -370,7 +364,7 @@ fn mark_last(writes: &mut [Write]) {
 }
 
 /// The text of a transaction: with its answers if it ended `ok`, otherwise as it was invoked.
-fn steps_text<'h>(history: &'h History, operation: &Operation) -> &'h str {
+pub(crate) fn steps_text<'h>(history: &'h History, operation: &Operation) -> &'h str {
     let value = match operation.outcome {
         Outcome::Ok => operation.output,
         Outcome::Fail | Outcome::Info => operation.input,
