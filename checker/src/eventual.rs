@@ -33,7 +33,6 @@ use std::borrow::Cow;
 /// Whether a final read is possible with these updates of its object.
 type IsPossible = fn(&mut History, u32, &[u32]) -> bool;
 
-/// Checks a history against an eventual model.
 pub(crate) fn check(
     history: &History,
     model: Model,

@@ -38,7 +38,6 @@ macro_rules! check_of {
 }
 pub(crate) use check_of;
 
-/// Creates the check against the object `M`.
 pub(crate) fn boxed<'h, M: HistoryModel<'h> + Sync + 'h>(
     history: &'h History,
     model: Model,
@@ -65,7 +64,6 @@ pub(crate) fn start_of_end_ns(history: &History) -> Option<u64> {
 pub(crate) enum KeyVerdict {
     /// There is a legal order, and it was verified.
     Valid,
-    /// There is no legal order.
     Invalid(Contradiction),
     Unknown(Undecided),
 }
@@ -95,7 +93,6 @@ pub(crate) trait HistoryCheck<'h>: Sync {
 
     fn accepts_all(&self) -> bool;
 
-    /// See [`responses::problem`].
     fn response_problem(&self, operation: &Operation) -> Option<&'static str>;
 
     /// Checks that the model accepts all operations of the history, and their responses.

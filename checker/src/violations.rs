@@ -22,7 +22,6 @@ use std::time::{Duration, Instant};
 /// Minimum time for the first explanation, even if the verdict took all of the limit.
 const TIME_MIN: Duration = Duration::from_secs(1);
 
-/// Time that the check has taken.
 pub(crate) struct Elapsed {
     pub began: Instant,
     pub until_verdict: Duration,

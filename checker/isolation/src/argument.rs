@@ -301,7 +301,6 @@ impl<'t, 'h> Argument<'t, 'h> {
         self.add(one, other, link);
     }
 
-    /// The members that read a value from a register.
     fn readers<'a>(&'a self, key: &'a str, value: &'a str) -> impl Iterator<Item = usize> + 'a {
         let has_read = move |member: &Record<'h>| {
             let mut reads = member.reads();

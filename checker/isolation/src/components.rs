@@ -94,7 +94,6 @@ impl Components {
     }
 }
 
-/// The state of the depth-first search.
 struct Search<'a> {
     edges: &'a Edges,
     found: Vec<u32>,

@@ -45,7 +45,6 @@ pub(crate) struct Region {
 /// The writes to one key whose order reads do not tell.
 struct LooseKey {
     name: u32,
-    /// The members that wrote them.
     writers: Vec<u32>,
     /// For each writer, the members that read its write.
     readers: Vec<Vec<u32>>,

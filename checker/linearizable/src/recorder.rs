@@ -35,7 +35,6 @@ pub struct Client<S: SequentialSpec> {
 pub(crate) struct Record<S: SequentialSpec> {
     /// Number of the client, from 1.
     pub client: u32,
-    /// The operation.
     pub input: S::Input,
     /// Ticket of the invocation.
     pub invoked: u64,

@@ -22,7 +22,6 @@ const NO_BALANCES: &str = "a read of a bank has to return {account: balance, ...
 type Balances = BTreeMap<String, Option<i64>>;
 
 struct Read<'h> {
-    /// Index in [`History::operations`].
     number: u32,
     operation: &'h Operation,
     balances: Balances,

@@ -69,7 +69,6 @@ struct Place {
     key: Value,
 }
 
-/// The anomalies of a history, by kind.
 #[derive(Default)]
 struct Found {
     by_code: BTreeMap<&'static str, Vec<(Anomaly, Option<Place>)>>,

@@ -215,7 +215,6 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
     }
 }
 
-/// Groups the calls by process.
 fn by_client(processes: &[u32]) -> Vec<Client> {
     let mut clients: IndexMap<u32, Client, FxBuildHasher> = IndexMap::default();
     for (process, call) in processes.iter().zip(0u32..) {

@@ -44,7 +44,6 @@ struct ElementState {
     copies: u32,
 }
 
-/// Collects observations of a history.
 pub(crate) struct Tally<'h> {
     history: &'h History,
     states: FxHashMap<(u32, u32), ElementState>,
@@ -67,7 +66,6 @@ fn earlier(one: &mut Option<EventTime>, other: EventTime) {
 }
 
 impl<'h> Tally<'h> {
-    /// Starts without observations.
     pub fn new(history: &'h History) -> Self {
         Tally {
             history,

@@ -29,7 +29,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 
 const NO_LIST: &str = "a read of an append list returns an array of its elements, or null if it is empty";
 
-/// The list object, for one history.
 #[derive(Debug)]
 pub struct Append<'h> {
     history: &'h History,

@@ -41,11 +41,9 @@ use rustc_hash::FxHashMap;
 
 pub(crate) use tokens::has_tokens;
 
-/// The problem with a response.
 const NO_TOKEN: &str = "an acquire of a fenced lock returns its token, an integer; without tokens, check the history as \
                         `owned-mutex`";
 
-/// The owner of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Owner {
     /// A logical process.
@@ -63,7 +61,6 @@ impl Owner {
     }
 }
 
-/// An operation on a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Op {
     /// Whether it acquires the lock or releases it.
@@ -76,7 +73,6 @@ pub(crate) struct Op {
     latest: u32,
 }
 
-/// The response to an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Response {
     /// The lock was acquired without a token, or released.
@@ -87,7 +83,6 @@ pub(crate) enum Response {
     Failed,
 }
 
-/// The state of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct State {
     owner: Option<Owner>,
@@ -104,10 +99,8 @@ pub(crate) struct State {
     now: u32,
 }
 
-/// A call of a lock.
 type LockCall = crate::Call<Op, Response>;
 
-/// The lock object, for one history.
 #[derive(Debug)]
 pub(crate) struct Lock<'h, const REENTRANT: bool, const FENCED: bool> {
     history: &'h History,

@@ -41,7 +41,6 @@ pub enum Op {
 pub enum Response {
     /// The largest number; `None` before the first write.
     Largest(Option<i64>),
-    /// The write took effect.
     Done,
 }
 

@@ -8,7 +8,6 @@ pub(super) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'
     &history.operations[call.number as usize]
 }
 
-/// The number of the client that made a call.
 pub(super) fn client<I, O>(history: &History, call: &Call<I, O>) -> u64 {
     history.client(operation(history, call))
 }

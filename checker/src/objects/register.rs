@@ -41,7 +41,6 @@ const CAS_ARGUMENT: &str = "the argument of a cas must be [old, new]";
 /// The numbers of recent calls that are judged alone if a narrow search gets stuck.
 const RECENT: [u32; 2] = [16, 64];
 
-/// The register object, for one history.
 #[derive(Clone, Debug)]
 pub struct Register<'h> {
     history: &'h History,
@@ -61,7 +60,6 @@ enum Function {
     Cas,
 }
 
-/// An operation on a register.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Op {
     Read,
@@ -70,12 +68,9 @@ pub enum Op {
     Cas(Value, Value),
 }
 
-/// The response to an operation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Response {
-    /// The value that was read.
     Value(Value),
-    /// The update took effect.
     Done,
     /// The compare-and-set found another value.
     Failed,

@@ -40,7 +40,6 @@ pub(crate) struct Op {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Response {
-    /// The permits were acquired or released.
     Done,
     /// There were too few permits to acquire, or to release.
     Failed,

@@ -14,7 +14,6 @@ use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings, 
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The id generator, for one history.
 #[derive(Debug)]
 pub struct UniqueIds<'h> {
     history: &'h History,
@@ -22,7 +21,6 @@ pub struct UniqueIds<'h> {
     repeated: FxHashSet<Value>,
 }
 
-/// The only operation: generates an id.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct Generate;
 

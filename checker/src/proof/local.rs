@@ -275,7 +275,6 @@ impl<S: SequentialSpec + ?Sized> Finder<'_, S> {
     }
 }
 
-/// All events before `until`, in order.
 fn events_before<I, O>(calls: &[crate::Call<I, O>], until: u32) -> Vec<u32> {
     let events = calls.iter().flat_map(|call| [call.invoke, call.complete]);
     let mut events: Vec<u32> = events.filter(|event| *event < until).collect();

@@ -4,7 +4,6 @@ use super::Region;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// The state while nodes are put in order.
 pub(super) struct Sequence {
     /// For each node, the number of edges from nodes that are not in the order yet.
     missing: Vec<u32>,

@@ -33,7 +33,6 @@ pub fn response_problem(history: &History, operation: &Operation) -> Option<&'st
     (!fits(Outcome::Ok) && fits(Outcome::Info)).then_some(PROBLEM)
 }
 
-/// Everything that a history tells about its logs.
 #[derive(Default)]
 pub struct Logs {
     /// Logs in the order of their first use.

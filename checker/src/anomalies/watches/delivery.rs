@@ -27,7 +27,6 @@ pub const OTHER_KEY: &str = "watch.other-key";
 /// length of the longest fault: a connection that was cut off may wait as long again before it resends.
 const DELIVERED_WITHIN_NS: u64 = 5_000_000_000;
 
-/// Checks every subscription.
 pub fn check(history: &History, changes: &Changes, promised: &Promised, found: &mut Found) {
     let events = Groups::by_subscription(history);
     let due_ns = due_ns(history);

@@ -11,7 +11,6 @@ pub const UNWRITTEN: &str = "watch.unwritten";
 
 const RULE: &str = "Every event is about a change that a client made before.";
 
-/// The operation that wrote a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writer {
     Only(u32),
@@ -58,7 +57,6 @@ impl Writes {
         by_key.flat_map(|(key, numbers)| numbers.iter().map(|number| (*key, *number)))
     }
 
-    /// Deletions of a key.
     pub fn deletions(&self, key: Value) -> &[u32] {
         self.deletions.get(&key).map_or(&[], Vec::as_slice)
     }

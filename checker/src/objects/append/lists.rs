@@ -37,7 +37,6 @@ struct Longest<'h> {
 }
 
 impl<'h> Lists<'h> {
-    /// Creates a tree with the empty list only.
     pub fn new() -> Self {
         let root = Node {
             parent: EMPTY,
@@ -137,7 +136,6 @@ impl<'h> Lists<'h> {
         elements
     }
 
-    /// Whether `short` is a prefix of `long`.
     pub fn is_prefix(&self, short: u32, long: u32) -> bool {
         let length = self.length(short);
         self.prefixes(long).find(|prefix| self.length(*prefix) <= length) == Some(short)

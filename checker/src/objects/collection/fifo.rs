@@ -28,7 +28,6 @@ use crate::search::SearchResult;
 use history::Value;
 use std::collections::VecDeque;
 
-/// First in, first out.
 #[derive(Debug)]
 pub(crate) struct Fifo;
 

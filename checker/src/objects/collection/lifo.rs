@@ -21,7 +21,6 @@ use history::Value;
 use linearizable_core::minimise;
 use tree::{CoverTree, MaxTree};
 
-/// Last in, first out.
 #[derive(Debug)]
 pub(crate) struct Lifo;
 

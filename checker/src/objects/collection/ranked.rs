@@ -23,7 +23,6 @@ use history::Value;
 use rangemap::RangeSet;
 use std::collections::BTreeMap;
 
-/// The smallest first.
 #[derive(Debug)]
 pub(crate) struct Ranked;
 

@@ -102,7 +102,6 @@ impl Losses {
         *lost_from = event.min(*lost_from);
     }
 
-    /// Whether no lock was lost.
     pub fn is_empty(&self) -> bool {
         self.lost_from.is_empty()
     }

@@ -63,7 +63,6 @@ struct Effort {
     width: usize,
     /// Whether the search goes back and keeps more configurations for a while where it dies.
     backtracks: bool,
-    /// The calls that may take effect repeatedly.
     repeatable: Repeatable,
     /// Whether calls of unknown outcome take effect only if the completing call needs them.
     on_demand: bool,

@@ -15,9 +15,7 @@ pub const INITIAL: u32 = 0;
 pub enum Action {
     /// None that could be observed.
     Noop,
-    /// Reads this value.
     Read(u32),
-    /// Writes this value.
     Write(u32),
     /// Replaces the first value by the second. They differ.
     Cas(u32, u32),
@@ -43,12 +41,9 @@ impl Action {
     }
 }
 
-/// A call of the register.
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
-    /// Its effect.
     pub action: Action,
-    /// The event of its invocation.
     pub invoke: u32,
     /// The event of its completion; [`history::NEVER`] if it need not take effect.
     pub complete: u32,
@@ -61,7 +56,6 @@ impl Entry {
     }
 }
 
-/// All calls of a register.
 #[derive(Debug)]
 pub struct OpTable {
     /// In the order of their invocations.
@@ -107,7 +101,6 @@ impl OpTable {
         })
     }
 
-    /// Approximate size of the table.
     pub fn bytes(&self) -> usize {
         self.entries.capacity() * size_of::<Entry>()
     }

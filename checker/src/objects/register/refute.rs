@@ -22,7 +22,6 @@ struct Mark {
     call: Option<u32>,
 }
 
-/// The writers of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Writer {
     None,
@@ -30,7 +29,6 @@ enum Writer {
     Several,
 }
 
-/// The calls about one value.
 #[derive(Clone, Copy, Debug)]
 struct ValueCalls {
     writer: Writer,

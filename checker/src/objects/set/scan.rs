@@ -55,7 +55,6 @@ enum Task {
     Change(u32, bool, Indices),
 }
 
-/// Decides whether the calls have a legal order.
 pub(super) fn scan(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> SearchResult {
     if calls.iter().any(|call| matches!(need(call), Need::Read(_))) {
         return scan_together(set, calls, budget);

@@ -88,7 +88,6 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
         }
     }
 
-    /// The state before the first call.
     pub fn initial(&mut self) -> u32 {
         self.number(self.spec.initial())
     }

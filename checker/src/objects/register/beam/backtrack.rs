@@ -131,7 +131,6 @@ impl Backtrack {
         })
     }
 
-    /// Approximate size of the snapshots.
     pub fn bytes(&self) -> usize {
         let snapshots = self.snapshots.iter().map(|snapshots| snapshots.frontier.len());
         snapshots.sum::<usize>() * size_of::<Configuration>()

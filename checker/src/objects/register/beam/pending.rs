@@ -14,7 +14,6 @@ const SLOTS: usize = u128::BITS as usize;
 #[derive(Debug)]
 pub struct Pending<'a> {
     table: &'a OpTable,
-    /// The calls that may take effect repeatedly.
     repeatable: Repeatable,
     calls: [u32; SLOTS],
     slots: Vec<u8>,
@@ -184,7 +183,6 @@ impl<'a> Pending<'a> {
         self.classes[class as usize].members.len()
     }
 
-    /// Approximate size in bytes.
     pub fn bytes(&self) -> usize {
         let classes = self.classes.len() * (size_of::<Class>() + 64);
         self.slots.len() + self.by_value.len() * size_of::<ValueCalls>() + classes
