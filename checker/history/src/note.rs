@@ -4,6 +4,8 @@
 //! They share the clock and the numbering of operations' events. In place of a process number, they
 //! have a name: `nemesis`, `harness` or `cluster`. [`crate::timeline`] turns them into time spans.
 
+pub(crate) mod values;
+
 use crate::Fault;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};

@@ -6,8 +6,9 @@
 
 #![expect(dead_code, reason = "of these types only the schema is used")]
 
+use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::{Event, FaultNote, Header, Phase, Promises, StopReason, WatchLine};
-use schemars::{JsonSchema, SchemaGenerator};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
 
 /// The JSON Schema of one line.
 pub fn schema() -> serde_json::Value {
@@ -69,202 +70,78 @@ struct OperationLine {
     revision: Option<u64>,
 }
 
-/// A phase of the run begins.
+// The fields of all notes. Each kind below adds its description and its constants.
 #[derive(JsonSchema)]
-struct PhaseLine {
+#[schemars(inline)]
+struct NoteLine<V> {
     /// Number of the line among all events of the file, from 0.
     index: u64,
     /// Nanoseconds since the run's clock started.
     time: u64,
-    #[schemars(extend("const" = "harness"))]
     process: String,
     #[serde(rename = "type")]
     #[schemars(extend("const" = "info"))]
     kind: String,
-    #[schemars(extend("const" = "phase"))]
     f: String,
-    value: Phase,
+    value: V,
 }
+
+/// Adds a keyword to the schema of one field.
+fn keyword(field: &'static str, name: &'static str, text: &'static str) -> impl FnMut(&mut Schema) {
+    move |line| {
+        let properties = line.get_mut("properties").expect("a line is an object");
+        properties[field][name] = text.into();
+    }
+}
+
+/// Requires a field to have this text.
+fn fixed(field: &'static str, text: &'static str) -> impl FnMut(&mut Schema) {
+    keyword(field, "const", text)
+}
+
+/// A phase of the run begins.
+#[derive(JsonSchema)]
+#[schemars(transform = fixed("process", "harness"), transform = fixed("f", "phase"))]
+struct PhaseLine(NoteLine<Phase>);
 
 /// The main phase ends early.
 #[derive(JsonSchema)]
-struct StopLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "harness"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "stop"))]
-    f: String,
-    value: StopReason,
-}
+#[schemars(transform = fixed("process", "harness"), transform = fixed("f", "stop"))]
+struct StopLine(NoteLine<StopReason>);
 
 /// A step of a fault.
 #[derive(JsonSchema)]
-struct FaultLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "nemesis"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    /// Kind of the fault.
-    f: String,
-    value: FaultNote,
-}
+#[schemars(transform = fixed("process", "nemesis"))]
+#[schemars(transform = keyword("f", "description", "Kind of the fault."))]
+struct FaultLine(NoteLine<FaultNote>);
 
 /// A node exited although no fault and no shutdown had stopped it.
 #[derive(JsonSchema)]
-struct ExitLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "cluster"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "exit"))]
-    f: String,
-    value: Exit,
-}
+#[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "exit"))]
+struct ExitLine(NoteLine<Exit>);
 
+/// A node wrote something to stdout that is no message of Maelstrom's protocol.
 #[derive(JsonSchema)]
-struct Exit {
-    /// Name of the node.
-    node: String,
-    /// Exit status in words.
-    status: String,
-}
+#[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "invalid-output"))]
+struct InvalidOutputLine(NoteLine<InvalidOutput>);
 
 /// Other nodes than before claim to be the primary.
 #[derive(JsonSchema)]
-struct PrimaryLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "cluster"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "primary"))]
-    f: String,
-    value: Primary,
-}
-
-#[derive(JsonSchema)]
-struct Primary {
-    /// Names of the nodes that claim the role now; none during an election.
-    nodes: Vec<String>,
-    /// Name of the node that took over last.
-    primary: Option<String>,
-}
+#[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "primary"))]
+struct PrimaryLine(NoteLine<Primary>);
 
 /// A node printed a line about a change of the primary.
 #[derive(JsonSchema)]
-struct PrimaryLogLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "cluster"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "primary-log"))]
-    f: String,
-    value: PrimaryLog,
-}
-
-#[derive(JsonSchema)]
-struct PrimaryLog {
-    /// Name of the node.
-    node: String,
-    /// The line.
-    line: String,
-}
+#[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "primary-log"))]
+struct PrimaryLogLine(NoteLine<PrimaryLog>);
 
 /// A client ended while it may have held a lock. It held none from its last answer on.
 #[derive(JsonSchema)]
-struct ClientEndLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "harness"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "client-end"))]
-    f: String,
-    value: ClientEnd,
-}
-
-#[derive(JsonSchema)]
-struct ClientEnd {
-    /// Logical process of the client.
-    process: u64,
-}
+#[schemars(transform = fixed("process", "harness"), transform = fixed("f", "client-end"))]
+struct ClientEndLine(NoteLine<ClientEnd>);
 
 /// A client had one answer more than it had sent requests. So the outcomes of its operations that
 /// completed since a time, until this line, are unknown.
 #[derive(JsonSchema)]
-struct ExtraAnswerLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "harness"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "extra-answer"))]
-    f: String,
-    value: ExtraAnswer,
-}
-
-#[derive(JsonSchema)]
-struct ExtraAnswer {
-    /// Number of the client.
-    client: u64,
-    /// The time, in nanoseconds since the run's clock started.
-    since: u64,
-}
-
-/// A node wrote something to stdout that is no message of Maelstrom's protocol.
-#[derive(JsonSchema)]
-struct InvalidOutputLine {
-    /// Number of the line among all events of the file, from 0.
-    index: u64,
-    /// Nanoseconds since the run's clock started.
-    time: u64,
-    #[schemars(extend("const" = "cluster"))]
-    process: String,
-    #[serde(rename = "type")]
-    #[schemars(extend("const" = "info"))]
-    kind: String,
-    #[schemars(extend("const" = "invalid-output"))]
-    f: String,
-    value: InvalidOutput,
-}
-
-#[derive(JsonSchema)]
-struct InvalidOutput {
-    /// Name of the node.
-    node: String,
-    /// The first problem in a sentence, with the output.
-    problem: String,
-}
+#[schemars(transform = fixed("process", "harness"), transform = fixed("f", "extra-answer"))]
+struct ExtraAnswerLine(NoteLine<ExtraAnswer>);

@@ -3,6 +3,7 @@
 //! Each line goes to the operating system as soon as it is recorded. A run that is killed therefore
 //! leaves every recorded event and at most one truncated line, which [`crate::read`] accepts.
 
+use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::{Event, EventType, Header, Note, Promises, WatchLine};
 use serde::Serialize;
 use std::io::{self, Write};
@@ -29,47 +30,11 @@ struct HeaderLine<'a> {
 struct NoteLine<'a, V: Serialize> {
     index: u64,
     time: u64,
-    process: &'static str,
+    process: &'a str,
     #[serde(rename = "type")]
     kind: EventType,
     f: &'a str,
     value: V,
-}
-
-#[derive(Serialize)]
-struct ExitValue<'a> {
-    node: &'a str,
-    status: &'a str,
-}
-
-#[derive(Serialize)]
-struct InvalidOutputValue<'a> {
-    node: &'a str,
-    problem: &'a str,
-}
-
-#[derive(Serialize)]
-struct PrimaryValue<'a> {
-    nodes: &'a [String],
-    #[serde(skip_serializing_if = "Option::is_none")]
-    primary: Option<&'a str>,
-}
-
-#[derive(Serialize)]
-struct PrimaryLogValue<'a> {
-    node: &'a str,
-    line: &'a str,
-}
-
-#[derive(Serialize)]
-struct ClientEndValue {
-    process: u64,
-}
-
-#[derive(Serialize)]
-struct ExtraAnswerValue {
-    client: u64,
-    since: u64,
 }
 
 /// The delivery of a message that the broker had delivered before.
@@ -117,9 +82,7 @@ impl<W: Write> Writer<W> {
     /// When the line cannot be written.
     pub fn event(&mut self, event: &mut Event) -> io::Result<()> {
         event.index = self.next_index;
-        self.write_line(event)?;
-        self.next_index += 1;
-        Ok(())
+        self.write_event(event)
     }
 
     /// Appends the event of a `dequeue` whose message the broker announced as redelivered.
@@ -128,12 +91,10 @@ impl<W: Write> Writer<W> {
     /// When the line cannot be written.
     pub fn redelivery(&mut self, event: &mut Event) -> io::Result<()> {
         event.index = self.next_index;
-        self.write_line(&RedeliveryLine {
+        self.write_event(&RedeliveryLine {
             event,
             redelivered: true,
-        })?;
-        self.next_index += 1;
-        Ok(())
+        })
     }
 
     /// Appends the completion of an operation that created or saw this revision.
@@ -142,9 +103,7 @@ impl<W: Write> Writer<W> {
     /// When the line cannot be written.
     pub fn event_at(&mut self, event: &mut Event, revision: u64) -> io::Result<()> {
         event.index = self.next_index;
-        self.write_line(&RevisionLine { event, revision })?;
-        self.next_index += 1;
-        Ok(())
+        self.write_event(&RevisionLine { event, revision })
     }
 
     /// Appends an event of a subscription, and sets its `index` to the next number. The subscription
@@ -154,9 +113,7 @@ impl<W: Write> Writer<W> {
     /// When the line cannot be written.
     pub fn watch_event(&mut self, event: &mut WatchLine) -> io::Result<()> {
         event.index = self.next_index;
-        self.write_line(event)?;
-        self.next_index += 1;
-        Ok(())
+        self.write_event(event)
     }
 
     /// Appends a line that is not an operation's event. `time` is in nanoseconds on the run's
@@ -165,36 +122,25 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// When the line cannot be written.
     pub fn note(&mut self, time: u64, note: &Note) -> io::Result<()> {
-        match note {
+        match note.clone() {
             Note::Phase(phase) => self.write_note(time, "harness", "phase", phase),
             Note::Stop(reason) => self.write_note(time, "harness", "stop", reason),
             Note::Fault(fault) => self.write_note(time, "nemesis", fault.fault.kind(), fault),
-            Note::Exit { node, status } => {
-                self.write_note(time, "cluster", "exit", ExitValue { node, status })
-            }
+            Note::Exit { node, status } => self.write_note(time, "cluster", "exit", Exit { node, status }),
             Note::InvalidOutput { node, problem } => {
-                let value = InvalidOutputValue { node, problem };
-                self.write_note(time, "cluster", "invalid-output", value)
+                self.write_note(time, "cluster", "invalid-output", InvalidOutput { node, problem })
             }
             Note::Primary { nodes, primary } => {
-                let primary = primary.as_deref();
-                self.write_note(time, "cluster", "primary", PrimaryValue { nodes, primary })
+                self.write_note(time, "cluster", "primary", Primary { nodes, primary })
             }
             Note::PrimaryLog { node, line } => {
-                self.write_note(time, "cluster", "primary-log", PrimaryLogValue { node, line })
+                self.write_note(time, "cluster", "primary-log", PrimaryLog { node, line })
             }
             Note::ClientEnd { process } => {
-                let process = *process;
-                self.write_note(time, "harness", "client-end", ClientEndValue { process })
+                self.write_note(time, "harness", "client-end", ClientEnd { process })
             }
             Note::ExtraAnswer { client, since_ns } => {
-                let (client, since) = (*client, *since_ns);
-                self.write_note(
-                    time,
-                    "harness",
-                    "extra-answer",
-                    ExtraAnswerValue { client, since },
-                )
+                self.write_note(time, "harness", "extra-answer", ExtraAnswer { client, since_ns })
             }
         }
     }
@@ -204,22 +150,20 @@ impl<W: Write> Writer<W> {
         &self.out
     }
 
-    fn write_note(
-        &mut self,
-        time: u64,
-        process: &'static str,
-        f: &str,
-        value: impl Serialize,
-    ) -> io::Result<()> {
-        let line = NoteLine {
+    fn write_note(&mut self, time: u64, process: &str, f: &str, value: impl Serialize) -> io::Result<()> {
+        self.write_event(&NoteLine {
             index: self.next_index,
             time,
             process,
             kind: EventType::Info,
             f,
             value,
-        };
-        self.write_line(&line)?;
+        })
+    }
+
+    /// Writes a line that has the next index.
+    fn write_event(&mut self, line: &impl Serialize) -> io::Result<()> {
+        self.write_line(line)?;
         self.next_index += 1;
         Ok(())
     }

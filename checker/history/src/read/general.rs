@@ -8,11 +8,13 @@ use super::json_lines::Sink;
 use super::mapping::Mapping;
 use super::scan::EventRef;
 use super::{Problem, printable};
+use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::subscription::WATCH;
 use crate::value::normal;
-use crate::{EventType, FaultNote, Header, Note, Phase, Promises, SCHEMA, StopReason, Value, Values};
+use crate::{EventType, Header, Note, Promises, SCHEMA, Value, Values};
 use rustc_hash::FxHashMap;
 use serde::Deserialize;
+use serde_json::from_str;
 
 /// Decodes lines, and remembers values and names of processes between them.
 #[derive(Debug, Default)]
@@ -214,84 +216,41 @@ impl GeneralDecoder {
     /// Returns `None` for notes that only later versions know, and for those of another program's
     /// nemesis.
     fn note(&self, source: &str, fields: &Fields<'_>) -> Result<Option<Note>, Problem> {
-        #[derive(Deserialize)]
-        struct Exit {
-            node: String,
-            status: String,
-        }
-        #[derive(Deserialize)]
-        struct InvalidOutput {
-            node: String,
-            problem: String,
-        }
-        #[derive(Deserialize)]
-        struct Primary {
-            nodes: Vec<String>,
-            primary: Option<String>,
-        }
-        #[derive(Deserialize)]
-        struct PrimaryLog {
-            node: String,
-            line: String,
-        }
-        #[derive(Deserialize)]
-        struct ClientEnd {
-            process: u64,
-        }
-        #[derive(Deserialize)]
-        struct ExtraAnswer {
-            client: u64,
-            since: u64,
-        }
-        let invalid = |error: serde_json::Error| {
-            let error = crate::text::visible(&error.to_string(), 200);
-            Problem::semantic(format!("invalid event of the {source}: {error}"))
-        };
         let f: String = fields.get("f").and_then(parse).unwrap_or_default();
         let value = fields.get("value").unwrap_or("null");
-        match (source, f.as_str()) {
-            ("harness", "phase") => {
-                let phase: Phase = serde_json::from_str(value).map_err(invalid)?;
-                Ok(Some(Note::Phase(phase)))
-            }
+        let note = match (source, f.as_str()) {
+            ("harness", "phase") => from_str(value).map(Note::Phase),
             // A later version may have more reasons.
-            ("harness", "stop") => Ok(parse::<StopReason>(value).map(Note::Stop)),
+            ("harness", "stop") => return Ok(parse(value).map(Note::Stop)),
             ("harness", "client-end") => {
-                let ClientEnd { process } = serde_json::from_str(value).map_err(invalid)?;
-                Ok(Some(Note::ClientEnd { process }))
+                from_str(value).map(|ClientEnd { process }| Note::ClientEnd { process })
             }
             ("harness", "extra-answer") => {
-                let ExtraAnswer { client, since } = serde_json::from_str(value).map_err(invalid)?;
-                let since_ns = since;
-                Ok(Some(Note::ExtraAnswer { client, since_ns }))
+                from_str(value).map(|ExtraAnswer { client, since_ns }| Note::ExtraAnswer { client, since_ns })
             }
-            ("cluster", "exit") => {
-                let exit: Exit = serde_json::from_str(value).map_err(invalid)?;
-                Ok(Some(Note::Exit {
-                    node: exit.node,
-                    status: exit.status,
-                }))
-            }
+            ("cluster", "exit") => from_str(value).map(|Exit { node, status }| Note::Exit { node, status }),
             ("cluster", "invalid-output") => {
-                let InvalidOutput { node, problem } = serde_json::from_str(value).map_err(invalid)?;
-                Ok(Some(Note::InvalidOutput { node, problem }))
+                from_str(value).map(|InvalidOutput { node, problem }| Note::InvalidOutput { node, problem })
             }
-            ("cluster", "primary") => match serde_json::from_str::<Primary>(value) {
-                Ok(Primary { nodes, primary }) => Ok(Some(Note::Primary { nodes, primary })),
-                Err(error) if self.has_header => Err(invalid(error)),
-                Err(_) => Ok(None),
-            },
-            ("cluster", "primary-log") => match serde_json::from_str::<PrimaryLog>(value) {
-                Ok(PrimaryLog { node, line }) => Ok(Some(Note::PrimaryLog { node, line })),
-                Err(error) if self.has_header => Err(invalid(error)),
-                Err(_) => Ok(None),
-            },
-            ("nemesis", _) => match serde_json::from_str::<FaultNote>(value) {
-                Ok(note) => Ok(Some(Note::Fault(note))),
-                Err(error) if self.has_header => Err(invalid(error)),
-                Err(_) => Ok(None),
-            },
-            _ => Ok(None),
+            ("cluster", "primary") => {
+                from_str(value).map(|Primary { nodes, primary }| Note::Primary { nodes, primary })
+            }
+            ("cluster", "primary-log") => {
+                from_str(value).map(|PrimaryLog { node, line }| Note::PrimaryLog { node, line })
+            }
+            ("nemesis", _) => from_str(value).map(Note::Fault),
+            _ => return Ok(None),
+        };
+        let may_be_foreign = !self.has_header && (source == "nemesis" || f.starts_with("primary"));
+        match note {
+            Ok(note) => Ok(Some(note)),
+            Err(_) if may_be_foreign => Ok(None),
+            Err(error) => {
+                let error = crate::text::visible(&error.to_string(), 200);
+                Err(Problem::semantic(format!(
+                    "invalid event of the {source}: {error}"
+                )))
+            }
         }
     }
 }
@@ -351,8 +310,8 @@ fn parse_header(text: &str, schema: &str) -> Result<(Header, Promises), Problem>
         )));
     }
     let syntax = |error: serde_json::Error| Problem::syntax(text.as_bytes(), describe(&error));
-    let others: OtherFields = serde_json::from_str(text).map_err(syntax)?;
-    Ok((serde_json::from_str(text).map_err(syntax)?, others.promises))
+    let others: OtherFields = from_str(text).map_err(syntax)?;
+    Ok((from_str(text).map_err(syntax)?, others.promises))
 }
 
 /// The `schema` field, if the line is a header.
@@ -361,7 +320,7 @@ fn header_schema(text: &str) -> Option<String> {
     struct Probe {
         schema: String,
     }
-    serde_json::from_str::<Probe>(text).ok().map(|probe| probe.schema)
+    from_str::<Probe>(text).ok().map(|probe| probe.schema)
 }
 
 /// serde_json's message without its own line number, which is always 1 here.
