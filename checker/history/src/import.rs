@@ -15,6 +15,7 @@ pub use types::Types;
 
 use crate::read::{self, Mapping};
 use crate::{Format, History, Independent, ReadError, ReadOptions};
+use indexmap::IndexSet;
 use std::path::Path;
 
 /// How to read the history file of another program.
@@ -74,18 +75,10 @@ fn rename_functions(history: &mut History, mapping: &Mapping) {
     if mapping.is_empty() {
         return;
     }
-    let mut functions: Vec<String> = Vec::new();
-    let mut new_indices: Vec<u8> = Vec::new();
-    for name in &history.functions {
-        let name = mapping.function(name);
-        let index = functions.iter().position(|known| known == name);
-        let index = index.unwrap_or_else(|| {
-            functions.push(name.to_owned());
-            functions.len() - 1
-        });
-        new_indices.push(index as u8);
-    }
-    history.functions = functions;
+    let mut functions: IndexSet<String> = IndexSet::new();
+    let new_index = |name: &String| functions.insert_full(mapping.function(name).to_owned()).0 as u8;
+    let new_indices: Vec<u8> = history.functions.iter().map(new_index).collect();
+    history.functions = functions.into_iter().collect();
     for operation in &mut history.operations {
         operation.f = new_indices[operation.f as usize];
     }

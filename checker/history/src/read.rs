@@ -60,6 +60,13 @@ pub enum ReadError {
     },
 }
 
+impl ReadError {
+    pub(crate) fn at(line: usize, problem: impl Into<String>) -> ReadError {
+        let problem = problem.into();
+        ReadError::Line { line, problem }
+    }
+}
+
 /// Properties of a file that cannot be detected reliably from its content.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReadOptions {
@@ -142,7 +149,7 @@ trait Reader {
 /// The format from the options, or else of a file that begins with `head`.
 fn detect_format(options: ReadOptions, head: &[u8]) -> Result<Format, ReadError> {
     let detected = options.format.map_or_else(|| Format::detect(head), Ok);
-    detected.map_err(|problem| ReadError::Line { line: 1, problem })
+    detected.map_err(|problem| ReadError::at(1, problem))
 }
 
 /// Creates the reader for a file that begins with `head`. `size` is its approximate length in
@@ -189,10 +196,7 @@ impl Problem {
     }
 
     fn at(self, line: usize) -> ReadError {
-        ReadError::Line {
-            line,
-            problem: self.text,
-        }
+        ReadError::at(line, self.text)
     }
 }
 

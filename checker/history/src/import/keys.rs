@@ -3,49 +3,38 @@
 //! This handles histories in JSON; `read/jepsen/keys.rs` does the same for Jepsen's own formats.
 
 use crate::{History, Outcome, ReadError, Value};
-use rustc_hash::FxHashMap;
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
 
 /// Moves the keys out of the values.
 ///
 /// # Errors
 /// When a value is not such a pair, or a completion has another key than its invocation.
 pub fn split(history: &mut History) -> Result<(), ReadError> {
-    let History {
-        operations,
-        values,
-        keys,
-        ..
-    } = history;
-    let mut indices: FxHashMap<Value, u32> = FxHashMap::default();
-    keys.clear();
-    for operation in operations {
+    let values = &mut history.values;
+    let mut keys: IndexSet<Value, FxBuildHasher> = IndexSet::default();
+    for operation in &mut history.operations {
         let mut split_pair = |value: Value, event: u32| match values.elements(value).as_deref() {
             Some([key, value]) => Ok((*key, *value)),
-            _ => Err(ReadError::Line {
-                line: event as usize + 1,
-                problem: format!(
-                    "the value {} is not a [key, value] pair, which --independent yes requires",
-                    crate::read::printable(&values.json(value))
-                ),
-            }),
+            _ => {
+                let value = crate::read::printable(&values.json(value));
+                let problem =
+                    format!("the value {value} is not a [key, value] pair, which --independent yes requires");
+                Err(ReadError::at(event as usize + 1, problem))
+            }
         };
         let (key, input) = split_pair(operation.input, operation.invoke)?;
         operation.input = input;
         if operation.outcome == Outcome::Ok {
             let (completed_key, output) = split_pair(operation.output, operation.complete)?;
             if completed_key != key {
-                return Err(ReadError::Line {
-                    line: operation.complete as usize + 1,
-                    problem: "the completion has another key than its invocation".to_owned(),
-                });
+                let problem = "the completion has another key than its invocation";
+                return Err(ReadError::at(operation.complete as usize + 1, problem));
             }
             operation.output = output;
         }
-        let next = keys.len() as u32;
-        operation.key = *indices.entry(key).or_insert(next);
-        if operation.key == next {
-            keys.push(key);
-        }
+        operation.key = keys.insert_full(key).0 as u32;
     }
+    history.keys = keys.into_iter().collect();
     Ok(())
 }

@@ -87,12 +87,9 @@ fn is_concatenated_logs(history: &History) -> bool {
 
 fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
     if let Some(first) = history.subscriptions.first() {
-        return Err(ReadError::Line {
-            line: first.invoke as usize + 1,
-            problem: "histories with subscriptions cannot be sorted by time; pass --order lines, or sort the lines \
-                      before"
-                .to_owned(),
-        });
+        let problem = "histories with subscriptions cannot be sorted by time; pass --order lines, or sort \
+                       the lines before";
+        return Err(ReadError::at(first.invoke as usize + 1, problem));
     }
     check_times(history)?;
     let mut events: Vec<TimedEvent> = Vec::with_capacity(2 * history.operations.len());
@@ -145,32 +142,24 @@ fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
 /// Refuses a history that cannot be sorted by time: every event needs a timestamp, and those of
 /// each process must not go backwards.
 fn check_times(history: &History) -> Result<(), ReadError> {
-    let error = |event: u32, problem: String| ReadError::Line {
-        line: event as usize + 1,
-        problem: format!("{problem}; pass --order lines if the lines are in the order of events"),
-    };
     let mut previous_times: FxHashMap<u32, u64> = FxHashMap::default();
     for operation in &history.operations {
         let invocation = (operation.invoke, operation.start_ns);
         let completion = (operation.end_ns != u64::MAX).then_some((operation.complete, operation.end_ns));
         for (event, time_ns) in std::iter::once(invocation).chain(completion) {
-            if time_ns == 0 && event != 0 {
-                let problem = "the event has no time, but others contradict the order of lines";
-                // An `info` has no event number of its own.
-                let event = if event == NEVER { operation.invoke } else { event };
-                return Err(error(event, problem.to_owned()));
-            }
             let previous_ns = previous_times.insert(operation.process, time_ns).unwrap_or(0);
-            if time_ns < previous_ns {
-                // An `info` has no event number of its own.
-                let event = if event == NEVER { operation.invoke } else { event };
-                let problem = format!(
-                    "process {} goes back in time by {:?}",
-                    operation.process,
-                    Duration::from_nanos(previous_ns - time_ns)
-                );
-                return Err(error(event, problem));
-            }
+            let problem = if time_ns == 0 && event != 0 {
+                "the event has no time, but others contradict the order of lines".to_owned()
+            } else if time_ns < previous_ns {
+                let step = Duration::from_nanos(previous_ns - time_ns);
+                format!("process {} goes back in time by {step:?}", operation.process)
+            } else {
+                continue;
+            };
+            // An `info` has no event number of its own.
+            let event = if event == NEVER { operation.invoke } else { event };
+            let problem = format!("{problem}; pass --order lines if the lines are in the order of events");
+            return Err(ReadError::at(event as usize + 1, problem));
         }
     }
     Ok(())

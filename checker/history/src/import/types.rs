@@ -2,7 +2,8 @@
 
 use crate::value::normal;
 use crate::{History, ReadError, Value};
-use rustc_hash::{FxHashMap, FxHashSet};
+use indexmap::IndexSet;
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
 /// Whether a string that contains a number equals that number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
@@ -22,39 +23,21 @@ pub enum Types {
 /// When the history has the same number in both forms and `types` does not decide what that means.
 pub fn unify(history: &mut History, types: Types) -> Result<(), ReadError> {
     match types {
-        Types::Distinct => Ok(()),
-        Types::Numbers => {
-            to_numbers(history);
-            Ok(())
-        }
-        Types::Ask => match find_ambiguous(history) {
-            None => Ok(()),
-            Some(Ambiguous { role, number, event }) => Err(ReadError::Line {
-                line: event as usize + 1,
-                problem: format!(
-                    "the {role} {number} is a number here, but the string \"{number}\" elsewhere; pass --coerce \
-                     numbers if they are equal, or --coerce no if not"
-                ),
-            }),
-        },
+        Types::Distinct => {}
+        Types::Numbers => to_numbers(history),
+        Types::Ask => refuse_ambiguous(history)?,
     }
+    Ok(())
 }
 
-/// A number that also occurs as a string.
-struct Ambiguous {
-    /// `key` or `value`.
-    role: &'static str,
-    number: String,
-    event: u32,
-}
-
-fn find_ambiguous(history: &History) -> Option<Ambiguous> {
+/// Refuses a history with a number that also occurs as a string.
+fn refuse_ambiguous(history: &History) -> Result<(), ReadError> {
     let quoted_numbers =
         |json: &str| -> Vec<String> { tokens(json).filter_map(|token| token.quoted_number()).collect() };
     // Most histories have no such strings at all.
     let has_none = |text: &str| !may_quote_number(text) || quoted_numbers(text).is_empty();
     if history.values.texts().all(has_none) {
-        return None;
+        return Ok(());
     }
     let is_interned = |value: Value| value.as_integer().is_none() && !value.is_null();
     let mut quoted_keys: FxHashSet<String> = FxHashSet::default();
@@ -111,14 +94,14 @@ fn find_ambiguous(history: &History) -> Option<Ambiguous> {
             .filter_map(|token| token.number())
             .find(|number| quoted.contains(*number));
         if let Some(number) = number {
-            return Some(Ambiguous {
-                role,
-                number: number.to_owned(),
-                event,
-            });
+            let problem = format!(
+                "the {role} {number} is a number here, but the string \"{number}\" elsewhere; pass --coerce \
+                 numbers if they are equal, or --coerce no if not"
+            );
+            return Err(ReadError::at(event as usize + 1, problem));
         }
     }
-    None
+    Ok(())
 }
 
 /// Whether a quote is followed by a number: much faster than splitting a long list.
@@ -129,14 +112,7 @@ fn may_quote_number(json: &str) -> bool {
 
 /// Replaces strings that contain a number by that number, and merges keys that become equal.
 fn to_numbers(history: &mut History) {
-    let History {
-        operations,
-        values,
-        keys,
-        subscriptions,
-        watch_events,
-        ..
-    } = history;
+    let values = &mut history.values;
     let mut converted: FxHashMap<Value, Value> = FxHashMap::default();
     let mut convert = |value: Value| {
         if value.is_null() || value.as_integer().is_some() {
@@ -152,28 +128,19 @@ fn to_numbers(history: &mut History) {
                 .expect("JSON stays valid when a number replaces a string")
         })
     };
-    let mut merged_keys = Vec::new();
-    let mut indices: FxHashMap<Value, u32> = FxHashMap::default();
-    let new_indices: Vec<u32> = keys
-        .iter()
-        .map(|key| {
-            let key = convert(*key);
-            *indices.entry(key).or_insert_with(|| {
-                merged_keys.push(key);
-                merged_keys.len() as u32 - 1
-            })
-        })
-        .collect();
-    *keys = merged_keys;
-    for operation in operations {
+    let mut keys: IndexSet<Value, FxBuildHasher> = IndexSet::default();
+    let new_index = |key: &Value| keys.insert_full(convert(*key)).0 as u32;
+    let new_indices: Vec<u32> = history.keys.iter().map(new_index).collect();
+    history.keys = keys.into_iter().collect();
+    for operation in &mut history.operations {
         operation.key = new_indices[operation.key as usize];
         operation.input = convert(operation.input);
         operation.output = convert(operation.output);
     }
-    for subscription in subscriptions {
+    for subscription in &mut history.subscriptions {
         subscription.key = subscription.key.map(&mut convert);
     }
-    for event in watch_events {
+    for event in &mut history.watch_events {
         event.key = convert(event.key);
         event.value = convert(event.value);
         event.previous = convert(event.previous);

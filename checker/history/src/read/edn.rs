@@ -105,18 +105,13 @@ impl Reader for Edn {
 
     fn finish(mut self: Box<Self>, rest: &[u8]) -> Result<History, ReadError> {
         let consumed = self.forms(rest, true)?;
-        let truncated = |inside: &str| {
-            Problem::semantic(format!(
-                "the file ends inside {inside}; was it copied completely?"
-            ))
+        let inside = match self.closing {
+            _ if consumed < rest.len() => "the form that begins here",
+            Some(_) => "the vector of operations",
+            None => return Ok(self.operations.finish()),
         };
-        if consumed < rest.len() {
-            return Err(truncated("the form that begins here").at(self.lines + 1));
-        }
-        if self.closing.is_some() {
-            return Err(truncated("the vector of operations").at(self.lines + 1));
-        }
-        Ok(self.operations.finish())
+        let problem = format!("the file ends inside {inside}; was it copied completely?");
+        Err(ReadError::at(self.lines + 1, problem))
     }
 }
 

@@ -6,7 +6,7 @@
 use super::mapping::Mapping;
 use super::names;
 use super::time::Unit;
-use serde::de::{Deserialize, DeserializeSeed, Deserializer, MapAccess, Visitor};
+use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
 
@@ -26,7 +26,8 @@ pub struct Fields<'a> {
     known: [Option<&'a RawValue>; EVENT_FIELDS.len()],
     /// In the order of [`WATCH_FIELDS`].
     watch: [Option<&'a RawValue>; WATCH_FIELDS.len()],
-    is_redelivered: bool,
+    /// Whether the line has the field [`REDELIVERED`], and it is true.
+    pub is_redelivered: bool,
     /// The unit in the original name of the field `time`.
     time_unit: Option<Unit>,
     others: Vec<(Cow<'a, str>, &'a RawValue)>,
@@ -39,7 +40,7 @@ impl<'a> Fields<'a> {
     /// When the line is not a JSON object, or has a field twice.
     pub fn parse(line: &'a str, mapping: &Mapping) -> Result<Fields<'a>, serde_json::Error> {
         let mut parser = serde_json::Deserializer::from_str(line);
-        let fields = FieldsVisitor(mapping).deserialize(&mut parser)?;
+        let fields = parser.deserialize_map(FieldsVisitor(mapping))?;
         parser.end()?;
         Ok(fields)
     }
@@ -63,11 +64,6 @@ impl<'a> Fields<'a> {
             .filter(|json| *json != "null")
     }
 
-    /// Whether the line has the field [`REDELIVERED`], and it is true.
-    pub fn is_redelivered(&self) -> bool {
-        self.is_redelivered
-    }
-
     /// Another field that probably is `name`.
     pub fn synonym(&self, name: &str) -> Option<&str> {
         let mut others = self.other_names();
@@ -77,7 +73,9 @@ impl<'a> Fields<'a> {
     /// What to do if the field `name` is missing, but seems to be there under another name. `None` if
     /// it does not.
     pub fn advice(&self, name: &str) -> Option<String> {
-        self.synonym(name)?;
+        if self.get(name).is_some() || self.synonym(name).is_none() {
+            return None;
+        }
         let missing = names::REFUSED.into_iter().filter(|name| self.get(name).is_none());
         names::advice(&missing.collect::<Vec<_>>(), self.other_names())
     }
@@ -98,14 +96,6 @@ impl<'a> Fields<'a> {
 }
 
 struct FieldsVisitor<'m>(&'m Mapping);
-
-impl<'de> DeserializeSeed<'de> for FieldsVisitor<'_> {
-    type Value = Fields<'de>;
-
-    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Fields<'de>, D::Error> {
-        deserializer.deserialize_map(self)
-    }
-}
 
 impl<'de> Visitor<'de> for FieldsVisitor<'_> {
     type Value = Fields<'de>;

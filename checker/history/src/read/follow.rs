@@ -35,8 +35,8 @@ pub trait Follow {
 pub fn follow_file(path: &Path, follower: &mut impl Follow) -> Result<History, ReadError> {
     let mut chunks = Chunks::open(path)?;
     if detect_format(ReadOptions::default(), chunks.bytes())? != Format::JsonLines {
-        let problem = "only JSON Lines can be followed; read other formats as a whole".to_owned();
-        return Err(ReadError::Line { line: 1, problem });
+        let problem = "only JSON Lines can be followed; read other formats as a whole";
+        return Err(ReadError::at(1, problem));
     }
     let mut decoder = Decoder::new(&Mapping::default());
     let mut sink = FollowSink {

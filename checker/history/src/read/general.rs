@@ -122,13 +122,13 @@ impl GeneralDecoder {
             refuse_synonym(&fields, "value")?;
             refuse_synonym(&fields, "key")?;
         }
-        let value = self.optional_value(&fields, "value", line)?;
+        let value = intern(fields.get("value"), line, &mut self.values)?;
         if value.is_none() && needs_result(kind, f.as_bytes()) {
             return Err(Problem::semantic(format!(
                 "a completed `{f}` has no field `value`; use null if it returned nothing"
             )));
         }
-        let key = self.optional_value(&fields, "key", line)?;
+        let key = intern(fields.get("key"), line, &mut self.values)?;
         let time = self.time(&fields, sink)?;
         let (node, error) = (text_field(&fields, "node"), text_field(&fields, "error"));
         if node.is_none() && self.node_synonym.is_none() {
@@ -143,7 +143,7 @@ impl GeneralDecoder {
             value: value.unwrap_or(Value::NULL),
             node: node.as_deref().map(str::as_bytes),
             error: error.as_deref(),
-            redelivered: fields.is_redelivered(),
+            redelivered: fields.is_redelivered,
             revision: subscriptions::revision(&fields),
         };
         sink.event(&event, context.line)
@@ -172,22 +172,6 @@ impl GeneralDecoder {
                 );
                 Problem::syntax(line, problem)
             })
-    }
-
-    /// The value of a field; `None` if the line does not have it.
-    fn optional_value(
-        &mut self,
-        fields: &Fields<'_>,
-        name: &str,
-        line: &[u8],
-    ) -> Result<Option<Value>, Problem> {
-        let Some(json) = fields.get(name) else {
-            return Ok(None);
-        };
-        match self.values.parse(json) {
-            Ok(value) => Ok(Some(value)),
-            Err(error) => Err(Problem::syntax(line, describe(&error))),
-        }
     }
 
     fn process(&mut self, json: &str, name: Option<&str>, has_numbers: bool) -> Result<u64, Problem> {
@@ -259,14 +243,18 @@ impl GeneralDecoder {
 /// such files.
 fn is_nameless_transaction(fields: &Fields<'_>) -> bool {
     let is_transaction = |value: &str| {
-        let mut start = value.bytes().filter(|byte| !byte.is_ascii_whitespace());
-        [b'[', b'[', b'"']
-            .into_iter()
-            .all(|byte| start.next() == Some(byte))
+        let start = value.bytes().filter(|byte| !byte.is_ascii_whitespace());
+        start.take(3).eq(*b"[[\"")
     };
     fields.non_null("f").is_none()
         && fields.synonym("f").is_none()
         && fields.get("value").is_some_and(is_transaction)
+}
+
+/// Interns the JSON text of a field, if the line has that field.
+fn intern(json: Option<&str>, line: &[u8], values: &mut Values) -> Result<Option<Value>, Problem> {
+    let value = json.map(|json| values.parse(json)).transpose();
+    value.map_err(|error| Problem::syntax(line, describe(&error)))
 }
 
 /// The content of a string, or the JSON text of another value.
@@ -289,11 +277,9 @@ fn required<'a>(fields: &Fields<'a>, name: &str, line: &[u8]) -> Result<&'a str,
 /// Refuses a line that seems to have a missing field under another name. Its content would
 /// otherwise be ignored silently.
 fn refuse_synonym(fields: &Fields<'_>, name: &str) -> Result<(), Problem> {
-    match fields.get(name) {
-        None => fields
-            .advice(name)
-            .map_or(Ok(()), |advice| Err(Problem::semantic(advice))),
-        Some(_) => Ok(()),
+    match fields.advice(name) {
+        Some(advice) => Err(Problem::semantic(advice)),
+        None => Ok(()),
     }
 }
 

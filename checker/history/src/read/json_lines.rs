@@ -111,8 +111,8 @@ impl Decoder {
     /// returned.
     pub fn finish(&mut self, rest: &[u8], sink: &mut impl Sink) -> Result<Option<TornTail>, ReadError> {
         if rest.is_empty() && self.lines == 0 && self.from_start {
-            let problem = "the file is empty; a history has one event per line".to_owned();
-            return Err(ReadError::Line { line: 1, problem });
+            let problem = "the file is empty; a history has one event per line";
+            return Err(ReadError::at(1, problem));
         }
         if rest.is_empty() {
             return Ok(None);

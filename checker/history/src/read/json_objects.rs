@@ -112,11 +112,8 @@ impl Reader for JsonObjects {
     fn finish(mut self: Box<Self>, rest: &[u8]) -> Result<History, ReadError> {
         let consumed = self.feed(rest)?;
         if consumed < rest.len() || self.has_array && !self.is_closed {
-            let problem = "the file is truncated; was it copied completely?".to_owned();
-            return Err(ReadError::Line {
-                line: self.lines + 1,
-                problem,
-            });
+            let problem = "the file is truncated; was it copied completely?";
+            return Err(ReadError::at(self.lines + 1, problem));
         }
         self.builder.set_summary(DecoderSummary {
             lines: self.lines,

@@ -141,7 +141,7 @@ impl Reader for Log {
         }
         if self.operations.events() == 0 {
             let problem = "the log has no events, such as `jepsen.util: 0 :invoke :read nil`";
-            return Err(Problem::semantic(problem).at(self.lines.max(1)));
+            return Err(ReadError::at(self.lines.max(1), problem));
         }
         Ok(self.operations.finish())
     }

@@ -59,12 +59,7 @@ impl Mapping {
     }
 
     pub(super) fn field<'a>(&'a self, name: &'a str) -> &'a str {
-        let is_field = |ours: &&str| {
-            matches!(*ours, "none" | REDELIVERED)
-                || EVENT_FIELDS.contains(ours)
-                || WATCH_FIELDS.contains(ours)
-        };
-        self.get(name).filter(is_field).unwrap_or(name)
+        self.get(name).filter(|ours| is_field(ours)).unwrap_or(name)
     }
 
     /// The event type with this name, ignoring case.
@@ -88,14 +83,16 @@ impl Mapping {
     pub fn function<'a>(&'a self, name: &'a str) -> &'a str {
         let is_function = |ours: &&str| {
             unit_of_time(name, ours).is_none()
-                && !EVENT_FIELDS.contains(ours)
-                && !WATCH_FIELDS.contains(ours)
+                && !is_field(ours)
                 && *ours != WATCH_EVENT
                 && EventType::from_name(ours).is_none()
-                && !matches!(*ours, "none" | REDELIVERED)
         };
         self.get(name).filter(is_function).unwrap_or(name)
     }
+}
+
+fn is_field(ours: &str) -> bool {
+    matches!(ours, "none" | REDELIVERED) || EVENT_FIELDS.contains(&ours) || WATCH_FIELDS.contains(&ours)
 }
 
 fn unit_of_time(theirs: &str, ours: &str) -> Option<Unit> {

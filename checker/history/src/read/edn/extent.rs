@@ -24,18 +24,15 @@ pub struct SyntaxError {
 }
 
 impl SyntaxError {
+    pub fn new(message: &'static str, offset: usize) -> SyntaxError {
+        SyntaxError { message, offset }
+    }
+
     /// The problem to report. It quotes the line of `text` that has the error.
     pub fn problem(&self, text: &[u8]) -> Problem {
-        let before = text[..self.offset]
-            .rsplit(|byte| *byte == b'\n')
-            .next()
-            .unwrap_or(text);
-        let line_start = self.offset - before.len();
-        let line = text[line_start..]
-            .split(|byte| *byte == b'\n')
-            .next()
-            .unwrap_or(text);
-        let column = before.len() + 1;
+        let start = memchr::memrchr(b'\n', &text[..self.offset]).map_or(0, |newline| newline + 1);
+        let line = text[start..].split(|byte| *byte == b'\n').next().unwrap_or(text);
+        let column = self.offset - start + 1;
         Problem::syntax(line, format!("is not EDN: {} (column {column})", self.message))
     }
 
@@ -83,19 +80,14 @@ impl Extent {
                 b'[' | b'(' | b'{' => {
                     depth += 1;
                     if depth > DEPTH_MAX {
-                        return Err(SyntaxError {
-                            message: "brackets are nested more than 64 deep",
-                            offset: at,
-                        });
+                        return Err(SyntaxError::new("brackets are nested more than 64 deep", at));
                     }
                     at += 1;
                     continue;
                 }
                 b']' | b')' | b'}' => {
-                    depth = depth.checked_sub(1).ok_or(SyntaxError {
-                        message: "closing bracket without an opening one",
-                        offset: at,
-                    })?;
+                    let unopened = SyntaxError::new("closing bracket without an opening one", at);
+                    depth = depth.checked_sub(1).ok_or(unopened)?;
                     at += 1;
                 }
                 b'"' => match string_length(&bytes[at + 1..]) {
@@ -194,7 +186,7 @@ fn is_delimiter(byte: u8) -> bool {
     is_blank(byte) || matches!(byte, b'[' | b']' | b'(' | b')' | b'{' | b'}' | b'"' | b';')
 }
 
-fn is_blank(byte: u8) -> bool {
+pub fn is_blank(byte: u8) -> bool {
     byte.is_ascii_whitespace() || byte == b','
 }
 

@@ -100,11 +100,8 @@ impl Field<'_> {
     /// Whether this is a list of steps such as `[:append 1 5]`. Elle's users have files in which the
     /// events of transactions have no function.
     fn is_transaction(self) -> bool {
-        let blank = |byte: &u8| byte.is_ascii_whitespace() || *byte == b',';
-        let mut start = self.text.bytes().filter(|byte| !blank(byte));
-        [b'[', b'[', b':']
-            .into_iter()
-            .all(|byte| start.next() == Some(byte))
+        let start = self.text.bytes().filter(|byte| !extent::is_blank(*byte));
+        start.take(3).eq(*b"[[:")
     }
 
     fn to_json(self) -> Result<Json, EventError> {
@@ -113,7 +110,7 @@ impl Field<'_> {
 }
 
 fn syntax(message: &'static str, offset: usize) -> EventError {
-    EventError::Syntax(SyntaxError { message, offset })
+    EventError::Syntax(SyntaxError::new(message, offset))
 }
 
 /// Parses a complete form, and renames its fields and type.

@@ -54,10 +54,7 @@ struct Parser<'a> {
 
 impl<'a> Parser<'a> {
     fn error(&self, message: &'static str) -> SyntaxError {
-        SyntaxError {
-            message,
-            offset: self.at,
-        }
+        SyntaxError::new(message, self.at)
     }
 
     fn rest(&self) -> &'a str {
@@ -128,6 +125,7 @@ impl<'a> Parser<'a> {
 
     fn map(&mut self) -> Result<Json, SyntaxError> {
         let offset = self.at;
+        let error = |message| SyntaxError::new(message, offset);
         let mut items = self.items(b'}')?.into_iter();
         let mut map = Map::new();
         while let Some(key) = items.next() {
@@ -135,15 +133,9 @@ impl<'a> Parser<'a> {
                 Json::String(text) => text,
                 other => other.to_string(),
             };
-            let value = items.next().ok_or(SyntaxError {
-                message: "a map has a key without a value",
-                offset,
-            })?;
+            let value = items.next().ok_or(error("a map has a key without a value"))?;
             if map.insert(key, value).is_some() {
-                return Err(SyntaxError {
-                    message: "a map has the same key twice",
-                    offset,
-                });
+                return Err(error("a map has the same key twice"));
             }
         }
         Ok(Json::Object(map))
@@ -160,7 +152,7 @@ impl<'a> Parser<'a> {
     fn atom(&mut self) -> Result<Json, SyntaxError> {
         let offset = self.at;
         let word = self.word()?;
-        let error = |message| SyntaxError { message, offset };
+        let error = |message| SyntaxError::new(message, offset);
         Ok(match word {
             "nil" => Json::Null,
             "true" => Json::Bool(true),

@@ -4,7 +4,7 @@ use super::super::builder::SubscriptionLine;
 use super::super::fields::{Fields, parse};
 use super::super::mapping::Mapping;
 use super::super::{Problem, printable};
-use super::{describe, refuse_synonym, text_field};
+use super::{intern, refuse_synonym, text_field};
 use crate::subscription::{WATCH, WatchEvent, WatchEventKind};
 use crate::{EventType, Value, Values};
 
@@ -46,7 +46,7 @@ pub fn begin_or_end(
         }
     };
     Ok(SubscriptionLine::Begin {
-        key: field(fields, "key", line, values)?,
+        key: intern(fields.non_null("key"), line, values)?,
         from: Some(from).filter(|from| *from > 0),
         node: text_field(fields, "node"),
     })
@@ -67,13 +67,13 @@ pub fn event(
             "an event of a subscription has the function `{}`; expected {} (rename others with --map, such as --map \
              put=write)",
             printable(name.unwrap_or_default()),
-            crate::text::listed(&known.map(str::to_owned), "or")
+            crate::text::listed(&known, "or")
         ))
     })?;
     if kind.is_change() {
         refuse_synonym(fields, "key")?;
     }
-    let value = field(fields, "value", line, values)?;
+    let value = intern(fields.non_null("value"), line, values)?;
     if kind == WatchEventKind::Write && fields.get("value").is_none() {
         refuse_synonym(fields, "value")?;
         return Err(Problem::semantic("the event of a write has no field `value`"));
@@ -87,19 +87,16 @@ pub fn event(
              number",
         ));
     }
-    let previous = match fields.watch_field("previous") {
-        Some(json) => parse_value(json, line, values)?,
-        None => Value::NULL,
-    };
+    let previous = intern(fields.watch_field("previous"), line, values)?;
     Ok(SubscriptionLine::Event(WatchEvent {
         subscription: 0,
         event: 0,
         time_ns: 0,
         kind,
         has_more: fields.watch_field("more") == Some("true"),
-        key: field(fields, "key", line, values)?.unwrap_or(Value::NULL),
+        key: intern(fields.non_null("key"), line, values)?.unwrap_or(Value::NULL),
         value: value.unwrap_or(Value::NULL),
-        previous,
+        previous: previous.unwrap_or(Value::NULL),
         revision: revision.unwrap_or(0),
     }))
 }
@@ -108,22 +105,4 @@ pub fn event(
 pub fn revision(fields: &Fields<'_>) -> Option<u64> {
     let json = fields.watch_field("revision")?;
     parse::<u64>(json).or_else(|| parse::<String>(json)?.parse().ok())
-}
-
-fn field(
-    fields: &Fields<'_>,
-    name: &str,
-    line: &[u8],
-    values: &mut Values,
-) -> Result<Option<Value>, Problem> {
-    match fields.non_null(name) {
-        Some(json) => parse_value(json, line, values).map(Some),
-        None => Ok(None),
-    }
-}
-
-fn parse_value(json: &str, line: &[u8], values: &mut Values) -> Result<Value, Problem> {
-    values
-        .parse(json)
-        .map_err(|error| Problem::syntax(line, describe(&error)))
 }

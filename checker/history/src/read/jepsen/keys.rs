@@ -86,10 +86,7 @@ impl Keys {
         line: usize,
     ) -> Result<(Json, Json), Problem> {
         if kind == EventType::Invoke && self.independent == Independent::Auto {
-            self.independent = match Independent::detect(f, &value) {
-                true => Independent::Yes,
-                false => Independent::No,
-            };
+            self.set_independent(Independent::detect(f, &value));
             self.decided_on_line = line;
         }
         let has_key =
@@ -100,29 +97,22 @@ impl Keys {
         }
     }
 
-    fn split_pair(&self, f: &str, value: Json) -> Result<(Json, Json), Problem> {
-        let json = match value {
-            Json::Array(mut parts) => match parts.len() {
-                2 => {
-                    let value = parts.pop().unwrap_or_default();
-                    return Ok((parts.pop().unwrap_or_default(), value));
-                }
+    fn split_pair(&self, f: &str, mut value: Json) -> Result<(Json, Json), Problem> {
+        if let Json::Array(parts) = &mut value {
+            match parts.as_mut_slice() {
+                [key, value] => return Ok((key.take(), value.take())),
                 // Some clients write a compare-and-set as [key old new].
-                3 if f == "cas" => {
-                    let key = parts.remove(0);
-                    return Ok((key, Json::Array(parts)));
-                }
-                _ => Json::Array(parts).to_string(),
-            },
-            other => other.to_string(),
-        };
+                [_, _, _] if f == "cas" => return Ok((parts.remove(0), value)),
+                _ => {}
+            }
+        }
         let reason = match self.decided_on_line {
             0 => "which --independent yes or :independent? true requires".to_owned(),
             line => format!("unlike on line {line}; pass --independent no if the values have no keys"),
         };
         Err(Problem::semantic(format!(
             "the value {} is not a [key value] pair, {reason}",
-            printable(&json)
+            printable(&value.to_string())
         )))
     }
 }
