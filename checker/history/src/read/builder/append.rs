@@ -97,13 +97,8 @@ impl Builder {
         history
             .revisions
             .extend(revisions.map(|(index, revision)| (operations + index, revision)));
-        self.unmatched.append(
-            next.unmatched,
-            events as u32,
-            self.lines,
-            |value| indices.value(value),
-            |node| indices.node(node),
-        );
+        self.unmatched
+            .append(next.unmatched, events as u32, self.lines, &indices);
         history.notes.extend(next.history.notes);
         history.events = total;
         let lines = self.lines;
@@ -119,7 +114,7 @@ impl Builder {
 }
 
 /// For each index into the tables of the appended section, the index into the merged tables.
-struct Indices {
+pub struct Indices {
     keys: Vec<u32>,
     nodes: Vec<u16>,
     functions: Vec<u8>,
@@ -158,11 +153,11 @@ impl Indices {
     }
 
     #[inline]
-    fn value(&self, value: Value) -> Value {
+    pub fn value(&self, value: Value) -> Value {
         value.remap(&self.values)
     }
 
-    fn node(&self, node: u16) -> u16 {
+    pub fn node(&self, node: u16) -> u16 {
         self.nodes.get(node as usize).copied().unwrap_or(u16::MAX)
     }
 

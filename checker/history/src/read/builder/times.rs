@@ -1,26 +1,17 @@
 //! Converts the times of a history when their unit becomes known.
 
-use super::{Builder, append::Completion, subscriptions::Unmatched};
-use crate::History;
+use super::Builder;
 use crate::read::Problem;
-use crate::read::order::TimeOrder;
 use crate::read::time::{Scale, Unit, unit_since_1970};
 
 impl Builder {
     /// Converts a timestamp to nanoseconds, and those before it if it is the first to show their
     /// unit. `named` is the unit in the name of its field.
     pub fn read_time(&mut self, text: &str, named: Option<Unit>) -> Result<u64, Problem> {
-        let Builder {
-            clock,
-            history,
-            deferred,
-            unmatched,
-            times,
-            ..
-        } = self;
-        clock.read(text, named, |scale| {
-            convert(history, deferred, unmatched, times, scale)
-        })
+        let mut clock = self.clock;
+        let time_ns = clock.read(text, named, |scale| self.convert_times(scale));
+        self.clock = clock;
+        time_ns
     }
 
     /// Recognises times since 1970 in a file that only has integers.
@@ -37,14 +28,7 @@ impl Builder {
         };
         let remark = match is_certain {
             true => {
-                let scale = Scale::of_unit(unit);
-                convert(
-                    &mut self.history,
-                    &mut self.deferred,
-                    &mut self.unmatched,
-                    &mut self.times,
-                    scale,
-                );
+                self.convert_times(Scale::of_unit(unit));
                 format!(
                     "Times are read as {0} since 1970; pass --map time=ns if they are nanoseconds.",
                     unit.noun()
@@ -58,32 +42,26 @@ impl Builder {
         };
         self.history.remarks.push(remark);
     }
-}
 
-/// Converts all times so far, which are integers. Returns false if one of them has another scale.
-fn convert(
-    history: &mut History,
-    deferred: &mut [Completion],
-    unmatched: &mut Unmatched,
-    times: &mut TimeOrder,
-    scale: Scale,
-) -> bool {
-    let mut all_fit = true;
-    let mut convert = |time: &mut u64| match scale.nanoseconds(*time) {
-        Some(nanoseconds) => *time = nanoseconds,
-        None => all_fit = false,
-    };
-    for operation in &mut history.operations {
-        convert(&mut operation.start_ns);
-        if operation.end_ns != u64::MAX {
-            convert(&mut operation.end_ns);
+    /// Converts all times so far, which are integers. Returns false if one of them has another scale.
+    fn convert_times(&mut self, scale: Scale) -> bool {
+        let mut all_fit = true;
+        let mut convert = |time: &mut u64| match scale.nanoseconds(*time) {
+            Some(nanoseconds) => *time = nanoseconds,
+            None => all_fit = false,
+        };
+        for operation in &mut self.history.operations {
+            convert(&mut operation.start_ns);
+            if operation.end_ns != u64::MAX {
+                convert(&mut operation.end_ns);
+            }
         }
+        self.history.notes.iter_mut().for_each(|(time, _)| convert(time));
+        for completion in &mut self.deferred {
+            convert(&mut completion.time);
+        }
+        self.unmatched.times().for_each(convert);
+        self.times.convert(scale.unit_ns());
+        all_fit
     }
-    history.notes.iter_mut().for_each(|(time, _)| convert(time));
-    deferred
-        .iter_mut()
-        .for_each(|completion| convert(&mut completion.time));
-    unmatched.times().for_each(convert);
-    times.convert(scale.unit_ns());
-    all_fit
 }
