@@ -17,7 +17,7 @@ pub mod quorum;
 mod recovery;
 
 use history::timeline::{FaultSpan, faults, phases};
-use history::{Fault, History, Operation, Outcome, Phase};
+use history::{Fault, History, Outcome, Phase};
 use intervals::{any_contains, contains, lasted_ns, merged, shared_ns};
 pub use progress::{Failover, Progress, Stall};
 use quorum::Outages;
@@ -263,14 +263,6 @@ impl Coverage {
         let confirmed = self.faults.iter().filter(|span| span.confirmed());
         let installed = self.faults.iter().filter(|span| span.installed_ns.is_some());
         (confirmed.count(), installed.count())
-    }
-}
-
-/// Known end of an operation. For one that never completed, this is its start.
-pub fn known_end_ns(operation: &Operation) -> u64 {
-    match operation.end_ns {
-        u64::MAX => operation.start_ns,
-        end_ns => end_ns,
     }
 }
 

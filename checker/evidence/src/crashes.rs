@@ -8,8 +8,8 @@
 
 use history::fault::DiskEffect;
 use history::text::{listed, seconds, times, visible};
-use history::timeline::{FaultSpan, explain_exit};
-use history::{Fault, History, Note};
+use history::timeline::{FaultSpan, exits, explain_exit};
+use history::{Fault, History};
 
 /// Code of a crash that makes a run invalid.
 pub const CODE: &str = "crash";
@@ -162,29 +162,26 @@ impl Crash {
 /// Lists the nodes that exited by themselves, except during a disk fault. Bugs come first.
 pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
     let mut crashes: Vec<Crash> = Vec::new();
-    for (at_ns, note) in &history.notes {
-        let Note::Exit { node, status } = note else {
-            continue;
-        };
-        if explain_exit(faults, node, *at_ns).is_some() {
+    for (at_ns, node, status) in exits(history) {
+        if explain_exit(faults, node, at_ns).is_some() {
             continue;
         }
         let (program, status) = match status.split_once(" ended: ") {
             Some((program, status)) => (Some(program.to_owned()), status),
-            None => (None, status.as_str()),
+            None => (None, status),
         };
         let ending = Ending::parse(status);
-        let is_bug = ending.is_bug() && !has_damaged_disk(faults, node, *at_ns);
+        let is_bug = ending.is_bug() && !has_damaged_disk(faults, node, at_ns);
         let is_same = |crash: &&mut Crash| {
-            (&crash.node, &crash.program, &crash.ending, crash.is_bug) == (node, &program, &ending, is_bug)
+            (&*crash.node, &crash.program, &crash.ending, crash.is_bug) == (node, &program, &ending, is_bug)
         };
         match crashes.iter_mut().find(is_same) {
-            Some(crash) => crash.at_ns.push(*at_ns),
+            Some(crash) => crash.at_ns.push(at_ns),
             None => crashes.push(Crash {
-                node: node.clone(),
+                node: node.to_owned(),
                 program,
                 ending,
-                at_ns: vec![*at_ns],
+                at_ns: vec![at_ns],
                 is_bug,
             }),
         }
@@ -235,6 +232,7 @@ pub(crate) fn sentence(crashes: &[Crash]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use history::Note;
 
     const SECOND: u64 = 1_000_000_000;
 

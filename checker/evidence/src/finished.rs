@@ -149,9 +149,7 @@ pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
     if !matches!(last_phase(history), Some(Phase::Final | Phase::TearDown)) {
         return None;
     }
-    let phases = timeline::phases(history);
-    let mut final_phases = phases.iter().filter(|(phase, ..)| *phase == Phase::Final);
-    final_phases.next().map(|(_, start_ns, _)| *start_ns)
+    timeline::phase_start_ns(history, Phase::Final)
 }
 
 /// Whether none of the final reads is still open. Earlier versions wrote no last phase for runs that

@@ -3,7 +3,7 @@
 
 use crate::{Rule, finished};
 use history::text::{counted, names, seconds};
-use history::timeline::phases;
+use history::timeline::phase_start_ns;
 use history::{History, Outcome, Phase};
 
 /// A node is silent if at least so many operations timed out since its last answer.
@@ -27,8 +27,7 @@ struct Silence {
 pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
     let served_by_primary = history.header.as_ref()?.served_by_primary;
     let final_ns = finished::final_ops_ns(history).filter(|_| !served_by_primary)?;
-    let phases = phases(history);
-    let (_, recover_ns, _) = *phases.iter().find(|(phase, ..)| *phase == Phase::Recover)?;
+    let recover_ns = phase_start_ns(history, Phase::Recover)?;
     let mut nodes = vec![Silence::default(); history.nodes.len()];
     for operation in &history.operations {
         let Some(node) = nodes.get_mut(usize::from(operation.node)) else {

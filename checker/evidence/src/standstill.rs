@@ -3,7 +3,6 @@
 //! A single queue whose leader is gone can stand still while all others work. Its operations then
 //! have unknown outcomes, which make any history legal.
 
-use crate::coverage::known_end_ns;
 use crate::{Rule, finished, operations};
 use checker::Model;
 use history::text::{count, counted, names, seconds, visible};
@@ -84,7 +83,7 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         if operations::is_answered(history, operation) {
             has_final_answer[key] |= is_final;
             if standstill.unanswered > 0 {
-                standstill.until_ns = known_end_ns(operation);
+                standstill.until_ns = operation.known_end_ns();
                 if standstill.lasted_ns() > longest.lasted_ns() {
                     longest = std::mem::take(standstill);
                 }
@@ -102,7 +101,7 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         standstill.unanswered += 1;
         standstill.timed_out += usize::from(operation.outcome == Outcome::Info);
         standstill.is_final |= is_final && history.header.is_some();
-        standstill.until_ns = standstill.until_ns.max(known_end_ns(operation));
+        standstill.until_ns = standstill.until_ns.max(operation.known_end_ns());
         standstill.nodes.insert(operation.node);
     }
     let is_still = |standstill: &&Standstill| {
@@ -150,7 +149,7 @@ impl End {
         }
         let start = |operation: &Operation| operation.start_ns;
         let begin_ns = history.operations.iter().map(start).min()?;
-        let end_ns = history.operations.iter().map(known_end_ns).max()?;
+        let end_ns = history.operations.iter().map(Operation::known_end_ns).max()?;
         let lasted_ns = end_ns.checked_sub(begin_ns).filter(|lasted_ns| *lasted_ns > 0)?;
         Some(End {
             from_ns: begin_ns + lasted_ns / 2,

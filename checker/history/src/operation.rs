@@ -24,6 +24,17 @@ pub enum Outcome {
     Info,
 }
 
+impl Outcome {
+    /// The name in files: `ok`, `fail` or `info`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Outcome::Ok => "ok",
+            Outcome::Fail => "fail",
+            Outcome::Info => "info",
+        }
+    }
+}
+
 /// One operation. Its number is its index in [`History::operations`].
 ///
 /// Real time is the order of *events* in the file, not of their timestamps: `a` precedes `b`
@@ -59,6 +70,15 @@ impl Operation {
     /// Whether this operation completed before `other` was invoked.
     pub fn precedes(&self, other: &Operation) -> bool {
         self.complete < other.invoke
+    }
+
+    /// Time of the completion, or of the invocation if no completion was recorded.
+    #[inline]
+    pub fn known_end_ns(&self) -> u64 {
+        match self.end_ns {
+            u64::MAX => self.start_ns,
+            end_ns => end_ns,
+        }
     }
 }
 
@@ -142,7 +162,11 @@ impl History {
     /// The client behind an operation: its process, modulo the number of clients where that is
     /// known.
     pub fn client(&self, operation: &Operation) -> u64 {
-        let process = u64::from(operation.process);
+        self.client_of(operation.process)
+    }
+
+    pub(crate) fn client_of(&self, process: u32) -> u64 {
+        let process = u64::from(process);
         match &self.header {
             Some(header) if header.clients > 0 => process % header.clients,
             _ => process,
@@ -203,10 +227,7 @@ impl History {
 
     /// The latest time in the history, in nanoseconds.
     pub fn end_ns(&self) -> u64 {
-        let operations = self.operations.iter().map(|operation| match operation.end_ns {
-            u64::MAX => operation.start_ns,
-            end_ns => end_ns,
-        });
+        let operations = self.operations.iter().map(Operation::known_end_ns);
         let notes = self.notes.iter().map(|(time_ns, _)| *time_ns);
         let events = self.watch_events.iter().map(|event| event.time_ns);
         operations.chain(notes).chain(events).max().unwrap_or(0)

@@ -103,11 +103,7 @@ pub struct WatchEvent {
 impl History {
     /// The client behind a subscription, like [`History::client`].
     pub fn subscriber(&self, subscription: &Subscription) -> u64 {
-        let process = u64::from(subscription.process);
-        match &self.header {
-            Some(header) if header.clients > 0 => process % header.clients,
-            _ => process,
-        }
+        self.client_of(subscription.process)
     }
 
     /// Keeps the subscriptions to one key, and renumbers them in their events.

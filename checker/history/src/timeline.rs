@@ -149,6 +149,20 @@ pub fn phases(history: &History) -> Vec<(Phase, u64, u64)> {
     phases
 }
 
+/// Start of a phase in nanoseconds; `None` if the history does not have it.
+pub fn phase_start_ns(history: &History, phase: Phase) -> Option<u64> {
+    let start = history.notes.iter().find(|(_, note)| *note == Note::Phase(phase));
+    start.map(|(start_ns, _)| *start_ns)
+}
+
+/// The nodes that exited by themselves, as (time in nanoseconds, node, status).
+pub fn exits(history: &History) -> impl Iterator<Item = (u64, &str, &str)> {
+    history.notes.iter().filter_map(|(at_ns, note)| match note {
+        Note::Exit { node, status } => Some((*at_ns, node.as_str(), status.as_str())),
+        _ => None,
+    })
+}
+
 /// Time without updates after which all nodes are expected to agree, where reads may be stale before.
 pub const CATCH_UP_NS: u64 = 1_000_000_000;
 
@@ -164,17 +178,12 @@ pub fn settled_ns<'a>(
     if history.end_ns() == 0 {
         return None;
     }
-    let phases = phases(history);
-    let final_phase_ns = match phases.iter().find(|(phase, ..)| *phase == Phase::Final) {
-        Some((_, start_ns, _)) => *start_ns,
-        None if phases.is_empty() => 0,
+    let final_phase_ns = match phase_start_ns(history, Phase::Final) {
+        Some(start_ns) => start_ns,
+        None if phases(history).is_empty() => 0,
         None => return None,
     };
-    let ends_ns = updates.map(|update| match update.end_ns {
-        u64::MAX => update.start_ns,
-        end_ns => end_ns,
-    });
-    let last_ns = ends_ns.max().unwrap_or(0);
+    let last_ns = updates.map(Operation::known_end_ns).max().unwrap_or(0);
     Some(final_phase_ns.max(last_ns.saturating_add(pause_ns)))
 }
 

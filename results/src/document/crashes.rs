@@ -9,7 +9,7 @@ use crate::run_info::RunInfo;
 use crate::text::{names, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, Ending, RULE};
-use history::timeline::phases;
+use history::timeline::phase_start_ns;
 use history::{History, Phase};
 use regex::Regex;
 use schemars::JsonSchema;
@@ -147,8 +147,7 @@ fn excerpt(output: &[String], reason: Option<usize>) -> Vec<String> {
 
 /// Names the crashed nodes that had no final reads. `None` if there are none.
 pub fn final_reads_remark(history: &History, crashes: &[Crash]) -> Option<String> {
-    let mut phases = phases(history).into_iter();
-    let (_, final_ns, _) = phases.find(|(phase, ..)| *phase == Phase::Final)?;
+    let final_ns = phase_start_ns(history, Phase::Final)?;
     let is_left_out = |node: &&String| {
         let operations = history.operations.iter().rev();
         let mut reads = operations.take_while(|read| read.start_ns >= final_ns);

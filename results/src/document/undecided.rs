@@ -3,7 +3,6 @@
 
 use super::RunInfo;
 use super::build::bounded;
-use super::violation::outcome_name;
 use crate::text::{self, binary, command, count, counted, visible};
 use checker::{Analysis, Limit, Undecided};
 use history::{History, Operation};
@@ -246,7 +245,7 @@ fn suspect_row(history: &History, operation: &Operation) -> SuspectRow {
         node: history.node_name(operation).map(str::to_owned),
         f: history.function_name(operation).to_owned(),
         input: bounded(&history.values.json(operation.input)),
-        kind: outcome_name(operation).to_owned(),
+        kind: operation.outcome.name().to_owned(),
         start_ns: operation.start_ns,
         end_ns: (operation.end_ns != u64::MAX).then_some(operation.end_ns),
     }

@@ -423,19 +423,10 @@ fn core_row(history: &History, member: &checker::CoreOperation) -> CoreRow {
         f: history.function_name(operation).to_owned(),
         input: bounded(&history.values.json(operation.input)),
         output: bounded(&history.values.json(operation.output)),
-        kind: outcome_name(operation).to_owned(),
+        kind: operation.outcome.name().to_owned(),
         answer_counts: member.answer_counts,
         start_ns: operation.start_ns,
         end_ns: (operation.end_ns != u64::MAX).then_some(operation.end_ns),
-    }
-}
-
-/// Outcome of an operation as the history file names it.
-pub(super) fn outcome_name(operation: &Operation) -> &'static str {
-    match operation.outcome {
-        history::Outcome::Ok => "ok",
-        history::Outcome::Fail => "fail",
-        history::Outcome::Info => "info",
     }
 }
 

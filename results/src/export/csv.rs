@@ -55,7 +55,7 @@ pub fn write_csv(history: &History, out: impl Write) -> Result<(), ::csv::Error>
             json(history.keys[operation.key as usize]),
             text(history.function_name(operation)),
             json(operation.input),
-            type_name(operation.outcome).to_owned(),
+            operation.outcome.name().to_owned(),
             match has_answer {
                 true => json(operation.output),
                 false => String::new(),
@@ -95,7 +95,7 @@ fn write_subscriptions(
             subscription.key.map(json).unwrap_or_default(),
             "watch".to_owned(),
             optional(subscription.from),
-            type_name(subscription.outcome).to_owned(),
+            subscription.outcome.name().to_owned(),
             String::new(),
             text(subscription.error.as_deref().unwrap_or_default()),
             subscription.start_ns.to_string(),
@@ -130,14 +130,6 @@ fn write_subscriptions(
 
 fn optional(number: Option<u64>) -> String {
     number.map(|it| it.to_string()).unwrap_or_default()
-}
-
-fn type_name(outcome: Outcome) -> &'static str {
-    match outcome {
-        Outcome::Ok => "ok",
-        Outcome::Fail => "fail",
-        Outcome::Info => "info",
-    }
 }
 
 fn phase_at(phases: &[(Phase, u64, u64)], time_ns: u64) -> Option<Phase> {

@@ -67,12 +67,10 @@ impl Layout {
             }
             Independent::detect(history.function_name(first), &argument) != has_keys
         });
-        let phases = history::timeline::phases(history);
-        let final_phase = phases.iter().find(|(phase, ..)| *phase == Phase::Final);
         Layout {
             has_keys,
             is_ambiguous,
-            final_ns: final_phase.map(|(_, start_ns, _)| *start_ns),
+            final_ns: history::timeline::phase_start_ns(history, Phase::Final),
         }
     }
 }

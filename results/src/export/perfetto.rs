@@ -24,7 +24,7 @@ use crate::report::{logs, timeline};
 use crate::text::{self, visible};
 use checker::{Analysis, Violation};
 use evidence::coverage::Coverage;
-use history::{History, Note, Operation, Outcome};
+use history::{History, Operation, Outcome};
 use serde_json::json;
 use std::io::{self, Write};
 use std::path::Path;
@@ -160,10 +160,10 @@ fn operations<W: Write>(
     // Positions of the slices of the counterexample.
     let mut anchors: Vec<Option<Anchor>> = vec![None; core.len()];
     for (number, operation) in history.operations.iter().enumerate() {
-        let (outcome, end_of_slice_ns) = match operation.outcome {
-            Outcome::Ok => ("ok", operation.end_ns),
-            Outcome::Fail => ("fail", operation.end_ns),
-            Outcome::Info => ("info", end_ns),
+        let outcome = operation.outcome.name();
+        let end_of_slice_ns = match operation.outcome {
+            Outcome::Ok | Outcome::Fail => operation.end_ns,
+            Outcome::Info => end_ns,
         };
         let span = (operation.start_ns, end_of_slice_ns.max(operation.start_ns));
         let pid = node_pid(run, operation).unwrap_or(unknown_node_pid(run));
@@ -248,14 +248,11 @@ fn instants<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, 
             ..Event::new("i", name, "log", (pid, tid), at_ns)
         })
     };
-    for (at_ns, note) in &run.history.notes {
-        let Note::Exit { node, status } = note else {
-            continue;
-        };
+    for (at_ns, node, status) in history::timeline::exits(run.history) {
         let index = run.history.nodes.iter().position(|it| it == node);
         if let Some(index) = index.and_then(|index| u32::try_from(index).ok()) {
             let name = format!("exited by itself: {}", visible(status, CHARS_MAX));
-            put(index, "exits", (*at_ns, &name), trace)?;
+            put(index, "exits", (at_ns, &name), trace)?;
         }
     }
     let Some(directory) = run.directory else {

@@ -18,7 +18,7 @@ use crate::document::ViolationRow;
 use crate::redaction::Redaction;
 use crate::text::{counted, moment, names, seconds, visible};
 use checker::Violation;
-use evidence::coverage::{Coverage, known_end_ns};
+use evidence::coverage::Coverage;
 use history::timeline::primary_claims;
 use history::{History, Note, Outcome};
 pub use last_output::{End, last_output};
@@ -117,7 +117,7 @@ impl Window {
             .map(|member| &history.operations[member.operation as usize]);
         let around: Vec<(u64, u64)> = core
             .map(|operation| {
-                let end_ns = known_end_ns(operation).saturating_add(MARGIN_NS);
+                let end_ns = operation.known_end_ns().saturating_add(MARGIN_NS);
                 (operation.start_ns.saturating_sub(MARGIN_NS), end_ns)
             })
             .collect();

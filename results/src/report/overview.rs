@@ -12,7 +12,7 @@ mod versions;
 
 use super::svg::Svg;
 use crate::text::count;
-use evidence::coverage::{Coverage, known_end_ns};
+use evidence::coverage::Coverage;
 use history::{History, Outcome};
 use lanes::LaneSpan;
 use versions::Versions;
@@ -78,7 +78,7 @@ impl Bins {
             latencies_ns: vec![Vec::new(); length],
         };
         for operation in &history.operations {
-            let end = known_end_ns(operation);
+            let end = operation.known_end_ns();
             let bin = ((end.saturating_sub(start_ns) / width_ns) as usize).min(length - 1);
             bins.counts[bin][operation.outcome as usize] += 1;
             if operation.outcome == Outcome::Ok {

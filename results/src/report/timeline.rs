@@ -20,7 +20,7 @@ use super::svg::Svg;
 use super::visible_ops::VisibleOps;
 use crate::text::{stretch, transaction, visible};
 use checker::{ReasonKind, Violation};
-use evidence::coverage::{Coverage, known_end_ns};
+use evidence::coverage::Coverage;
 use history::holds::HoldEnd;
 use history::{History, NEVER, Operation, Outcome, Value};
 use label_space::{Area, LabelSpace};
@@ -176,7 +176,7 @@ fn with_event_times(history: &History) -> History {
 fn axis(history: &History, coverage: &Coverage, shown: &[u32]) -> Axis {
     let moments = shown.iter().flat_map(|number| {
         let operation = &history.operations[*number as usize];
-        [operation.start_ns, known_end_ns(operation)]
+        [operation.start_ns, operation.known_end_ns()]
     });
     let changes: Vec<u64> = coverage
         .faults
@@ -230,12 +230,12 @@ pub fn context_ops(history: &History, violation: &Violation, context: Context) -
     let releases = releases(history, violation.key, &core);
     let distance = |operation: &Operation| {
         let to_member = |member: &&Operation| {
-            let after = operation.start_ns.saturating_sub(known_end_ns(member));
-            after.max(member.start_ns.saturating_sub(known_end_ns(operation)))
+            let after = operation.start_ns.saturating_sub(member.known_end_ns());
+            after.max(member.start_ns.saturating_sub(operation.known_end_ns()))
         };
         core_operations.iter().map(to_member).min().unwrap_or(0)
     };
-    let duration = |operation: &&Operation| known_end_ns(operation).saturating_sub(operation.start_ns);
+    let duration = |operation: &&Operation| operation.known_end_ns().saturating_sub(operation.start_ns);
     let core_ns = core_operations.iter().map(duration).fold(0, u64::saturating_add);
     let (distance_max, count_max) = match context {
         Context::Nearby => (core_ns.saturating_mul(NEARBY_REACH), NEARBY_MAX),

@@ -1,7 +1,6 @@
 //! Concurrency of operations, with each other and with changes of faults.
 
 use super::intervals::contains;
-use super::known_end_ns;
 use history::timeline::FaultSpan;
 use history::{History, NEVER, Operation};
 
@@ -17,7 +16,7 @@ pub fn overlapping(history: &History, main_ns: (u64, u64)) -> usize {
         false => operation.invoke.into(),
     };
     let end = |operation: &Operation| match (has_times, operation.complete) {
-        (true, _) => known_end_ns(operation),
+        (true, _) => operation.known_end_ns(),
         (false, NEVER) => operation.invoke.into(),
         (false, complete) => complete.into(),
     };

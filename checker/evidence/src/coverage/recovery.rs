@@ -1,7 +1,7 @@
 //! Recovery times: after each fault, and of each node after the last fault.
 
 use super::attempts::{Attempt, Kind};
-use history::timeline::{FaultSpan, phases};
+use history::timeline::{FaultSpan, phase_start_ns};
 use history::{History, Operation, Outcome, Phase};
 
 /// Recovery of each node after the last fault.
@@ -17,16 +17,15 @@ pub struct Recovery {
 impl Recovery {
     /// Measures the recovery phase of a history.
     pub fn new(history: &History) -> Recovery {
-        let phases = phases(history);
-        let Some((_, healed_ns, _)) = phases.iter().find(|(phase, ..)| *phase == Phase::Recover) else {
+        let Some(healed_ns) = phase_start_ns(history, Phase::Recover) else {
             return Recovery::default();
         };
         let mut recovered: Vec<Option<u64>> = vec![None; history.nodes.len()];
         let succeeded =
-            |operation: &&Operation| operation.outcome == Outcome::Ok && operation.start_ns >= *healed_ns;
+            |operation: &&Operation| operation.outcome == Outcome::Ok && operation.start_ns >= healed_ns;
         for operation in history.operations.iter().filter(succeeded) {
             if let Some(first) = recovered.get_mut(usize::from(operation.node)) {
-                let after_ns = operation.end_ns.saturating_sub(*healed_ns);
+                let after_ns = operation.end_ns.saturating_sub(healed_ns);
                 *first = Some(first.map_or(after_ns, |known| known.min(after_ns)));
             }
         }

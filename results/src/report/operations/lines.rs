@@ -63,7 +63,7 @@ fn shared_lines(history: &History, numbers: &[u32]) -> Lines {
             }
             None => (0..LINES_MAX).min_by_key(|line| free_ns[*line]).unwrap_or(0),
         };
-        free_ns[line] = free_ns[line].max(evidence::coverage::known_end_ns(operation));
+        free_ns[line] = free_ns[line].max(operation.known_end_ns());
         last_line.insert(operation.process, line);
         line_of.push(line as u16);
     }

@@ -102,7 +102,7 @@ fn window(history: &History, surroundings: &Surroundings<'_>) -> [u64; 2] {
         .map(|operation| microseconds(operation.start_ns))
         .min();
     let end = operations
-        .map(|operation| microseconds(evidence::coverage::known_end_ns(operation)))
+        .map(|operation| microseconds(operation.known_end_ns()))
         .max();
     let (Some(start), Some(end)) = (start, end) else {
         return time_range(history);

@@ -10,7 +10,7 @@ use crate::report::svg::{Svg, text_width};
 use crate::text::{names, visible};
 use evidence::coverage::Coverage;
 use evidence::coverage::quorum::reached;
-use history::timeline::{FaultSpan, PrimaryClaim};
+use history::timeline::{FaultSpan, PrimaryClaim, exits};
 use history::{Fault, History, Note, Outcome};
 
 /// Height of the stripe for faults of packets, disks and clocks.
@@ -87,19 +87,9 @@ fn lane(history: &History, coverage: &Coverage, node: &str) -> Vec<LaneSpan> {
 /// The times in which a node was down because it had exited by itself. It is up again when it answers.
 fn crashes(history: &History, node: &str, end_ns: u64) -> Vec<LaneSpan> {
     let mut spans = Vec::new();
-    for (start_ns, note) in &history.notes {
-        let Note::Exit {
-            node: of_node,
-            status,
-        } = note
-        else {
-            continue;
-        };
-        if of_node != node {
-            continue;
-        }
+    for (start_ns, _, status) in exits(history).filter(|(_, exited, _)| *exited == node) {
         let operations = &history.operations;
-        let first = operations.partition_point(|operation| operation.start_ns < *start_ns);
+        let first = operations.partition_point(|operation| operation.start_ns < start_ns);
         let answered = operations[first..]
             .iter()
             .find(|operation| operation.outcome == Outcome::Ok && history.node_name(operation) == Some(node));
@@ -107,7 +97,7 @@ fn crashes(history: &History, node: &str, end_ns: u64) -> Vec<LaneSpan> {
             class: "down",
             kind: "exit",
             flaps: false,
-            start_ns: *start_ns,
+            start_ns,
             end_ns: answered.map_or(end_ns, |operation| operation.start_ns),
             title: format!("{} crashed: {}", visible(node, 20), visible(status, 80)),
             label: "✕ crashed".to_owned(),

@@ -158,11 +158,7 @@ fn peak(history: &History, coverage: &Coverage) -> (String, String) {
     for operation in &history.operations {
         let ends = open.entry(operation.key).or_default();
         ends.retain(|end| *end > operation.start_ns);
-        ends.push(if operation.end_ns == u64::MAX {
-            operation.start_ns
-        } else {
-            operation.end_ns
-        });
+        ends.push(operation.known_end_ns());
         if best.is_none_or(|(most, ..)| ends.len() > most) {
             best = Some((ends.len(), operation.start_ns, operation.key));
         }

@@ -16,7 +16,6 @@ use crate::report::visible_ops::VisibleOps;
 use crate::report::{cycle, operations};
 use crate::text::{self, count, counted, listed, seconds, visible};
 use checker::Violation;
-use evidence::coverage::known_end_ns;
 use history::{History, Operation, Outcome};
 
 /// The class of values within sentences.
@@ -92,7 +91,7 @@ pub fn time_range(history: &History, violation: &Violation) -> (u64, u64) {
 /// The time ranges of the core operations.
 pub fn core_spans(history: &History, violation: &Violation) -> Vec<(u64, u64)> {
     core(history, violation)
-        .map(|operation| (operation.start_ns, known_end_ns(operation)))
+        .map(|operation| (operation.start_ns, operation.known_end_ns()))
         .collect()
 }
 

@@ -6,7 +6,6 @@ use crate::report::palette;
 use crate::report::svg::mono_width;
 use crate::text::moment;
 use checker::{Label, Violation};
-use evidence::coverage::known_end_ns;
 use history::{Operation, Outcome};
 
 /// The letter of a narrower bar is in front of its label.
@@ -116,7 +115,7 @@ impl Drawing<'_> {
         let left = self.axis.x(operation.start_ns);
         let end_ns = match operation.outcome {
             Outcome::Info => self.axis.range().1,
-            Outcome::Ok | Outcome::Fail => known_end_ns(operation),
+            Outcome::Ok | Outcome::Fail => operation.known_end_ns(),
         };
         let width = (self.axis.x(end_ns) - left).max(3.0);
         Some(Area::new(left, y - BAR / 2.0, width, BAR))

@@ -10,8 +10,8 @@
 //! election.
 
 use super::super::intervals::contains;
-use history::timeline::{FaultSpan, explain_exit};
-use history::{History, Note};
+use history::History;
+use history::timeline::{FaultSpan, exits, explain_exit};
 
 /// Largest number of nodes that fits into a [`NodeSet`]. Larger clusters have no spans.
 const NODES_MAX: usize = 128;
@@ -234,14 +234,15 @@ fn in_full_force(span: &FaultSpan) -> Option<(u64, u64)> {
 /// Disruptions by faults, from the first attempt to install one until it is healed, and by nodes
 /// that exited by themselves.
 fn disruptions(history: &History, faults: &[FaultSpan]) -> Vec<Disruption> {
-    let bit_of = |name: &String| {
+    let bit_of = |name: &str| {
         let index = history.nodes.iter().position(|node| node == name);
         index.map_or(0, bit)
     };
     let installed = faults.iter().filter(|span| span.installed_ns.is_some());
     let by_faults = installed.map(|span| {
         let fault = &span.fault;
-        let down = fault.stopped().iter().chain(fault.degraded_nodes()).map(bit_of);
+        let down = fault.stopped().iter().chain(fault.degraded_nodes());
+        let down = down.map(|node| bit_of(node));
         // A node that is cut off from the clients serves none. Clients are no node, so their bit is
         // 0.
         let ends = fault.cut().iter().map(|(a, b)| (bit_of(a), bit_of(b)));
@@ -253,25 +254,15 @@ fn disruptions(history: &History, faults: &[FaultSpan]) -> Vec<Disruption> {
             interval: (span.requested_ns, span.healed_ns.unwrap_or(u64::MAX)),
         }
     });
-    let by_exits = history.notes.iter().filter_map(|(time_ns, note)| match note {
-        Note::Exit { node, .. } => {
-            // A node that exits during a disk fault is started again when the fault is healed. Any
-            // other node stays down.
-            let restarted_ns = explain_exit(faults, node, *time_ns).and_then(|span| span.healed_ns);
-            Some(Disruption {
-                down: bit_of(node),
-                cut: Vec::new(),
-                interval: (*time_ns, restarted_ns.unwrap_or(u64::MAX)),
-            })
+    let by_exits = exits(history).map(|(at_ns, node, _)| {
+        // A node that exits during a disk fault is started again when the fault is healed. Any other node
+        // stays down.
+        let restarted_ns = explain_exit(faults, node, at_ns).and_then(|span| span.healed_ns);
+        Disruption {
+            down: bit_of(node),
+            cut: Vec::new(),
+            interval: (at_ns, restarted_ns.unwrap_or(u64::MAX)),
         }
-        Note::Phase(_)
-        | Note::Stop(_)
-        | Note::Fault(_)
-        | Note::InvalidOutput { .. }
-        | Note::Primary { .. }
-        | Note::PrimaryLog { .. }
-        | Note::ClientEnd { .. }
-        | Note::ExtraAnswer { .. } => None,
     });
     by_faults.chain(by_exits).collect()
 }

@@ -1,7 +1,7 @@
 use super::*;
 use history::Fault;
-use history::FaultNote;
 use history::FaultStep::{Healed, Healing, Installed, Requested};
+use history::{FaultNote, Note};
 
 const MAIN_NS: (u64, u64) = (0, 100);
 
