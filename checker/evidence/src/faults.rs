@@ -44,27 +44,17 @@ pub fn took_effect(requested: &[String], coverage: &Coverage) -> Rule {
 /// Says that no fault of this kind had an observable effect, and why.
 fn why_not(kind: &str, coverage: &Coverage) -> String {
     let spans = || coverage.faults.iter().filter(|span| span.fault.kind() == kind);
-    let kind = noun(kind);
-    match spans().filter(|span| span.installed_ns.is_some()).count() {
-        0 => {}
-        1 => return format!("no {kind} took effect, although one was in force"),
-        installed => {
-            return format!(
-                "no {kind} took effect, although {} were in force",
-                count(installed)
-            );
+    let installed = spans().filter(|span| span.installed_ns.is_some()).count();
+    let reason = match (installed, spans().find_map(|span| span.trouble.as_deref())) {
+        (0, Some(reason)) => format!("because it was skipped ({})", one_line(reason, 200)),
+        (0, None) => {
+            "because none was due in time: use a longer --time-limit or a shorter --nemesis-interval"
+                .to_owned()
         }
-    }
-    match spans().find_map(|span| span.trouble.as_deref()) {
-        Some(reason) => format!(
-            "no {kind} took effect, because it was skipped ({})",
-            one_line(reason, 200)
-        ),
-        None => format!(
-            "no {kind} took effect, because none was due in time: use a longer --time-limit or a shorter \
-             --nemesis-interval"
-        ),
-    }
+        (1, _) => "although one was in force".to_owned(),
+        _ => format!("although {} were in force", count(installed)),
+    };
+    format!("no {} took effect, {reason}", noun(kind))
 }
 
 /// Makes a reason printable on one line. It may quote a node, with line breaks.

@@ -33,6 +33,7 @@ pub use coverage::Coverage;
 pub use crashes::{Crash, crashes};
 pub use elements::missing;
 pub use finished::{RunFacts, Writer};
+pub use locks::counts_jobs;
 pub use progress::{final_stall, stall};
 pub use rule::{Rule, not_applicable};
 pub use strictness::Strictness;

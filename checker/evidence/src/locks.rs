@@ -46,20 +46,21 @@ pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
         .iter()
         .filter(is_stuck)
         .partition(|lock| lock.unreleased > 0);
-    if !stuck.is_empty() {
-        let value = format!(
-            "{} could not be acquired at the end, although nobody can have held {}",
-            counted(stuck.len(), "lock"),
-            if stuck.len() == 1 { "it" } else { "them" }
-        );
-        return Some(Rule::new(NAME, false, value));
-    }
-    (!held.is_empty()).then(|| {
-        let value = format!(
-            "{} could not be acquired at the end; operations of unknown outcome may hold {}",
-            counted(held.len(), "lock"),
-            if held.len() == 1 { "it" } else { "them" }
-        );
-        Rule::new(NAME, true, value)
-    })
+    let (ok, locks, reason) = match (stuck.len(), held.len()) {
+        (0, 0) => return None,
+        (0, held) => (true, held, "; operations of unknown outcome may hold"),
+        (stuck, _) => (false, stuck, ", although nobody can have held"),
+    };
+    let them = if locks == 1 { "it" } else { "them" };
+    let locks = counted(locks, "lock");
+    let value = format!("{locks} could not be acquired at the end{reason} {them}");
+    Some(Rule::new(NAME, ok, value))
+}
+
+/// Whether the objects are numbers to which jobs add under a lock. They are in the memory of the
+/// harness, so only the lock can break a promise.
+pub fn counts_jobs(history: &History) -> bool {
+    let header = history.header.as_ref();
+    let workload = header.and_then(|header| header.workload.split('/').next());
+    matches!(workload, Some("jobs" | "fenced-jobs"))
 }

@@ -7,7 +7,7 @@ pub mod isolation;
 mod remedy;
 
 use super::spans::spans;
-use super::weaker::{counts_jobs, still};
+use super::weaker::still;
 use super::{Outcome, ReasonGiven, availability};
 use crate::text::{self, count, counted};
 use checker::{Analysis, Model, Violation};
@@ -138,7 +138,7 @@ fn reason(kind: &str, code: &str, sentence: String, detail: Vec<String>) -> Reas
 
 fn violation_reason(history: &History, analysis: &Analysis, violation: &Violation) -> ReasonGiven {
     let (keys, noun, praise) = (&analysis.keys, analysis.model.noun(), analysis.model.property());
-    let headline = match counts_jobs(history) {
+    let headline = match evidence::counts_jobs(history) {
         true => Some("Two jobs held the same lock at once, and an addition was lost.".to_owned()),
         false => findings_sentence(analysis),
     };

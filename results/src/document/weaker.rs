@@ -5,17 +5,9 @@ use checker::weaker::{Answer, Bound, Guarantee, RemainingGuarantees};
 use checker::{Severity, Violation};
 use history::History;
 
-/// Whether the objects are numbers to which jobs add under a lock. They are in the memory of the
-/// harness, so only the lock can break a promise.
-pub(super) fn counts_jobs(history: &History) -> bool {
-    let header = history.header.as_ref();
-    let workload = header.and_then(|header| header.workload.split('/').next());
-    matches!(workload, Some("jobs" | "fenced-jobs"))
-}
-
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
 pub(super) fn still(history: &History, violation: &Violation) -> Vec<String> {
-    match counts_jobs(history) {
+    match evidence::counts_jobs(history) {
         // They would describe the numbers, not the lock.
         true => Vec::new(),
         false => remaining(&violation.still, violation.code),

@@ -5,7 +5,7 @@
 //! Disturbed links count as connected here. `progress` is stricter: it looks for connected
 //! majorities.
 
-use super::intervals::any_contains;
+use super::intervals::{any_contains, changes, contains, flapping};
 use history::timeline::FaultSpan;
 
 /// Shorter intervals are ignored, since few operations begin in them.
@@ -20,24 +20,11 @@ pub fn spans(
     main_ns: (u64, u64),
     failover_ns: u64,
 ) -> Vec<(u64, u64)> {
-    let active = |span: &FaultSpan| span.active_ns(main_ns.1);
-    let is_flapping = |time_ns: u64| {
-        let flapping = faults.iter().filter(|span| span.fault.flap().is_some());
-        flapping
-            .filter_map(active)
-            .any(|(start_ns, end_ns)| (start_ns..end_ns).contains(&time_ns))
-    };
-    let mut changes: Vec<u64> = faults
-        .iter()
-        .filter_map(active)
-        .flat_map(|(start_ns, end_ns)| [start_ns, end_ns])
-        .chain([main_ns.0, main_ns.1])
-        .map(|change| change.clamp(main_ns.0, main_ns.1))
-        .collect();
-    changes.sort_unstable();
-    changes.dedup();
+    let active = faults.iter().filter_map(|span| span.active_ns(u64::MAX));
+    let flapping = flapping(faults);
+    let is_flapping = |time_ns: u64| flapping.iter().any(|interval| contains(*interval, time_ns));
     let mut spans = Vec::new();
-    for pair in changes.windows(2) {
+    for pair in changes(active, main_ns).windows(2) {
         let (change, next) = (pair[0], pair[1]);
         let start_ns = change.saturating_add(failover_ns);
         let is_long_enough = start_ns.saturating_add(SHORTEST_NS) <= next;

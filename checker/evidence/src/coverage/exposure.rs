@@ -3,7 +3,7 @@
 //! A node that is down notices neither its clock nor lost packets. A node without a quorum makes no
 //! progress, and may not read its clock.
 
-use super::intervals::any_contains;
+use super::intervals::{any_contains, changes};
 use history::Fault;
 use history::timeline::FaultSpan;
 
@@ -23,10 +23,7 @@ pub fn longest_ns(span: &FaultSpan, all: &[FaultSpan], no_quorum: &[(u64, u64)],
         .filter_map(|other| Some((other.fault.stopped(), other.active_ns(end_ns)?)))
         .collect();
     let stopped = stops.iter().map(|(_, stopped)| stopped);
-    let changes = stopped.chain(no_quorum).flat_map(|(from, to)| [*from, *to]);
-    let mut changes: Vec<u64> = changes.filter(|at| start_ns < *at && *at < end_ns).collect();
-    changes.extend([start_ns, end_ns]);
-    changes.sort_unstable();
+    let changes = changes(stopped.chain(no_quorum).copied(), (start_ns, end_ns));
     let (mut longest_ns, mut exposed_ns) = (0, 0);
     for pair in changes.windows(2) {
         let (from_ns, to_ns) = (pair[0], pair[1]);

@@ -1,5 +1,7 @@
 //! Arithmetic on intervals: pairs of start and end in nanoseconds, without the end.
 
+use history::timeline::FaultSpan;
+
 /// Whether an interval contains a time.
 pub fn contains((start_ns, end_ns): (u64, u64), time_ns: u64) -> bool {
     (start_ns..end_ns).contains(&time_ns)
@@ -24,6 +26,16 @@ pub fn merged(mut intervals: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
     merged
 }
 
+/// Both ends of `within`, and all starts and ends of other intervals between them; sorted and distinct.
+pub fn changes(intervals: impl Iterator<Item = (u64, u64)>, within: (u64, u64)) -> Vec<u64> {
+    let ends = intervals.flat_map(|(start_ns, end_ns)| [start_ns, end_ns]);
+    let mut changes: Vec<u64> = ends.filter(|change| contains(within, *change)).collect();
+    changes.extend([within.0, within.1]);
+    changes.sort_unstable();
+    changes.dedup();
+    changes
+}
+
 /// Total length of disjoint intervals.
 pub fn lasted_ns(intervals: &[(u64, u64)]) -> u64 {
     intervals.iter().map(|(start_ns, end_ns)| end_ns - start_ns).sum()
@@ -35,4 +47,10 @@ pub fn shared_ns(intervals: &[(u64, u64)], others: &[(u64, u64)]) -> u64 {
     pairs
         .map(|(a, b)| a.1.min(b.1).saturating_sub(a.0.max(b.0)))
         .sum()
+}
+
+/// Intervals with a flapping fault in force.
+pub fn flapping(faults: &[FaultSpan]) -> Vec<(u64, u64)> {
+    let flapping = faults.iter().filter(|span| span.fault.flap().is_some());
+    flapping.filter_map(|span| span.active_ns(u64::MAX)).collect()
 }

@@ -64,12 +64,14 @@ pub fn outages(history: &History, faults: &[FaultSpan], end_ns: u64) -> Outages 
 
 /// Other nodes that a node exchanges packets with, in both directions, while these links are cut.
 pub fn reached<'a>(nodes: &'a [String], cut: &[Link], node: &str) -> Vec<&'a String> {
-    let is_cut = |other: &str| {
-        let is_between = |(a, b): &Link| (a == node && b == other) || (a == other && b == node);
-        cut.iter().any(is_between)
-    };
     let others = nodes.iter().filter(|other| *other != node);
-    others.filter(|other| !is_cut(other)).collect()
+    others.filter(|other| !is_cut(cut, node, other)).collect()
+}
+
+/// Whether one of the links between two nodes is cut, in either direction.
+fn is_cut(cut: &[Link], one: &str, other: &str) -> bool {
+    cut.iter()
+        .any(|(a, b)| (a == one && b == other) || (a == other && b == one))
 }
 
 /// Whether there is a quorum, with the fixed primary if there is one.
@@ -88,13 +90,10 @@ pub fn members<'a>(nodes: &'a [String], in_force: &[&Fault]) -> Option<Vec<&'a S
 /// All quorums: the running nodes that one of them reaches, if they are a majority of all nodes.
 fn quorums<'a>(nodes: &'a [String], in_force: &[&Fault]) -> Vec<Vec<&'a String>> {
     let is_down = |node: &String| in_force.iter().any(|fault| fault.stopped().contains(node));
-    let is_cut = |a: &String, b: &String| {
-        let mut links = in_force.iter().flat_map(|fault| fault.cut());
-        links.any(|(from, to)| (from == a && to == b) || (from == b && to == a))
-    };
+    let are_apart = |a: &str, b: &str| in_force.iter().any(|fault| is_cut(fault.cut(), a, b));
     let running: Vec<&String> = nodes.iter().filter(|node| !is_down(node)).collect();
     let reached = running.iter().map(|node| {
-        let others = running.iter().filter(|other| !is_cut(node, other));
+        let others = running.iter().filter(|other| !are_apart(node, other));
         others.copied().collect::<Vec<_>>()
     });
     reached

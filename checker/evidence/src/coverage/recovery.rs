@@ -1,6 +1,6 @@
 //! Recovery times: after each fault, and of each node after the last fault.
 
-use super::attempts::{Attempt, Kind};
+use super::attempts::Kind;
 use history::timeline::{FaultSpan, phase_start_ns};
 use history::{History, Operation, Outcome, Phase};
 
@@ -85,18 +85,14 @@ struct Answers {
 
 impl Answers {
     fn new(kind: &Kind) -> Answers {
-        let ended = kind.attempts.iter().filter(|attempt| attempt.end_ns != u64::MAX);
-        let (succeeded, failed): (Vec<&Attempt>, Vec<&Attempt>) =
-            ended.partition(|attempt| attempt.is_answered);
-        let times = |attempts: Vec<&Attempt>| {
-            let times = attempts
-                .into_iter()
-                .map(|attempt| (attempt.start_ns, attempt.end_ns));
-            times.collect()
+        let times = |is_answered: bool| {
+            let ended = kind.attempts.iter().filter(|attempt| attempt.end_ns != u64::MAX);
+            let wanted = ended.filter(|attempt| attempt.is_answered == is_answered);
+            wanted.map(|attempt| (attempt.start_ns, attempt.end_ns)).collect()
         };
         Answers {
-            succeeded: times(succeeded),
-            failed: times(failed),
+            succeeded: times(true),
+            failed: times(false),
         }
     }
 
@@ -126,6 +122,7 @@ fn begun_after(times: &[(u64, u64)], after_ns: u64) -> &[(u64, u64)] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::coverage::attempts::Attempt;
     use history::Fault;
 
     const MS: u64 = 1_000_000;

@@ -14,11 +14,7 @@ struct Lock {
 
 /// Whether each operation was refused because a lock was held, or may have been.
 pub fn of_held_locks(history: &History) -> Vec<bool> {
-    let header = history.header.as_ref();
-    let is_job = header.is_some_and(|header| {
-        let name = header.workload.split('/').next();
-        matches!(name, Some("jobs" | "fenced-jobs"))
-    });
+    let is_job = crate::counts_jobs(history);
     let mut locks = vec![Lock::default(); history.keys.len()];
     let mut is_refusal = |operation: &Operation| {
         let lock = &mut locks[operation.key as usize];

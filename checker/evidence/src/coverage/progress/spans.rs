@@ -9,7 +9,7 @@
 //! starts again with every change: the leader may be gone, and a returning node may call an
 //! election.
 
-use super::super::intervals::contains;
+use super::super::intervals::{self, contains, flapping};
 use history::History;
 use history::timeline::{FaultSpan, exits, explain_exit};
 
@@ -172,15 +172,7 @@ pub fn steady_spans(
 /// Times at which a fault begins or ends, or a node exits, with both ends of the interval around them.
 fn changes(disruptions: &[Disruption], in_force: &[(u64, u64)], within_ns: (u64, u64)) -> Vec<u64> {
     let disrupted = disruptions.iter().map(|disruption| disruption.interval);
-    let mut changes: Vec<u64> = disrupted
-        .chain(in_force.iter().copied())
-        .flat_map(|(start_ns, end_ns)| [start_ns, end_ns])
-        .filter(|change| contains(within_ns, *change))
-        .chain([within_ns.0, within_ns.1])
-        .collect();
-    changes.sort_unstable();
-    changes.dedup();
-    changes
+    intervals::changes(disrupted.chain(in_force.iter().copied()), within_ns)
 }
 
 /// Cuts off the time of a failover after each change, and leaves out times with flapping faults.
@@ -215,12 +207,6 @@ fn after_failover(
         }));
     }
     remaining
-}
-
-/// Intervals with a flapping fault in force.
-fn flapping(faults: &[FaultSpan]) -> Vec<(u64, u64)> {
-    let flapping = faults.iter().filter(|span| span.fault.flap().is_some());
-    flapping.filter_map(|span| span.active_ns(u64::MAX)).collect()
 }
 
 /// Interval from the installation of a fault until healing begins. Operations that succeed later
