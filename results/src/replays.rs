@@ -5,7 +5,7 @@
 //! interval. Replays are started elsewhere, by `harness replay`.
 
 use crate::document::{Outcome, Results};
-use crate::store::{RunDir, StoreError};
+use crate::store::{RunDir, StoreError, read_json_lines};
 use crate::text::{count, counted, listed, visible};
 use checker::{is_same_bug, kind_name};
 use schemars::JsonSchema;
@@ -143,18 +143,12 @@ impl RunDir {
     /// Reads the results of the replays of this run, in order. Invalid lines, such as a truncated
     /// one, are skipped.
     pub fn replays(&self) -> Vec<Replay> {
-        let bytes = self.read(FILE, BYTES_MAX).unwrap_or_default();
-        let lines = bytes.split(|byte| *byte == b'\n');
-        lines
-            .filter_map(|line| serde_json::from_slice(line).ok())
-            .collect()
+        read_json_lines(&self.file(FILE), BYTES_MAX)
     }
 
     /// Adds the result of a replay of this run.
     pub fn add_replay(&self, replay: &Replay) -> Result<(), StoreError> {
-        let mut line = serde_json::to_string(replay).expect("a replay is plain data");
-        line.push('\n');
-        self.append(FILE, line.as_bytes())
+        self.append(FILE, replay)
     }
 }
 

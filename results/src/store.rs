@@ -103,6 +103,56 @@ fn read_bounded(path: &Path, bytes_max: u64) -> Option<Vec<u8>> {
     (length as u64 <= bytes_max).then_some(bytes)
 }
 
+/// Reads a file with a value on each line. Invalid lines, such as a truncated one, are skipped.
+pub(crate) fn read_json_lines<T: DeserializeOwned>(path: &Path, bytes_max: u64) -> Vec<T> {
+    let bytes = read_bounded(path, bytes_max).unwrap_or_default();
+    let lines = bytes.split(|byte| *byte == b'\n');
+    lines
+        .filter_map(|line| serde_json::from_slice(line).ok())
+        .collect()
+}
+
+fn json_line(value: &impl Serialize) -> String {
+    serde_json::to_string(value).expect("a row is plain data") + "\n"
+}
+
+/// The files and folders in a folder; none if it cannot be read.
+fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    entries.map(|entry| entry.path())
+}
+
+/// The folders in a folder. Links are left out: they are names of runs, or could lead out of one.
+fn folders(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    entries(folder).filter(|path| is_folder(path))
+}
+
+/// Whether this is a folder, and not a link to one.
+fn is_folder(path: &Path) -> bool {
+    fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
+}
+
+/// Everything but folders in a folder and below it, without following links.
+fn walk(folder: &Path) -> Vec<(PathBuf, fs::Metadata)> {
+    let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
+    while let Some(folder) = folders.pop() {
+        for path in entries(&folder) {
+            match fs::symlink_metadata(&path) {
+                Ok(metadata) if metadata.is_dir() => folders.push(path),
+                Ok(metadata) => files.push((path, metadata)),
+                // The file was deleted in the meantime, or cannot be accessed.
+                Err(_) => {}
+            }
+        }
+    }
+    files
+}
+
+/// Size of a folder in bytes, without the targets of links.
+fn size(folder: &Path) -> u64 {
+    walk(folder).iter().map(|(_, metadata)| metadata.len()).sum()
+}
+
 fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
     let path = path.to_owned();
     move |source| StoreError::Io { action, path, source }
@@ -116,13 +166,8 @@ impl Store {
         }
     }
 
-    /// Creates the folder of a new run with its `options.json`, and points `current` to it.
-    pub fn create_run(&self, info: &RunInfo) -> Result<RunDir, StoreError> {
-        self.create_run_named(&info.system, info)
-    }
-
-    /// Creates a run like [`Store::create_run`], but groups it under this name instead of the name
-    /// of the system (`--name`).
+    /// Creates the folder of a new run with its `options.json`, and points `current` to it. `group` is the
+    /// name of the system, or the value of `--name`.
     pub fn create_run_named(&self, group: &str, info: &RunInfo) -> Result<RunDir, StoreError> {
         for name in [group, &info.id] {
             let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
@@ -157,12 +202,7 @@ impl Store {
     pub fn finish(&self, run: &RunDir, info: &RunInfo, results: &Results) -> Result<(), StoreError> {
         // The path may contain one of the links.
         let run = &RunDir::at(&run.path.canonicalize().unwrap_or_else(|_| run.path.clone()));
-        let group = run
-            .path
-            .parent()
-            .and_then(Path::file_name)
-            .unwrap_or_default()
-            .to_owned();
+        let group = index::group(&run.path);
         // A run outside this store, such as one of a scorecard, is not added.
         if self.root.join(&group).join(&info.id).canonicalize().ok().as_ref() != Some(&run.path) {
             return Ok(());
@@ -185,14 +225,7 @@ impl Store {
 
     /// Folders of all runs with a history or results, newest first.
     fn runs(&self) -> Vec<PathBuf> {
-        let folders = |path: &Path| -> Vec<PathBuf> {
-            let entries = fs::read_dir(path).into_iter().flatten().flatten();
-            // This leaves out links, which are names of runs and not runs.
-            let is_folder = |entry: &fs::DirEntry| entry.file_type().is_ok_and(|kind| kind.is_dir());
-            entries.filter(is_folder).map(|entry| entry.path()).collect()
-        };
         let mut runs: Vec<PathBuf> = folders(&self.root)
-            .into_iter()
             .filter(|group| !scratch::is_scratch(group))
             .flat_map(|group| folders(&group))
             .filter(|path| path.join("history.jsonl").exists() || path.join("results.json").exists())
@@ -262,16 +295,11 @@ impl RunDir {
         }
     }
 
-    /// Reads a file of at most `bytes_max` bytes.
-    pub(crate) fn read(&self, name: &str, bytes_max: u64) -> Option<Vec<u8>> {
-        read_bounded(&self.file(name), bytes_max)
-    }
-
-    /// Appends to a file, which is created if needed.
-    pub(crate) fn append(&self, name: &str, contents: &[u8]) -> Result<(), StoreError> {
+    /// Appends a value as a line of JSON. The file is created if needed.
+    pub(crate) fn append(&self, name: &str, value: &impl Serialize) -> Result<(), StoreError> {
         let path = self.file(name);
         let file = fs::File::options().create(true).append(true).open(&path);
-        file.and_then(|mut file| file.write_all(contents))
+        file.and_then(|mut file| file.write_all(json_line(value).as_bytes()))
             .map_err(io_error("write", &path))
     }
 
@@ -298,8 +326,7 @@ impl RunDir {
 
 /// Points a link to a target, atomically.
 fn link(link: &Path, target: &Path) -> Result<(), StoreError> {
-    let name = link.file_name().unwrap_or_default().to_string_lossy();
-    let temporary = link.with_file_name(format!(".{name}.new"));
+    let temporary = link.with_file_name(format!(".{}.new", id_of(link)));
     // A run that was killed at this point may have left one.
     let _ = fs::remove_file(&temporary);
     std::os::unix::fs::symlink(target, &temporary)

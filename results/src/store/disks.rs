@@ -4,10 +4,9 @@
 //! are compressed one by one, so that `gunzip -r nodes/n1/data` restores a disk. `retention` deletes
 //! the disks of runs on request.
 
-use super::{RunDir, Store};
+use super::{RunDir, Store, folders, is_folder, walk};
 use flate2::Compression;
 use flate2::write::GzEncoder;
-use std::ffi::OsString;
 use std::fs::{self, File, Metadata};
 use std::io::{self, Read};
 use std::os::unix::fs::MetadataExt;
@@ -68,9 +67,9 @@ impl RunDir {
         std::thread::scope(|scope| {
             for disk in self.disks() {
                 scope.spawn(move || {
-                    for file in files(&disk) {
+                    for (file, _) in walk(&disk).iter().filter(|(_, metadata)| metadata.is_file()) {
                         // A file that cannot be compressed only takes up space.
-                        let _ = compress(&file, deadline);
+                        let _ = compress(file, deadline);
                     }
                 });
             }
@@ -79,55 +78,24 @@ impl RunDir {
 
     /// Folders with the disk contents of all nodes.
     pub(super) fn disks(&self) -> Vec<PathBuf> {
-        let folders = self.nodes_with_folder().into_iter().flat_map(|node| {
-            let node = self.path.join("nodes").join(node);
-            FOLDERS.map(|folder| node.join(folder))
-        });
-        folders.filter(|folder| is_folder(folder)).collect()
-    }
-
-    fn nodes_with_folder(&self) -> Vec<String> {
-        let nodes = self.path.join("nodes");
+        let nodes = self.file("nodes");
         // A link could lead out of the run.
         if !is_folder(&nodes) {
             return Vec::new();
         }
-        let entries = fs::read_dir(nodes).into_iter().flatten().flatten();
-        entries
-            .filter(|entry| is_folder(&entry.path()))
-            .filter_map(|entry| entry.file_name().into_string().ok())
-            .collect()
+        let disks = folders(&nodes).flat_map(|node| FOLDERS.map(|folder| node.join(folder)));
+        disks.filter(|folder| is_folder(folder)).collect()
     }
-}
-
-/// Whether this is a folder, and not a link to one.
-fn is_folder(path: &Path) -> bool {
-    fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
-}
-
-/// All files in a folder, without links and special files.
-fn files(folder: &Path) -> Vec<PathBuf> {
-    let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            match entry.file_type() {
-                Ok(kind) if kind.is_dir() => folders.push(entry.path()),
-                Ok(kind) if kind.is_file() => files.push(entry.path()),
-                _ => {}
-            }
-        }
-    }
-    files
 }
 
 /// Replaces a large file by a compressed one.
 fn compress(path: &Path, deadline: Instant) -> io::Result<()> {
     let metadata = fs::symlink_metadata(path)?;
-    let compressed = with_suffix(path, ".gz");
+    let compressed = path.with_added_extension("gz");
     if is_compressed(path) || !is_worthwhile(&metadata) || compressed.exists() {
         return Ok(());
     }
-    let incomplete = with_suffix(path, ".gz.incomplete");
+    let incomplete = compressed.with_added_extension("incomplete");
     let written = write_compressed(path, &incomplete, deadline)
         .and_then(|()| fs::set_permissions(&incomplete, metadata.permissions()))
         .and_then(|()| fs::rename(&incomplete, &compressed));
@@ -162,12 +130,6 @@ fn write_compressed(from: &Path, to: &Path, deadline: Instant) -> io::Result<()>
         }
     }
     encoder.finish().map(drop)
-}
-
-fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
-    let mut name = OsString::from(path);
-    name.push(suffix);
-    PathBuf::from(name)
 }
 
 #[cfg(test)]

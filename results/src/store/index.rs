@@ -4,7 +4,7 @@
 //! `results.json`. It is only a cache and may be deleted at any time: the folders decide which runs
 //! exist, and rows that it lacks are made from the files of the run.
 
-use super::{RunDir, Store, StoreError, id_of, read_bounded};
+use super::{RunDir, Store, StoreError, id_of, json_line, read_json_lines};
 use crate::document::{Outcome, Results};
 use crate::run_info::RunInfo;
 use crate::text::visible;
@@ -99,9 +99,7 @@ impl Store {
         if self.index().get(&row.id) == Some(&row) {
             return Ok(());
         }
-        let mut line = serde_json::to_string(&row).expect("a row is plain data");
-        line.push('\n');
-        RunDir::at(self.root()).append("index.jsonl", line.as_bytes())
+        RunDir::at(self.root()).append("index.jsonl", &row)
     }
 
     /// Removes runs from the index, and outdated rows of all others.
@@ -109,20 +107,14 @@ impl Store {
         let mut rows: Vec<RunRow> = self.index().into_values().collect();
         rows.retain(|row| !ids.contains(&row.id));
         rows.sort_by(|a, b| a.id.cmp(&b.id));
-        let mut text = String::new();
-        for row in rows {
-            text += &serde_json::to_string(&row).expect("a row is plain data");
-            text.push('\n');
-        }
+        let text: String = rows.iter().map(json_line).collect();
         RunDir::at(self.root()).write("index.jsonl", text.as_bytes())
     }
 
     /// Reads the rows of the index by identifier. Invalid lines are skipped.
     fn index(&self) -> HashMap<String, RunRow> {
-        let bytes = read_bounded(&self.root().join("index.jsonl"), INDEX_BYTES_MAX).unwrap_or_default();
-        let lines = bytes.split(|byte| *byte == b'\n');
-        let rows = lines.filter_map(|line| serde_json::from_slice::<RunRow>(line).ok());
-        rows.map(|row| (row.id.clone(), row)).collect()
+        let rows: Vec<RunRow> = read_json_lines(&self.root().join("index.jsonl"), INDEX_BYTES_MAX);
+        rows.into_iter().map(|row| (row.id.clone(), row)).collect()
     }
 }
 

@@ -25,24 +25,20 @@ impl Store {
     }
 
     fn locate(&self, spec: &str) -> Result<RunDir, StoreError> {
-        let fail = |problem: String| {
+        let fail = |problem: &str| {
             let (spec, root) = (visible(spec, 200), self.root().display());
             StoreError::Name(format!("cannot find the run `{spec}` in {root}: {problem}"))
         };
         if is_path(spec) {
             return match named_folder(self.root(), spec) {
                 Some(path) if is_run(&path) => Ok(RunDir::at(&path)),
-                Some(_) => Err(fail(
-                    "this folder is not a run, since it has no history.jsonl".to_owned(),
-                )),
-                None => Err(fail("there is no such file or folder".to_owned())),
+                Some(_) => Err(fail("this folder is not a run, since it has no history.jsonl")),
+                None => Err(fail("there is no such file or folder")),
             };
         }
         let runs = self.runs();
         if runs.is_empty() {
-            return Err(fail(
-                "there are no runs; start one with `harness test`".to_owned(),
-            ));
+            return Err(fail("there are no runs; start one with `harness test`"));
         }
         let total = counted(runs.len(), "run");
         if let Some(number) = spec
@@ -52,28 +48,27 @@ impl Store {
             let run = number.checked_sub(1).and_then(|index| runs.get(index));
             return run
                 .map(|path| RunDir::at(path))
-                .ok_or_else(|| fail(format!("the store has {total}; -1 is the newest")));
+                .ok_or_else(|| fail(&format!("the store has {total}; -1 is the newest")));
         }
         if spec == "latest" || spec == "current" {
             return Ok(RunDir::at(&runs[0]));
         }
         if let Some(wanted) = spec.strip_prefix("latest:") {
-            let wanted = Outcome::from_name(wanted).ok_or_else(|| {
-                fail("expected valid, invalid, unknown or error after `latest:`".to_owned())
-            })?;
+            let wanted = Outcome::from_name(wanted)
+                .ok_or_else(|| fail("expected valid, invalid, unknown or error after `latest:`"))?;
             let verdict = |path: &PathBuf| RunDir::at(path).results().map(|results| results.verdict);
             let run = runs.iter().find(|path| verdict(path) == Some(wanted));
             return run
                 .map(|path| RunDir::at(path))
-                .ok_or_else(|| fail(format!("none of the {total} has this verdict")));
+                .ok_or_else(|| fail(&format!("none of the {total} has this verdict")));
         }
         match matching(spec, &runs).as_slice() {
             [run] => Ok(RunDir::at(run)),
-            [] => Err(fail(format!(
+            [] => Err(fail(&format!(
                 "no such run; the newest are\n{}",
                 list(&mut runs.iter(), runs.len())
             ))),
-            several => Err(fail(format!(
+            several => Err(fail(&format!(
                 "{} runs have this name; type more of the identifier:\n{}",
                 several.len(),
                 list(&mut several.iter().copied(), several.len())

@@ -5,7 +5,7 @@
 //! Runs in progress, invalid runs and all other files in the store are always kept. Invalid runs may
 //! lose their disks, though.
 
-use super::{RunDir, RunRow, Store, StoreError, id_of, io_error};
+use super::{RunDir, RunRow, Store, StoreError, folders, id_of, io_error, is_folder, size};
 use crate::document::Outcome;
 use std::fs;
 use std::path::Path;
@@ -134,11 +134,10 @@ impl Store {
         for name in ["latest", "current"] {
             repair(&self.root().join(name), target.as_deref())?;
         }
-        let folders = fs::read_dir(self.root()).into_iter().flatten().flatten();
-        for entry in folders.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir())) {
-            let name = entry.file_name().to_string_lossy().into_owned();
+        for group in folders(self.root()) {
+            let name = id_of(&group);
             let newest = rows.iter().filter(|row| row.name == name).find(has_results);
-            repair(&entry.path().join("latest"), newest.map(|row| Path::new(&row.id)))?;
+            repair(&group.join("latest"), newest.map(|row| Path::new(&row.id)))?;
         }
         Ok(())
     }
@@ -156,8 +155,7 @@ fn repair(link: &Path, target: Option<&Path>) -> Result<(), StoreError> {
 /// Whether this folder is certainly a run.
 fn is_run(run: &RunDir) -> bool {
     let id = id_of(run.path());
-    let is_folder = fs::symlink_metadata(run.path()).is_ok_and(|it| it.is_dir());
-    is_folder && is_id(&id) && run.info().is_some_and(|info| info.id == id)
+    is_folder(run.path()) && is_id(&id) && run.info().is_some_and(|info| info.id == id)
 }
 
 /// Whether a name has the form `20261123T064512Z-8412907`.
@@ -174,21 +172,4 @@ pub(super) fn is_start_time(text: &str) -> bool {
 
 fn is_number(text: &str) -> bool {
     !text.is_empty() && text.bytes().all(|it| it.is_ascii_digit())
-}
-
-/// Size of a folder in bytes, without the targets of links.
-pub(super) fn size(folder: &Path) -> u64 {
-    let mut bytes = 0;
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            match entry.metadata() {
-                Ok(metadata) if metadata.is_dir() => folders.push(entry.path()),
-                Ok(metadata) => bytes += metadata.len(),
-                // The file was deleted in the meantime, or cannot be accessed.
-                Err(_) => {}
-            }
-        }
-    }
-    bytes
 }

@@ -5,8 +5,8 @@
 //! folder, and deletes it in the end. What a killed command leaves behind is deleted with the next
 //! run, the next scratch folder or `harness gc`.
 
-use super::retention::{is_start_time, size};
-use super::{RunDir, RunLock, Store, StoreError, id_of, io_error, start_time};
+use super::retention::is_start_time;
+use super::{RunDir, RunLock, Store, StoreError, entries, id_of, io_error, is_folder, size, start_time};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -52,21 +52,13 @@ impl Store {
 
     /// Scratch folders of killed commands, with their sizes in bytes.
     pub fn abandoned(&self) -> Vec<(PathBuf, u64)> {
-        let entries = fs::read_dir(self.root()).into_iter().flatten().flatten();
-        entries
-            .map(|entry| entry.path())
-            .filter(|path| is_unused_scratch(path))
-            .map(|path| {
-                let bytes = size(&path);
-                (path, bytes)
-            })
-            .collect()
+        let unused = entries(self.root()).filter(|path| is_unused_scratch(path));
+        unused.map(|path| (path.clone(), size(&path))).collect()
     }
 
     /// Deletes the scratch folders of killed commands. What cannot be deleted only takes up space.
     pub fn delete_abandoned(&self) {
-        let entries = fs::read_dir(self.root()).into_iter().flatten().flatten();
-        for path in entries.map(|entry| entry.path()) {
+        for path in entries(self.root()) {
             if is_unused_scratch(&path)
                 && let Some(_lock) = RunDir::at(&path).try_lock()
             {
@@ -84,8 +76,7 @@ pub(super) fn is_scratch(path: &Path) -> bool {
     let has_name = name
         .split_once('-')
         .is_some_and(|(command, end)| COMMANDS.contains(&command) && is_random(end));
-    let is_folder = || fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir());
-    has_name && is_folder() && !contents(path).any(|name| is_start_time(start_time(&name)))
+    has_name && is_folder(path) && !entries(path).any(|entry| is_start_time(start_time(&id_of(&entry))))
 }
 
 /// Whether this is certainly a scratch folder, and no process uses it.
@@ -95,13 +86,7 @@ fn is_unused_scratch(path: &Path) -> bool {
     }
     let changed = fs::metadata(path).and_then(|metadata| metadata.modified());
     let age = changed.ok().and_then(|time| time.elapsed().ok());
-    contents(path).next().is_some() || age.is_some_and(|age| age >= EMPTY_MAX)
-}
-
-/// Names of the files and folders in a folder.
-fn contents(path: &Path) -> impl Iterator<Item = String> {
-    let entries = fs::read_dir(path).into_iter().flatten().flatten();
-    entries.map(|entry| entry.file_name().to_string_lossy().into_owned())
+    entries(path).next().is_some() || age.is_some_and(|age| age >= EMPTY_MAX)
 }
 
 #[cfg(test)]

@@ -36,7 +36,7 @@ fn info(id: &str) -> RunInfo {
 }
 
 fn finished(store: &Store, id: &str, verdict: Outcome) {
-    let run = store.create_run(&info(id)).unwrap();
+    let run = store.create_run_named("paxos", &info(id)).unwrap();
     fs::write(run.file("history.jsonl"), "").unwrap();
     let mut results = Results::error(
         Some(&info(id)),
@@ -122,7 +122,9 @@ fn latest_also_finds_a_killed_run_but_its_link_does_not() {
     assert!(folder.path().join("latest/results.json").is_file());
     assert!(folder.path().join("paxos/latest/results.json").is_file());
     // A killed run has a history but no results.
-    let run = store.create_run(&info("20261123T070000Z-12")).unwrap();
+    let run = store
+        .create_run_named("paxos", &info("20261123T070000Z-12"))
+        .unwrap();
     fs::write(run.file("history.jsonl"), "").unwrap();
     assert_eq!(found(&store, "latest"), "20261123T070000Z-12");
     assert_eq!(store.list()[0].verdict, None);
@@ -159,12 +161,7 @@ fn names_that_lead_out_of_the_store_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::at(folder.path());
     for bad in ["", "..", "a/b", "a\0b", "../x"] {
-        let error = store
-            .create_run(&RunInfo {
-                system: bad.into(),
-                ..info("1")
-            })
-            .unwrap_err();
+        let error = store.create_run_named(bad, &info("1")).unwrap_err();
         assert!(matches!(error, StoreError::Name(_)), "{error}");
     }
 }
@@ -173,8 +170,13 @@ fn names_that_lead_out_of_the_store_are_rejected() {
 fn a_run_cannot_be_created_twice() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::at(folder.path());
-    store.create_run(&info("1")).unwrap();
-    assert!(store.create_run(&info("1")).unwrap_err().is_taken());
+    store.create_run_named("paxos", &info("1")).unwrap();
+    assert!(
+        store
+            .create_run_named("paxos", &info("1"))
+            .unwrap_err()
+            .is_taken()
+    );
 }
 
 #[test]
@@ -252,7 +254,7 @@ fn an_outdated_index_is_ignored() {
 fn a_run_is_in_progress_while_it_is_locked() {
     let folder = tempfile::tempdir().unwrap();
     let run = Store::at(folder.path())
-        .create_run(&info("20261123T064512Z-11"))
+        .create_run_named("paxos", &info("20261123T064512Z-11"))
         .unwrap();
     assert!(!run.is_in_progress());
     let lock = run.lock().unwrap();
