@@ -42,10 +42,7 @@ impl Badge {
     pub fn new(verdict: Option<Outcome>, is_in_progress: bool) -> Badge {
         let (word, class) = match verdict {
             _ if is_in_progress => ("RUNNING", "running"),
-            Some(Outcome::Valid) => ("VALID", "valid"),
-            Some(Outcome::Invalid) => ("INVALID", "invalid"),
-            Some(Outcome::Unknown) => ("UNKNOWN", "unknown"),
-            Some(Outcome::Error) => ("ERROR", "error"),
+            Some(verdict) => (verdict.word(), verdict.name()),
             None => ("NO VERDICT", "none"),
         };
         Badge { word, class }
@@ -64,10 +61,8 @@ pub fn problem(message: &str) -> Result<String, askama::Error> {
         .lines()
         .map(|line| crate::text::visible(line, 300))
         .collect();
-    Problem {
-        what: lines.join("\n"),
-    }
-    .render()
+    let what = lines.join("\n");
+    Problem { what }.render()
 }
 
 #[cfg(test)]

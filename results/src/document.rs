@@ -89,6 +89,16 @@ impl Outcome {
         }
     }
 
+    /// Name in lower case, as in `results.json`. It is also the CSS class of its colour.
+    pub fn name(self) -> &'static str {
+        match self {
+            Outcome::Valid => "valid",
+            Outcome::Invalid => "invalid",
+            Outcome::Unknown => "unknown",
+            Outcome::Error => "error",
+        }
+    }
+
     /// Parses a name in upper or lower case.
     pub fn from_name(name: &str) -> Option<Outcome> {
         [Outcome::Valid, Outcome::Invalid, Outcome::Unknown, Outcome::Error]

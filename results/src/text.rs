@@ -22,8 +22,7 @@ pub fn verdicts(runs: impl Iterator<Item = Outcome>) -> String {
     let runs: Vec<Outcome> = runs.collect();
     let counts = WORST_FIRST.map(|verdict| (runs.iter().filter(|run| **run == verdict).count(), verdict));
     let counts = counts.into_iter().filter(|(count, _)| *count > 0);
-    let counts =
-        counts.map(|(number, verdict)| format!("{} {}", count(number), verdict.word().to_lowercase()));
+    let counts = counts.map(|(number, verdict)| format!("{} {}", count(number), verdict.name()));
     counts.collect::<Vec<String>>().join(", ")
 }
 

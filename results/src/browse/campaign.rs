@@ -7,7 +7,7 @@ pub mod changes;
 pub mod list;
 
 use super::Badge;
-use super::runs::encoded;
+use super::runs::{encoded, encoded_path};
 use crate::document::Outcome;
 use crate::text::{count, rate, visible};
 use askama::Template;
@@ -96,11 +96,11 @@ impl Campaign {
         format!("/campaigns/{}/", encoded(&self.id))
     }
 
-    fn badge(&self) -> Badge {
+    pub(super) fn badge(&self) -> Badge {
         Badge::new(self.verdict, self.is_in_progress)
     }
 
-    fn started(&self) -> String {
+    pub(super) fn started(&self) -> String {
         visible(self.started_at.replace('T', " ").trim_end_matches('Z'), 40)
     }
 }
@@ -130,15 +130,13 @@ impl UndecidedRun {
 /// URL of the report of a run in a campaign, relative to the campaign. `directory` may come from
 /// another machine.
 pub fn report_address(directory: &str) -> String {
-    let parts = directory.split('/').map(encoded).collect::<Vec<String>>();
-    format!("{}/report.html", parts.join("/"))
+    format!("{}/report.html", encoded_path(directory))
 }
 
 #[derive(Template)]
 #[template(path = "campaign.html")]
 struct Page<'a> {
     campaign: &'a Campaign,
-    badge: Badge,
     earlier: Option<String>,
 }
 
@@ -146,21 +144,15 @@ struct Page<'a> {
 #[template(path = "campaign_file.html")]
 struct File<'a> {
     campaign: &'a Campaign,
-    badge: Badge,
 }
 
 /// Renders the page on the server. `earlier` is the campaign before, for a comparison.
 pub fn page(campaign: &Campaign, earlier: Option<&Campaign>) -> Result<String, askama::Error> {
-    Page {
-        campaign,
-        badge: campaign.badge(),
-        earlier: earlier.map(|earlier| changes::address(earlier, campaign)),
-    }
-    .render()
+    let earlier = earlier.map(|earlier| changes::address(earlier, campaign));
+    Page { campaign, earlier }.render()
 }
 
 /// Renders the page as a file beside the runs of the campaign.
 pub fn file(campaign: &Campaign) -> Result<String, askama::Error> {
-    let badge = campaign.badge();
-    File { campaign, badge }.render()
+    File { campaign }.render()
 }

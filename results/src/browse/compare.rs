@@ -1,8 +1,7 @@
 //! The comparison of two runs: verdict, options, operations, faults and evidence. Differences are
 //! marked, and different options come first.
 
-use super::Badge;
-use super::runs::{RunEntry, address_of};
+use super::runs::RunEntry;
 use crate::document::Results;
 use crate::run_info::RunInfo;
 use crate::text::{count, visible};
@@ -22,17 +21,10 @@ pub struct Side<'a> {
 
 #[derive(Template)]
 #[template(path = "compare.html")]
-struct Page {
-    heads: Vec<Head>,
+struct Page<'a> {
+    runs: [&'a RunEntry; 2],
     groups: Vec<Group>,
     same: Vec<Line>,
-}
-
-struct Head {
-    address: String,
-    id: String,
-    badge: Badge,
-    sentence: String,
 }
 
 struct Group {
@@ -49,17 +41,11 @@ struct Line {
 
 /// Renders the page.
 pub fn page(one: &Side<'_>, other: &Side<'_>) -> Result<String, askama::Error> {
-    let head = |side: &Side<'_>| Head {
-        address: address_of(&side.entry.row),
-        id: visible(&side.entry.row.id, 60),
-        badge: Badge::new(side.entry.row.verdict, side.entry.is_in_progress),
-        sentence: visible(&side.entry.row.sentence, 400),
-    };
     let (different, same): (Vec<Line>, Vec<Line>) =
         options(one, other).into_iter().partition(|line| line.differs);
     let group = |name, lines| Group { name, lines };
     Page {
-        heads: vec![head(one), head(other)],
+        runs: [one.entry, other.entry],
         groups: vec![
             group("Options that differ", different),
             group("Operations", operations(one, other)),
@@ -72,12 +58,11 @@ pub fn page(one: &Side<'_>, other: &Side<'_>) -> Result<String, askama::Error> {
 }
 
 fn line(name: &str, one: String, other: String) -> Line {
-    let differs = one != other;
     Line {
         name: visible(name, 80),
+        differs: one != other,
         one,
         other,
-        differs,
     }
 }
 
@@ -171,21 +156,18 @@ fn options(one: &Side<'_>, other: &Side<'_>) -> Vec<Line> {
     };
     let (one, other) = (options(one), options(other));
     let names: BTreeSet<&String> = one.keys().chain(other.keys()).collect();
-    names
-        .into_iter()
-        .map(|name| {
-            line(
-                &name.replace('_', " "),
-                shown(one.get(name)),
-                shown(other.get(name)),
-            )
-        })
-        .collect()
+    let compare = |name: &String| {
+        line(
+            &name.replace('_', " "),
+            shown(one.get(name)),
+            shown(other.get(name)),
+        )
+    };
+    names.into_iter().map(compare).collect()
 }
 
 /// Names that occur in either of the results, sorted and without duplicates.
-fn names(one: &Side<'_>, other: &Side<'_>, of: &dyn Fn(&Results) -> Vec<String>) -> Vec<String> {
+fn names(one: &Side<'_>, other: &Side<'_>, of: &dyn Fn(&Results) -> Vec<String>) -> BTreeSet<String> {
     let results = [one, other].into_iter().filter_map(|side| side.results.as_ref());
-    let names: BTreeSet<String> = results.flat_map(of).collect();
-    names.into_iter().collect()
+    results.flat_map(of).collect()
 }

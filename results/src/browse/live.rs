@@ -293,13 +293,7 @@ struct Page<'a> {
 /// Renders the page of a run in progress. `events` is the URL from which its script gets updates.
 pub fn page(title: &str, events: &str, snapshot: &Snapshot) -> Result<String, askama::Error> {
     let most = snapshot.per_second.iter().copied().max().unwrap_or(0);
-    let height = |count: &u32| {
-        if most == 0 {
-            0
-        } else {
-            u32::try_from(u64::from(*count) * 100 / u64::from(most)).unwrap_or(100)
-        }
-    };
+    let height = |count: &u32| (u64::from(*count) * 100 / u64::from(most.max(1))) as u32;
     Page {
         title: visible(title, 200),
         events: events.to_owned(),

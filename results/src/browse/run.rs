@@ -1,7 +1,7 @@
 //! The page of a run: its main facts and its files.
 
 use super::Badge;
-use super::runs::{RunEntry, encoded};
+use super::runs::{RunEntry, encoded_path};
 use crate::document::Outcome;
 use crate::text::{count, file_size, visible};
 use askama::Template;
@@ -43,13 +43,7 @@ pub fn page(
     let facts = vec![
         ("System", visible(&row.system, 60)),
         ("Workload", visible(&row.workload, 60)),
-        (
-            "Faults",
-            match row.nemesis.as_slice() {
-                [] => "none".to_owned(),
-                kinds => visible(&kinds.join(", "), 200),
-            },
-        ),
+        ("Faults", entry.faults(200)),
         (
             "Seed",
             row.seed
@@ -61,8 +55,11 @@ pub fn page(
         ("Folder", visible(&row.path.display().to_string(), 300)),
     ];
     let file = |file: &RunFile| {
-        let address: Vec<String> = file.path.split('/').map(encoded).collect();
-        (address.join("/"), visible(&file.path, 200), file_size(file.bytes))
+        (
+            encoded_path(&file.path),
+            visible(&file.path, 200),
+            file_size(file.bytes),
+        )
     };
     let again = match argv {
         [] => String::new(),
@@ -70,7 +67,7 @@ pub fn page(
     };
     Page {
         title: visible(&format!("{}/{}", row.name, row.id), 200),
-        badge: Badge::new(row.verdict, entry.is_in_progress),
+        badge: entry.badge(),
         sentence: visible(&row.sentence, 400),
         report: row.verdict.is_some_and(|verdict| verdict != Outcome::Error)
             || files.iter().any(|file| file.path == "report.html"),

@@ -1,7 +1,7 @@
 //! The list of runs, newest first, in pages and with filters. Both are part of the URL.
 
 use super::Badge;
-use super::campaign::{self, Campaign};
+use super::campaign::Campaign;
 use crate::document::Outcome;
 use crate::store::{RunFilter, RunRow};
 use crate::text::{count, counted, visible};
@@ -20,11 +20,30 @@ pub struct RunEntry {
     pub is_in_progress: bool,
 }
 
+impl RunEntry {
+    pub(super) fn badge(&self) -> Badge {
+        Badge::new(self.row.verdict, self.is_in_progress)
+    }
+
+    /// URL of the run on this server.
+    pub(super) fn address(&self) -> String {
+        format!("/runs/{}/{}/", encoded(&self.row.name), encoded(&self.row.id))
+    }
+
+    /// The requested kinds of fault, or `none`.
+    pub(super) fn faults(&self, chars_max: usize) -> String {
+        match self.row.nemesis.as_slice() {
+            [] => "none".to_owned(),
+            kinds => visible(&kinds.join(", "), chars_max),
+        }
+    }
+}
+
 #[derive(Template)]
 #[template(path = "runs.html")]
-struct Page {
+struct Page<'a> {
     store: String,
-    campaigns: Vec<campaign::list::Row>,
+    campaigns: &'a [Campaign],
     rows: Vec<Row>,
     systems: Vec<Choice>,
     verdicts: Vec<Choice>,
@@ -80,28 +99,31 @@ pub fn page(
         false => format!("{} of {total}", count(matching.len())),
     };
     let address = |page: usize| format!("/?{}page={page}", query(filter));
+    let names = all.iter().flat_map(|entry| [&*entry.row.system, &entry.row.name]);
+    let names: BTreeSet<&str> = names.collect();
+    let verdicts = [Outcome::Invalid, Outcome::Valid, Outcome::Unknown, Outcome::Error];
     let live = all.iter().find(|entry| entry.is_in_progress);
     Page {
         store: visible(store, 200),
-        campaigns: campaigns.iter().map(campaign::list::Row::from).collect(),
+        campaigns,
         rows: shown.map(|entry| row(entry)).collect(),
-        systems: choices(names(all), filter.system.as_deref()),
-        verdicts: choices(verdicts(), filter.verdict.map(verdict_name).as_deref()),
-        kinds: choices(kinds(all), filter.nemesis.as_deref()),
+        systems: choices(names, filter.system.as_deref()),
+        verdicts: choices(verdicts.map(Outcome::name), filter.verdict.map(Outcome::name)),
+        kinds: kinds(all, filter.nemesis.as_deref()),
         seed: filter.seed.map_or_else(String::new, |seed| seed.to_string()),
         said,
         is_narrowed: *filter != RunFilter::default(),
         newer: (number > 0).then(|| address(number - 1)),
         older: (number < last).then(|| address(number + 1)),
-        live: live.map(|entry| (address_of(&entry.row), visible(&entry.row.id, 60))),
+        live: live.map(|entry| (entry.address(), visible(&entry.row.id, 60))),
         remark: visible(remark, 200),
     }
     .render()
 }
 
-/// URL of a run on this server.
-pub fn address_of(row: &RunRow) -> String {
-    format!("/runs/{}/{}/", encoded(&row.name), encoded(&row.id))
+/// Percent-encodes each part of a path.
+pub(super) fn encoded_path(path: &str) -> String {
+    path.split('/').map(encoded).collect::<Vec<String>>().join("/")
 }
 
 /// Percent-encodes text for a URL.
@@ -120,7 +142,7 @@ pub fn encoded(text: &str) -> String {
 
 fn row(entry: &RunEntry) -> Row {
     let row = &entry.row;
-    let address = address_of(row);
+    let address = entry.address();
     let has_report = row.verdict.is_some_and(|verdict| verdict != Outcome::Error) && !entry.is_in_progress;
     let system = match row.name == row.system {
         true => row.system.clone(),
@@ -142,71 +164,43 @@ fn row(entry: &RunEntry) -> Row {
         },
         system,
         workload: visible(&row.workload, 60),
-        faults: match row.nemesis.as_slice() {
-            [] => "none".to_owned(),
-            kinds => visible(&kinds.join(", "), 80),
-        },
+        faults: entry.faults(80),
         seed: row.seed.map_or_else(|| "–".to_owned(), |seed| seed.to_string()),
-        badge: Badge::new(row.verdict, entry.is_in_progress),
+        badge: entry.badge(),
         sentence: visible(&row.sentence, 200),
         operations: count(row.operations),
         duration: format!("{:.0} s", row.duration_s),
     }
 }
 
-fn choices(names: Vec<(String, String)>, chosen: Option<&str>) -> Vec<Choice> {
-    let any = Choice {
-        value: String::new(),
-        name: "any".to_owned(),
-        is_chosen: chosen.is_none(),
+/// The options of a filter: `any`, then these values.
+fn choices<'a>(values: impl IntoIterator<Item = &'a str>, chosen: Option<&str>) -> Vec<Choice> {
+    let choice = |value: Option<&str>| Choice {
+        value: value.unwrap_or_default().to_owned(),
+        name: visible(value.unwrap_or("any"), 60),
+        is_chosen: value == chosen,
     };
-    let others = names.into_iter().map(|(value, name)| Choice {
-        is_chosen: chosen == Some(value.as_str()),
-        name: visible(&name, 60),
-        value,
+    let values = values.into_iter().map(Some);
+    std::iter::once(None).chain(values).map(choice).collect()
+}
+
+fn kinds(all: &[RunEntry], chosen: Option<&str>) -> Vec<Choice> {
+    let kinds = all.iter().flat_map(|entry| &entry.row.nemesis);
+    let mut choices = choices(kinds.map(String::as_str).collect::<BTreeSet<_>>(), chosen);
+    choices.push(Choice {
+        value: "none".to_owned(),
+        name: "without faults".to_owned(),
+        is_chosen: chosen == Some("none"),
     });
-    std::iter::once(any).chain(others).collect()
-}
-
-fn verdicts() -> Vec<(String, String)> {
-    let all = [Outcome::Invalid, Outcome::Valid, Outcome::Unknown, Outcome::Error];
-    all.map(|verdict| (verdict_name(verdict), verdict_name(verdict)))
-        .to_vec()
-}
-
-fn verdict_name(verdict: Outcome) -> String {
-    verdict.word().to_lowercase()
-}
-
-fn names(all: &[RunEntry]) -> Vec<(String, String)> {
-    let names: BTreeSet<&str> = all
-        .iter()
-        .flat_map(|entry| [entry.row.system.as_str(), entry.row.name.as_str()])
-        .collect();
-    names
-        .into_iter()
-        .map(|name| (name.to_owned(), name.to_owned()))
-        .collect()
-}
-
-fn kinds(all: &[RunEntry]) -> Vec<(String, String)> {
-    let kinds: BTreeSet<&str> = all
-        .iter()
-        .flat_map(|entry| entry.row.nemesis.iter().map(String::as_str))
-        .collect();
-    let named = kinds.into_iter().map(|kind| (kind.to_owned(), kind.to_owned()));
-    named
-        .chain([("none".to_owned(), "without faults".to_owned())])
-        .collect()
+    choices
 }
 
 /// Query parameters of a filter, each followed by `&`.
 fn query(filter: &RunFilter) -> String {
-    let verdict = filter.verdict.map(verdict_name);
     let seed = filter.seed.map(|seed| seed.to_string());
     let parts = [
         ("system", filter.system.as_deref()),
-        ("verdict", verdict.as_deref()),
+        ("verdict", filter.verdict.map(Outcome::name)),
         ("nemesis", filter.nemesis.as_deref()),
         ("seed", seed.as_deref()),
     ];

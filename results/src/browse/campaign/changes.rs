@@ -2,7 +2,6 @@
 //!
 //! A rare violation may be missing by chance, so a change counts only if it exceeds what chance explains.
 
-use super::list::Row;
 use super::{Campaign, Finding};
 use crate::browse::runs::encoded;
 use crate::replays::wilson;
@@ -46,9 +45,9 @@ impl Change {
 
 #[derive(Template)]
 #[template(path = "campaign_changes.html")]
-struct Page {
+struct Page<'a> {
     headline: String,
-    heads: [Row; 2],
+    heads: [&'a Campaign; 2],
     groups: Vec<Group>,
 }
 
@@ -105,7 +104,7 @@ pub fn page(one: &Campaign, other: &Campaign) -> Result<String, askama::Error> {
             true => "No violation in either campaign".to_owned(),
             false => changes.join(" · "),
         },
-        heads: [older, newer].map(Row::from),
+        heads: [older, newer],
         groups,
     }
     .render()
@@ -127,20 +126,10 @@ fn lines(older: &Campaign, newer: &Campaign) -> Vec<Line> {
 
 /// The same violation in another campaign.
 fn find<'a>(campaign: &'a Campaign, wanted: &Finding) -> Option<&'a Finding> {
-    fn kind(finding: &Finding) -> [Option<&str>; 4] {
-        let Finding {
-            system,
-            workload,
-            code,
-            signature,
-            ..
-        } = finding;
-        [Some(system), Some(workload), Some(code), signature.as_deref()]
-    }
-    campaign
-        .findings
-        .iter()
-        .find(|finding| kind(finding) == kind(wanted))
+    campaign.findings.iter().find(|finding| {
+        (&finding.system, &finding.workload) == (&wanted.system, &wanted.workload)
+            && (&finding.code, &finding.signature) == (&wanted.code, &wanted.signature)
+    })
 }
 
 fn line(
