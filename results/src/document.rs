@@ -48,6 +48,7 @@ pub use verdict::REMEDIES;
 pub(crate) use verdict::as_sentence;
 pub use verdict::isolation::IsolationRow;
 pub use versions::VersionsRow;
+pub(crate) use violation::core_operations;
 pub use violation::{
     CoreRow, EdgeRow, FrontierRow, OrderRow, PossibleStatesRow, ShrinkRow, ViolationRow, WeakenedRow,
 };

@@ -22,10 +22,8 @@ pub struct Redaction(Option<Regex>);
 impl Redaction {
     /// Parses a regular expression.
     pub fn parse(expression: &str) -> Result<Redaction, String> {
-        match Regex::new(expression) {
-            Ok(regex) => Ok(Redaction(Some(regex))),
-            Err(error) => Err(error.to_string()),
-        }
+        let regex = Regex::new(expression).map_err(|error| error.to_string())?;
+        Ok(Redaction(Some(regex)))
     }
 
     /// Redacts all text. This is the safe choice if the requested expression is invalid.
@@ -151,16 +149,16 @@ impl Redaction {
             if let Some(possible) = &mut violation.possible {
                 possible.states.iter_mut().for_each(|text| self.text(text));
             }
-            let states = violation
-                .frontier
-                .iter_mut()
-                .flat_map(|frontier| &mut frontier.states);
-            states.flatten().for_each(|text| self.text(text));
-            let next = violation
-                .frontier
-                .iter_mut()
-                .flat_map(|frontier| &mut frontier.next);
-            for order in violation.orders.iter_mut().chain(next) {
+            let mut orders: Vec<_> = violation.orders.iter_mut().collect();
+            if let Some(frontier) = &mut violation.frontier {
+                frontier
+                    .states
+                    .iter_mut()
+                    .flatten()
+                    .for_each(|text| self.text(text));
+                orders.extend(&mut frontier.next);
+            }
+            for order in orders {
                 self.sentence(&mut order.sentence, &mut order.spans);
                 order.must.iter_mut().for_each(|text| self.text(text));
                 order.was.iter_mut().for_each(|text| self.text(text));

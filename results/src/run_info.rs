@@ -143,7 +143,7 @@ impl RunInfo {
 
     /// Planned length of the main phase.
     pub fn time_limit_s(&self) -> Option<f64> {
-        self.option("time_limit_s")?.as_f64()
+        self.number("time_limit_s")
     }
 
     /// Describes how this run changed the command of the nodes. `None` if it did not.
@@ -156,6 +156,11 @@ impl RunInfo {
         let args = (!self.node_args.is_empty()).then(|| format!("with {}", quoted(&self.node_args)));
         let changes: Vec<String> = program.into_iter().chain(args).collect();
         (!changes.is_empty()).then(|| format!("The nodes were started {}.", changes.join(" ")))
+    }
+
+    /// Value of a numeric option.
+    pub(crate) fn number(&self, name: &str) -> Option<f64> {
+        self.option(name)?.as_f64()
     }
 
     fn option(&self, name: &str) -> Option<&serde_json::Value> {

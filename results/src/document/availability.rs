@@ -11,7 +11,7 @@ pub const NAME: &str = "availability";
 
 /// Checks the rule. `None` if the run does not require a share.
 pub fn rule(info: Option<&RunInfo>, coverage: &Coverage) -> Option<Rule> {
-    let required = info?.options.get(NAME)?.as_f64()?;
+    let required = info?.number(NAME)?;
     let (ok, total) = (coverage.operations.ok, coverage.operations.total());
     let share = ok as f64 / total.max(1) as f64;
     // Rounded down, so that only a share of 1 is shown as 100 %.

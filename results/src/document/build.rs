@@ -4,7 +4,7 @@
 
 use super::counts::operations;
 use super::undecided::{least_progress, limit_name};
-use super::verdict::{decide, is_violated};
+use super::verdict::{decide, is_violated, reason};
 use super::violation::violation_row;
 use super::*;
 use super::{availability, efficiency, short_partitions};
@@ -12,7 +12,7 @@ use crate::text::{self, count, counted};
 use checker::{Analysis, Verdict};
 use evidence::coverage::{Coverage, Tally};
 use evidence::{Crash, Strictness, Writer};
-use history::{History, Note, StopReason};
+use history::{History, Note, StopReason, Value};
 
 impl Results {
     /// Builds the results of a finished run, which has to pass all rules of evidence.
@@ -53,18 +53,14 @@ impl Results {
         let redaction = RunInfo::redaction_of(info);
         let (history, analysis) = (&*redaction.history(history), &*redaction.analysis(analysis));
         let main_s = text::seconds(coverage.main_ns.1.saturating_sub(coverage.main_ns.0));
-        let faults: Vec<FaultRow> = coverage.faults.iter().map(fault_row).collect();
+        let base = Results::unchecked(info, history, coverage, main_s, &crashes, (verdict, reason));
         let violations = analysis.violations.iter();
+        let elements = analysis.census.as_ref();
         let mut remarks = Vec::new();
         if verdict == Outcome::Valid {
             remarks.extend(strictness.remark(&rules));
         }
-        remarks.extend(
-            analysis
-                .census
-                .as_ref()
-                .map(checker::census::ElementSummary::sentence),
-        );
+        remarks.extend(elements.map(|summary| summary.sentence()));
         if verdict != Outcome::Invalid {
             remarks.extend(short_partitions::remark(history, coverage));
         }
@@ -74,40 +70,36 @@ impl Results {
         remarks.extend(extra_answers_remark(history));
         remarks.extend(invalid_output_remarks(history));
         remarks.extend(super::verdict::isolation::remarks(analysis));
+        // Only valid histories have legal orders.
+        let has_witness =
+            info.is_some() && analysis.verdict == Verdict::Valid && !analysis.model.has_anomalies();
+        let proof: &[_] = match analysis.violations.is_empty() {
+            _ if has_witness => &[("witness", WITNESS_FILE)],
+            false => &[
+                ("counterexample", "counterexample.jsonl"),
+                ("drawing", "counterexample.svg"),
+            ],
+            true => &[],
+        };
         let mut results = Results {
-            schema: SCHEMA.to_owned(),
-            verdict,
-            exit_code: verdict.exit_code(),
-            reason,
-            run: info.map(run_row),
-            system: info.map(SystemRow::new),
-            duration_s: main_s,
+            witness: has_witness.then(|| WitnessRow {
+                file: WITNESS_FILE.to_owned(),
+            }),
             stopped: stop_reason(history, coverage.main_ns),
-            phases: phase_rows(history),
-            ops: operations(history, coverage, main_s),
-            errors: ErrorRow::most_frequent(history),
             unknown_updates: UnknownUpdatesRow::new(history, analysis),
-            coverage: coverage_row(coverage, rules.clone()),
             model: analysis.model.name().to_owned(),
             checks: checks(analysis, &rules, &crashes),
             violations: violations
-                .map(|violation| violation_row(history, analysis.model, violation, &faults))
+                .map(|violation| violation_row(history, analysis.model, violation, &base.faults))
                 .collect(),
-            faults,
-            crashes: CrashRow::all(&crashes),
-            primary: PrimaryRow::new(history),
-            versions: VersionsRow::new(history, &coverage.faults),
-            elements: analysis
-                .census
-                .as_ref()
-                .map(|summary| ElementsRow::new(history, summary)),
+            elements: elements.map(|summary| ElementsRow::new(history, summary)),
             unknown: UnknownRow::new(info, history, analysis),
-            witness: witness(info, analysis),
-            replays: None,
             isolation: IsolationRow::new(analysis),
             remarks,
-            files: files(verdict, Proof::new(info, analysis), info),
+            ..base
         };
+        results.coverage.evidence = rules;
+        results.files.extend(proof.iter().map(named_file));
         redaction.results(&mut results);
         results
     }
@@ -120,30 +112,40 @@ impl Results {
         detail: Vec<String>,
     ) -> Results {
         let coverage = Coverage::new(history);
-        let mut results = Results {
+        let crashes = evidence::crashes(history, &coverage.faults);
+        let verdict = (Outcome::Error, reason("error", "", sentence, detail));
+        let mut results = Results::unchecked(info, history, &coverage, 0.0, &crashes, verdict);
+        RunInfo::redaction_of(info).results(&mut results);
+        results
+    }
+
+    /// The parts of the results that need no analysis. `main_s` is the length of the main phase.
+    fn unchecked(
+        info: Option<&RunInfo>,
+        history: &History,
+        coverage: &Coverage,
+        main_s: f64,
+        crashes: &[Crash],
+        (verdict, reason): (Outcome, ReasonGiven),
+    ) -> Results {
+        Results {
             schema: SCHEMA.to_owned(),
-            verdict: Outcome::Error,
-            exit_code: Outcome::Error.exit_code(),
-            reason: ReasonGiven {
-                kind: "error".into(),
-                code: String::new(),
-                sentence: text::line(&sentence),
-                spans: Vec::new(),
-                detail,
-            },
+            verdict,
+            exit_code: verdict.exit_code(),
+            reason,
             run: info.map(run_row),
             system: info.map(SystemRow::new),
-            duration_s: 0.0,
+            duration_s: main_s,
             stopped: None,
             phases: phase_rows(history),
-            ops: operations(history, &coverage, 0.0),
+            ops: operations(history, coverage, main_s),
             errors: ErrorRow::most_frequent(history),
             unknown_updates: None,
             faults: coverage.faults.iter().map(fault_row).collect(),
-            crashes: CrashRow::all(&evidence::crashes(history, &coverage.faults)),
+            crashes: CrashRow::all(crashes),
             primary: PrimaryRow::new(history),
             versions: VersionsRow::new(history, &coverage.faults),
-            coverage: coverage_row(&coverage, Vec::new()),
+            coverage: coverage_row(coverage),
             model: String::new(),
             checks: Vec::new(),
             violations: Vec::new(),
@@ -153,10 +155,8 @@ impl Results {
             replays: None,
             isolation: None,
             remarks: Vec::new(),
-            files: files(Outcome::Error, Proof::None, info),
-        };
-        RunInfo::redaction_of(info).results(&mut results);
-        results
+            files: files(info),
+        }
     }
 }
 
@@ -238,7 +238,7 @@ fn fault_row(span: &history::timeline::FaultSpan) -> FaultRow {
     }
 }
 
-fn coverage_row(coverage: &Coverage, rules: Vec<Rule>) -> CoverageRow {
+fn coverage_row(coverage: &Coverage) -> CoverageRow {
     let row = |kind: &str, count: usize, active_ns: u64, begun: Tally| KindRow {
         kind: kind.to_owned(),
         count,
@@ -269,7 +269,7 @@ fn coverage_row(coverage: &Coverage, rules: Vec<Rule>) -> CoverageRow {
         overlap_share: coverage.overlap_share,
         unknown_share: coverage.unknown_share,
         not_exercised: coverage.not_exercised.iter().map(ToString::to_string).collect(),
-        evidence: rules,
+        evidence: Vec::new(),
     }
 }
 
@@ -337,10 +337,11 @@ fn model_check(analysis: &Analysis) -> Check {
     }
 }
 
-/// Parses a value of the system under test. A huge one becomes a string with its start and size.
-pub(super) fn bounded(json: &str) -> serde_json::Value {
+/// Converts a value of the system under test. A huge one becomes a string with its start and size.
+pub(super) fn bounded(history: &History, value: Value) -> serde_json::Value {
     const BYTES_MAX: usize = 4096;
     const CHARS_SHOWN: usize = 200;
+    let json = &*history.values.json(value);
     let value = history::value::exact_json(json);
     if json.len() <= BYTES_MAX {
         return value;
@@ -352,33 +353,8 @@ pub(super) fn bounded(json: &str) -> serde_json::Value {
 
 const WITNESS_FILE: &str = "witness.jsonl";
 
-/// The file with legal orders, which only valid runs have.
-fn witness(info: Option<&RunInfo>, analysis: &Analysis) -> Option<WitnessRow> {
-    let has_orders = analysis.verdict == Verdict::Valid && !analysis.model.has_anomalies();
-    (info.is_some() && has_orders).then(|| WitnessRow {
-        file: WITNESS_FILE.to_owned(),
-    })
-}
-
-/// Kind of proof that a run stores in files.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Proof {
-    Witness,
-    Counterexample,
-    None,
-}
-
-impl Proof {
-    fn new(info: Option<&RunInfo>, analysis: &Analysis) -> Proof {
-        match (witness(info, analysis), analysis.violations.is_empty()) {
-            (Some(_), _) => Proof::Witness,
-            (None, false) => Proof::Counterexample,
-            (None, true) => Proof::None,
-        }
-    }
-}
-
-fn files(verdict: Outcome, proof: Proof, info: Option<&RunInfo>) -> BTreeMap<String, String> {
+/// The files of every run, by purpose.
+fn files(info: Option<&RunInfo>) -> BTreeMap<String, String> {
     let mut files = vec![
         ("report", "report.html"),
         ("history", "history.jsonl"),
@@ -390,18 +366,9 @@ fn files(verdict: Outcome, proof: Proof, info: Option<&RunInfo>) -> BTreeMap<Str
     ];
     let descriptor = info.and_then(|info| info.descriptor.as_deref());
     files.extend(descriptor.map(|file| ("descriptor", file)));
-    match (verdict, proof) {
-        (Outcome::Invalid, Proof::Counterexample) => files.extend([
-            ("counterexample", "counterexample.jsonl"),
-            ("drawing", "counterexample.svg"),
-        ]),
-        (Outcome::Valid | Outcome::Unknown | Outcome::Invalid, Proof::Witness) => {
-            files.push(("witness", WITNESS_FILE));
-        }
-        _ => {}
-    }
-    files
-        .into_iter()
-        .map(|(purpose, file)| (purpose.to_owned(), file.to_owned()))
-        .collect()
+    files.iter().map(named_file).collect()
+}
+
+fn named_file(&(purpose, file): &(&str, &str)) -> (String, String) {
+    (purpose.to_owned(), file.to_owned())
 }

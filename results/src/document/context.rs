@@ -143,7 +143,7 @@ pub fn answers_by_node(history: &History, key: u32) -> BTreeMap<String, Vec<Answ
         let counts = most_frequent(history, counts).into_iter();
         counts
             .map(|(answer, count)| AnswerRow {
-                value: bounded(&history.values.json(answer)),
+                value: bounded(history, answer),
                 count,
             })
             .collect()

@@ -66,7 +66,7 @@ impl ElementsRow {
                 .some
                 .iter()
                 .map(|element| ElementRow {
-                    key: bounded(&history.values.json(history.keys[element.key as usize])),
+                    key: bounded(history, history.keys[element.key as usize]),
                     element: element.element.clone(),
                     index: element
                         .operation

@@ -204,7 +204,7 @@ pub(super) fn limit_name(limit: Limit) -> &'static str {
 fn object_row(history: &History, object: &Undecided) -> UndecidedRow {
     let suspects = object.suspects.iter().take(SUSPECTS_MAX);
     UndecidedRow {
-        key: bounded(&history.values.json(history.keys[object.key as usize])),
+        key: bounded(history, history.keys[object.key as usize]),
         limit: limit_name(object.limit).to_owned(),
         placed: object.placed,
         of: object.of,
@@ -244,7 +244,7 @@ fn suspect_row(history: &History, operation: &Operation) -> SuspectRow {
         client: history.client(operation),
         node: history.node_name(operation).map(str::to_owned),
         f: history.function_name(operation).to_owned(),
-        input: bounded(&history.values.json(operation.input)),
+        input: bounded(history, operation.input),
         kind: operation.outcome.name().to_owned(),
         start_ns: operation.start_ns,
         end_ns: (operation.end_ns != u64::MAX).then_some(operation.end_ns),
@@ -268,6 +268,7 @@ fn suggestions(
     let is_reached = |limit: Limit| undecided.iter().any(|object| object.limit == limit);
     let memory = is_reached(Limit::Memory).then(|| format!("--checker-memory {gib}GiB"));
     let time = is_reached(Limit::Time).then(|| format!("--checker-timeout {minutes}m"));
+    let number = |option: &str| info?.number(option);
     let mut suggestions = Vec::new();
     suggestions.extend(memory.iter().map(|flag| format!("More memory: {check}{flag}")));
     suggestions.extend(time.iter().map(|flag| format!("More time: {check}{flag}")));
@@ -290,22 +291,18 @@ fn suggestions(
         .flat_map(|object| &object.suspects)
         .any(is_unknown)
     {
-        let timeout_s = number_option(info, "client_timeout_s").map_or(5.0, |now_s| now_s * 5.0);
+        let timeout_s = number("client_timeout_s").map_or(5.0, |now_s| now_s * 5.0);
         suggestions.push(format!(
             "Fewer unknown outcomes in a new run: --client-timeout {timeout_s}s"
         ));
     }
     let largest = undecided.iter().map(|object| object.of).max();
     if let Some(largest) = largest.filter(|operations| *operations > LARGE) {
-        let fewer = number_option(info, "ops_per_key").map_or(largest / 2, |now| now as usize / 2);
+        let fewer = number("ops_per_key").map_or(largest / 2, |now| now as usize / 2);
         suggestions.push(format!(
             "Smaller objects in a new run: --ops-per-key {}",
             fewer.max(1)
         ));
     }
     suggestions
-}
-
-fn number_option(info: Option<&RunInfo>, name: &str) -> Option<f64> {
-    info?.options.get(name)?.as_f64()
 }

@@ -8,7 +8,7 @@ mod remedy;
 
 use super::spans::spans;
 use super::weaker::still;
-use super::{Outcome, ReasonGiven, availability};
+use super::{Outcome, ReasonGiven, availability, core_operations};
 use crate::text::{self, count, counted};
 use checker::{Analysis, Model, Violation};
 use evidence::coverage::Coverage;
@@ -106,13 +106,7 @@ fn with_crash(
 /// Whether all operations of a violation began after a crash, and the node was back by then. It may have
 /// lost what it knew.
 fn may_cause(history: &History, violation: &Violation, crash: &Crash) -> bool {
-    let operation = |index: u32| &history.operations[index as usize];
-    let starts = || {
-        violation
-            .core
-            .iter()
-            .map(|member| operation(member.operation).start_ns)
-    };
+    let starts = || core_operations(history, violation).map(|operation| operation.start_ns);
     let (Some(first_ns), Some(last_ns)) = (starts().min(), starts().max()) else {
         return false;
     };
@@ -126,7 +120,7 @@ fn may_cause(history: &History, violation: &Violation, crash: &Crash) -> bool {
         })
 }
 
-fn reason(kind: &str, code: &str, sentence: String, detail: Vec<String>) -> ReasonGiven {
+pub(super) fn reason(kind: &str, code: &str, sentence: String, detail: Vec<String>) -> ReasonGiven {
     ReasonGiven {
         kind: kind.to_owned(),
         code: code.to_owned(),

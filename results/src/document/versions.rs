@@ -3,6 +3,7 @@
 use crate::text::{names, seconds, visible};
 use history::timeline::FaultSpan;
 use history::{Fault, History, Outcome};
+use indexmap::IndexMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -173,17 +174,14 @@ impl VersionsRow {
 
     /// The versions at a time, as a sentence: `Then n1 n3 ran 2.12, and n2 ran 2.10.`
     pub fn at(&self, nodes: &[String], at_s: f64) -> String {
-        let mut by_version: Vec<(&str, Vec<&String>)> = Vec::new();
+        let mut by_version: IndexMap<&str, Vec<&String>> = IndexMap::new();
         for node in nodes {
             let before = self.changes.iter().rev();
             let last = before
                 .filter(|change| change.at_s <= at_s)
                 .find(|change| change.node == *node);
             let version = last.map_or(self.first.as_str(), |change| &change.to);
-            match by_version.iter_mut().find(|(known, _)| *known == version) {
-                Some((_, nodes)) => nodes.push(node),
-                None => by_version.push((version, vec![node])),
-            }
+            by_version.entry(version).or_default().push(node);
         }
         let parts: Vec<String> = by_version
             .iter()
@@ -196,7 +194,7 @@ impl VersionsRow {
     pub fn sentence(&self) -> String {
         let mut versions = vec![self.first.as_str()];
         for change in &self.changes {
-            if versions.last() != Some(&change.to.as_str()) && !versions.contains(&change.to.as_str()) {
+            if !versions.contains(&change.to.as_str()) {
                 versions.push(&change.to);
             }
         }

@@ -128,10 +128,17 @@ impl ViolationRow {
     /// Warns that there may be a smaller counterexample, with the reason. `None` for a minimal one,
     /// and for one that begins with possible states.
     pub fn caveat(&self) -> Option<String> {
-        match self.possible_states {
-            Some(_) => None,
-            None => self.shrink.caveat(),
+        if self.shrink.minimal || self.possible_states.is_some() {
+            return None;
         }
+        let reason = match self.shrink.ended_early.as_deref() {
+            Some("not-wanted") => " Shrinking was disabled (--no-shrink).",
+            Some("time") => " Shrinking ran out of time (--shrink-budget).",
+            Some("memory") => " Shrinking needed more memory (--checker-memory).",
+            Some("steps") => " Shrinking took too many steps.",
+            _ => "",
+        };
+        Some(format!("It may not be the smallest counterexample.{reason}"))
     }
 
     /// Number of decimals at which times in seconds show which operation completed before another
@@ -202,6 +209,14 @@ pub struct CoreRow {
 }
 
 impl CoreRow {
+    /// The value that the operation is about: its output if it succeeded, otherwise its input.
+    pub(crate) fn value(&self) -> &serde_json::Value {
+        match self.kind.as_str() {
+            "ok" => &self.output,
+            _ => &self.input,
+        }
+    }
+
     /// Start and end in nanoseconds. Without an answer, the operation ends where it began.
     pub(crate) fn span_ns(&self) -> (u64, u64) {
         (self.start_ns, self.end_ns.unwrap_or(self.start_ns))
@@ -309,23 +324,6 @@ pub struct ShrinkRow {
     pub verified: bool,
 }
 
-impl ShrinkRow {
-    /// Warns that there may be a smaller counterexample, with the reason. `None` for a minimal one.
-    pub fn caveat(&self) -> Option<String> {
-        if self.minimal {
-            return None;
-        }
-        let reason = match self.ended_early.as_deref() {
-            Some("not-wanted") => " Shrinking was disabled (--no-shrink).",
-            Some("time") => " Shrinking ran out of time (--shrink-budget).",
-            Some("memory") => " Shrinking needed more memory (--checker-memory).",
-            Some("steps") => " Shrinking took too many steps.",
-            _ => "",
-        };
-        Some(format!("It may not be the smallest counterexample.{reason}"))
-    }
-}
-
 /// Builds the row of a violation. Its `logs` are added by [`super::Results::add_log_excerpts`].
 pub(super) fn violation_row(
     history: &History,
@@ -370,7 +368,7 @@ pub(super) fn violation_row(
     ViolationRow {
         nothing: model.null_meaning().to_owned(),
         still: still(history, violation),
-        key: bounded(&history.values.json(key)),
+        key: bounded(history, key),
         code: violation.code.to_owned(),
         spans: spans(&violation.spans, &sentence),
         sentence,
@@ -412,6 +410,15 @@ pub(super) fn violation_row(
     }
 }
 
+/// The operations of a counterexample, in the order of their letters.
+pub(crate) fn core_operations<'a>(
+    history: &'a History,
+    violation: &'a Violation,
+) -> impl Iterator<Item = &'a Operation> {
+    let core = violation.core.iter();
+    core.map(|member| &history.operations[member.operation as usize])
+}
+
 fn core_row(history: &History, member: &checker::CoreOperation) -> CoreRow {
     let operation: &Operation = &history.operations[member.operation as usize];
     CoreRow {
@@ -421,8 +428,8 @@ fn core_row(history: &History, member: &checker::CoreOperation) -> CoreRow {
         process: operation.process,
         node: history.node_name(operation).map(str::to_owned),
         f: history.function_name(operation).to_owned(),
-        input: bounded(&history.values.json(operation.input)),
-        output: bounded(&history.values.json(operation.output)),
+        input: bounded(history, operation.input),
+        output: bounded(history, operation.output),
         kind: operation.outcome.name().to_owned(),
         answer_counts: member.answer_counts,
         start_ns: operation.start_ns,

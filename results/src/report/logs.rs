@@ -14,7 +14,7 @@ use super::mentions::ObjectName;
 use super::palette::Palette;
 use super::span::StyledSpan;
 use super::timeline;
-use crate::document::ViolationRow;
+use crate::document::{ViolationRow, core_operations};
 use crate::redaction::Redaction;
 use crate::text::{counted, moment, names, seconds, visible};
 use checker::Violation;
@@ -111,11 +111,7 @@ struct Window {
 
 impl Window {
     fn new(history: &History, violation: &Violation) -> Window {
-        let core = violation
-            .core
-            .iter()
-            .map(|member| &history.operations[member.operation as usize]);
-        let around: Vec<(u64, u64)> = core
+        let around: Vec<(u64, u64)> = core_operations(history, violation)
             .map(|operation| {
                 let end_ns = operation.known_end_ns().saturating_add(MARGIN_NS);
                 (operation.start_ns.saturating_sub(MARGIN_NS), end_ns)

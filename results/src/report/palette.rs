@@ -19,7 +19,7 @@ impl<'a> Palette<'a> {
     pub fn new(row: &'a ViolationRow) -> Palette<'a> {
         let mut values = Vec::new();
         for member in &row.core {
-            let value = value_of(member);
+            let value = member.value();
             if !value.is_null() && !values.contains(&value) {
                 values.push(value);
             }
@@ -62,7 +62,7 @@ impl<'a> Palette<'a> {
 
     /// The class of a core operation's value.
     pub fn operation_class(&self, member: &CoreRow) -> String {
-        let value = value_of(member);
+        let value = member.value();
         let index = self.values.iter().position(|known| *known == value);
         index.map_or("value-none".to_owned(), value_class)
     }
@@ -82,12 +82,4 @@ fn others(texts: &[String]) -> impl Iterator<Item = &str> {
 /// The class of the value at an index of a [`Palette`].
 pub fn value_class(index: usize) -> String {
     format!("value-{}", index.min(CLASS_MAX))
-}
-
-/// The value that an operation is about: its output if it succeeded, otherwise its input.
-fn value_of(member: &CoreRow) -> &Value {
-    match member.kind.as_str() {
-        "ok" => &member.output,
-        _ => &member.input,
-    }
 }

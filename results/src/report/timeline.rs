@@ -18,6 +18,7 @@ pub use faults::node_state;
 use super::axis::Axis;
 use super::svg::Svg;
 use super::visible_ops::VisibleOps;
+use crate::document::core_operations;
 use crate::text::{stretch, transaction, visible};
 use checker::{ReasonKind, Violation};
 use evidence::coverage::Coverage;
@@ -223,10 +224,7 @@ fn value_of(operation: &Operation) -> Value {
 /// the core come before all others.
 pub fn context_ops(history: &History, violation: &Violation, context: Context) -> Vec<u32> {
     let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
-    let core_operations: Vec<&Operation> = core
-        .iter()
-        .map(|number| &history.operations[*number as usize])
-        .collect();
+    let core_operations: Vec<&Operation> = core_operations(history, violation).collect();
     let releases = releases(history, violation.key, &core);
     let distance = |operation: &Operation| {
         let to_member = |member: &&Operation| {

@@ -31,11 +31,7 @@ pub fn in_full(row: &ViolationRow, palette: &Palette<'_>) -> Vec<FullOperation> 
 }
 
 fn lines(member: &CoreRow) -> Option<Vec<String>> {
-    let value = match member.kind.as_str() {
-        "ok" => &member.output,
-        _ => &member.input,
-    };
-    let lines: Vec<String> = match value {
+    let lines: Vec<String> = match member.value() {
         Value::Array(steps) => steps
             .iter()
             .map(|step| transaction(&Value::from(vec![step.clone()]), LINE_CHARS_MAX))

@@ -6,7 +6,9 @@ use super::RunData;
 use super::faults::{FaultsPanel, faults_panel};
 use super::in_full::{FullOperation, in_full};
 use super::outputs::{OutputRow, outputs};
-use crate::document::{OrderRow, PossibleStatesRow, Results, ShrinkRow, StreamRow, ViolationRow};
+use crate::document::{
+    OrderRow, PossibleStatesRow, Results, ShrinkRow, StreamRow, ViolationRow, core_operations,
+};
 use crate::report::logs::{self, Logs};
 use crate::report::messages::{MessagesView, messages};
 use crate::report::palette::Palette;
@@ -74,15 +76,10 @@ pub struct ReasonView {
     pub sentence: Vec<StyledSpan>,
 }
 
-fn core<'a>(history: &'a History, violation: &'a Violation) -> impl Iterator<Item = &'a Operation> {
-    let core = violation.core.iter();
-    core.map(move |member| &history.operations[member.operation as usize])
-}
-
 /// The time range of a violation, from the first start to the last known end of a core operation.
 pub fn time_range(history: &History, violation: &Violation) -> (u64, u64) {
-    let starts = core(history, violation).map(|operation| operation.start_ns);
-    let ends = core(history, violation).map(|operation| operation.end_ns);
+    let starts = core_operations(history, violation).map(|operation| operation.start_ns);
+    let ends = core_operations(history, violation).map(|operation| operation.end_ns);
     let start = starts.min().unwrap_or(0);
     let end = ends.filter(|end_ns| *end_ns != u64::MAX).max();
     (start, end.unwrap_or(start))
@@ -90,7 +87,7 @@ pub fn time_range(history: &History, violation: &Violation) -> (u64, u64) {
 
 /// The time ranges of the core operations.
 pub fn core_spans(history: &History, violation: &Violation) -> Vec<(u64, u64)> {
-    core(history, violation)
+    core_operations(history, violation)
         .map(|operation| (operation.start_ns, operation.known_end_ns()))
         .collect()
 }
