@@ -33,7 +33,11 @@ pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOpt
     ];
     crashes(results, &mut lines);
     match results.verdict {
-        Outcome::Invalid if results.violations.is_empty() => violated_rules(results, &mut lines),
+        // The history is legal, but a node crashed or a required rule failed.
+        Outcome::Invalid if results.violations.is_empty() => {
+            lines.extend(indented(&results.reason.detail));
+            lines.extend(numbers_block(results));
+        }
         Outcome::Invalid => violation(results, &mut lines),
         Outcome::Valid => coverage(results, &mut lines),
         Outcome::Unknown => {
@@ -44,21 +48,13 @@ pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOpt
             // An early end may be why evidence is missing.
             lines.extend(numbers_block(results));
         }
-        Outcome::Error => {
-            let detail = results.reason.detail.iter();
-            lines.extend(detail.map(|sentence| format!("   {}", line(sentence))));
-        }
+        Outcome::Error => lines.extend(indented(&results.reason.detail)),
     }
     errors(results, &mut lines);
     if !results.remarks.is_empty() {
         lines.push(String::new());
     }
-    lines.extend(
-        results
-            .remarks
-            .iter()
-            .map(|remark| format!("   {}", line(remark))),
-    );
+    lines.extend(indented(&results.remarks));
     if let Some(directory) = directory {
         lines.push(String::new());
         files_and_commands(results, directory, &mut lines);
@@ -104,11 +100,10 @@ pub fn untold_crashes(results: &Results) -> Vec<(Option<String>, Vec<String>)> {
     untold
 }
 
-/// Further reasons of a run that is invalid although its history is legal, and the numbers.
-fn violated_rules(results: &Results, lines: &mut Vec<String>) {
-    let detail = results.reason.detail.iter();
-    lines.extend(detail.map(|sentence| format!("   {}", line(sentence))));
-    lines.extend(numbers_block(results));
+/// Makes sentences printable, as lines below the headline.
+fn indented(sentences: impl IntoIterator<Item = impl AsRef<str>>) -> impl Iterator<Item = String> {
+    let sentences = sentences.into_iter();
+    sentences.map(|sentence| format!("   {}", line(sentence.as_ref())))
 }
 
 /// The most frequent errors of operations, one per line.
@@ -171,12 +166,11 @@ fn violation(results: &Results, lines: &mut Vec<String>) {
     if violation.sentence != results.reason.sentence {
         lines.extend([format!("   {}", line(&violation.sentence)), String::new()]);
     }
-    let digits = violation.digits();
     lines.extend(violation.hidden().map(|hidden| format!("   {hidden}")));
     for member in violation.shown() {
         let node = member.node.as_ref();
         let time = match violation.has_times() {
-            true => format!("   {}", when(member, digits)),
+            true => format!("   {}", when(member, violation)),
             false => String::new(),
         };
         lines.push(format!(
@@ -197,7 +191,7 @@ fn violation(results: &Results, lines: &mut Vec<String>) {
     }
     lines.push(format!("   {}", claim(results, violation)));
     lines.extend(violation.caveat().map(|caveat| format!("   {caveat}")));
-    lines.extend(violation.expectation().map(|rule| format!("   {}", line(rule))));
+    lines.extend(indented(violation.expectation()));
     if !violation.still.is_empty() {
         lines.push("   Judging by the results for this object:".to_owned());
         let models = violation.still.iter();
@@ -297,8 +291,7 @@ fn undecided(results: &Results, lines: &mut Vec<String>) {
     let failed = results.coverage.evidence.iter().filter(|rule| !rule.ok);
     let others = failed.filter(|rule| !is_told(rule));
     lines.extend(others.map(|rule| format!("   ✕ {}", line(&rule.value))));
-    let last = results.reason.detail.last();
-    lines.extend(last.map(|sentence| format!("   {}", line(sentence))));
+    lines.extend(indented(results.reason.detail.last()));
     lines.push(String::new());
     for (index, suggestion) in unknown.ways.iter().enumerate() {
         let label = if index == 0 { "try" } else { "or" };
@@ -312,12 +305,7 @@ pub fn claim(results: &Results, violation: &ViolationRow) -> String {
     if let Some(possible) = &violation.possible_states {
         return line(&possible.sentence);
     }
-    let labels: Vec<&str> = violation
-        .core
-        .iter()
-        .map(|member| member.label.as_str())
-        .collect();
-    match labels.as_slice() {
+    match violation.labels().as_slice() {
         _ if violation.is_about_events() => REVISIONS_DECIDE.to_owned(),
         _ if violation.is_about_lasting_state() => {
             "All updates had ended before the last reads, so nothing else can explain them.".to_owned()
@@ -339,8 +327,12 @@ pub fn claim(results: &Results, violation: &ViolationRow) -> String {
     }
 }
 
-/// Formats the start and end of an operation: `31.362 – 31.406 s`.
-pub fn when(member: &CoreRow, digits: usize) -> String {
+/// Formats the start and end of an operation: `31.362 – 31.406 s`. Empty if the history has no times.
+pub fn when(member: &CoreRow, violation: &ViolationRow) -> String {
+    if !violation.has_times() {
+        return String::new();
+    }
+    let digits = violation.digits();
     let seconds = |time_ns: u64| format!("{:.digits$}", time_ns as f64 / 1e9);
     let end = member.end_ns.map_or("…".to_owned(), seconds);
     format!("{} – {end} s", seconds(member.start_ns))
@@ -407,12 +399,7 @@ fn fault_lines(results: &Results, violation: &ViolationRow) -> Vec<String> {
         last_label = label;
     }
     if others > 0 {
-        lines.push(format!(
-            "   {:14} {:>9} {} more in the report",
-            "",
-            "",
-            count(others)
-        ));
+        lines.push(format!("   {:24} {} more in the report", "", count(others)));
     }
     lines
 }
@@ -425,13 +412,8 @@ pub fn numbers(results: &Results) -> Vec<String> {
         true => format!(" in {:.1} s", results.duration_s),
         false => String::new(),
     };
-    let mut lines = vec![format!(
-        "{}{duration}   {} ok · {} failed · {} unknown",
-        counted(ops.total, "op"),
-        count(ops.ok),
-        count(ops.fail),
-        count(ops.info)
-    )];
+    let total = counted(ops.total, "op");
+    let mut lines = vec![format!("{total}{duration}   {}", ops.outcomes())];
     let kinds = fault_counts(results);
     let (confirmed, installed) = confirmed_faults(results);
     if !kinds.is_empty() && installed == 0 {

@@ -47,26 +47,22 @@ pub fn markdown_of(runs: &[(&Results, Option<&str>)]) -> String {
 }
 
 fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
-    let mut table = vec![
-        "| seed | verdict | | run |".to_owned(),
-        "| --- | --- | --- | --- |".to_owned(),
-    ];
-    for (results, directory) in runs.iter().take(ROWS_MAX) {
+    let rows = runs.iter().take(ROWS_MAX).map(|(results, directory)| {
         let run = results.run.as_ref();
         let seed = run.map_or(String::new(), |run| run.seed.to_string());
         let directory = directory.map_or(String::new(), |directory| cell(&line(directory)));
         let sentence = cell(&line(&results.reason.sentence));
         let verdict = results.verdict.word();
-        table.push(format!("| {seed} | {verdict} | {sentence} | {directory} |"));
-    }
-    table.join("\n")
+        format!("| {seed} | {verdict} | {sentence} | {directory} |")
+    });
+    table("| seed | verdict | | run |", rows)
 }
 
 /// Formats the summary of a run. `directory` is its folder, if it has one.
 pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
     let mut sections = vec![format!("### {} {heading}", results.verdict.word())];
-    crashes(results, &mut sections);
+    sections.extend(crashes(results, usize::MAX));
     match (results.verdict, results.violations.first()) {
         (Outcome::Invalid, Some(violation)) => counterexample(results, violation, &mut sections),
         (Outcome::Unknown, _) => sections.push(missing(results)),
@@ -92,14 +88,23 @@ pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     bounded(&sections, CUT)
 }
 
-/// The crashed nodes, each with the last lines of its log.
-fn crashes(results: &Results, sections: &mut Vec<String>) {
-    for (sentence, log) in untold_crashes(results) {
+/// The first crashed nodes, each with the last lines of its log.
+pub(crate) fn crashes(results: &Results, crashes_max: usize) -> Vec<String> {
+    let mut sections = Vec::new();
+    for (sentence, log) in untold_crashes(results).into_iter().take(crashes_max) {
         sections.extend(sentence.map(|sentence| prose(&sentence)));
         if !log.is_empty() {
             sections.push(code_block("", &log.join("\n")));
         }
     }
+    sections
+}
+
+/// The first reasons why the results contradict each other, as a numbered list.
+pub(crate) fn reasons(violation: &ViolationRow, reasons_max: usize) -> String {
+    let reasons = (1..).zip(violation.edges.iter().take(reasons_max));
+    let reasons = reasons.map(|(number, edge)| format!("{number}. {}", prose(&line(&edge.sentence))));
+    reasons.collect::<Vec<_>>().join("\n")
 }
 
 /// The counterexample: its operations, the reasons, and the faults during it.
@@ -107,7 +112,6 @@ fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Ve
     if violation.sentence != results.reason.sentence {
         sections.push(prose(&line(&violation.sentence)));
     }
-    let digits = violation.digits();
     let row = |member: &CoreRow| {
         let node = member.node.as_ref().map_or("", String::as_str);
         format!(
@@ -115,20 +119,12 @@ fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Ve
             visible(&member.label, 10),
             member.client,
             cell(&visible(node, 40)),
-            if violation.has_times() {
-                when(member, digits)
-            } else {
-                String::new()
-            },
+            when(member, violation),
             cell(&call(member, violation))
         )
     };
-    let mut table = vec![
-        "| | client | node | when | operation |".to_owned(),
-        "| --- | --- | --- | --- | --- |".to_owned(),
-    ];
-    table.extend(violation.shown().iter().map(row));
-    sections.push(table.join("\n"));
+    let rows = violation.shown().iter().map(row);
+    sections.push(table("| | client | node | when | operation |", rows));
     sections.extend(violation.hidden());
     if let Some(stream) = &violation.stream {
         let titles = STREAM_TITLES.join(" | ");
@@ -142,10 +138,11 @@ fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Ve
         }));
         sections.push(table.join("\n"));
     }
-    let reasons = (1..).zip(violation.edges.iter().take(ROWS_MAX));
-    let reasons = reasons.map(|(number, edge)| format!("{number}. {}", prose(&line(&edge.sentence))));
-    sections.push(reasons.collect::<Vec<_>>().join("\n"));
-    sections.extend(left_out(violation.edges.len(), "reasons"));
+    sections.push(reasons(violation, ROWS_MAX));
+    if violation.edges.len() > ROWS_MAX {
+        let more = count(violation.edges.len() - ROWS_MAX);
+        sections.push(format!("{more} more reasons are in the report."));
+    }
     sections.push(prose(&line(&claim(results, violation))));
     sections.extend(violation.caveat().map(|caveat| prose(&caveat)));
     sections.extend(violation.expectation().map(|rule| prose(&line(rule))));
@@ -188,9 +185,11 @@ fn missing(results: &Results) -> String {
     list(items.iter().map(|item| prose(item)))
 }
 
-fn left_out(total: usize, noun: &str) -> Option<String> {
-    let more = total.checked_sub(ROWS_MAX).filter(|more| *more > 0)?;
-    Some(format!("{} more {noun} are in the report.", count(more)))
+/// Writes a table with a head such as `| a | b |`.
+pub(crate) fn table(head: &str, rows: impl IntoIterator<Item = String>) -> String {
+    let rule = " --- |".repeat(head.matches('|').count() - 1);
+    let rows: String = rows.into_iter().map(|row| format!("\n{row}")).collect();
+    format!("{head}\n|{rule}{rows}")
 }
 
 fn list(items: impl Iterator<Item = String>) -> String {

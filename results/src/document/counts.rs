@@ -1,10 +1,18 @@
 //! Counts and latencies of operations: in total, and by function, node and phase.
 
 use super::{FunctionRow, Latency, Operations};
-use crate::text::visible;
+use crate::text::{count, visible};
 use evidence::coverage::{Coverage, Tally};
 use history::{History, Operation, Outcome};
 use std::collections::BTreeMap;
+
+impl Operations {
+    /// `120 ok · 3 failed · 1 unknown`
+    pub(crate) fn outcomes(&self) -> String {
+        let [ok, fail, info] = [self.ok, self.fail, self.info].map(count);
+        format!("{ok} ok · {fail} failed · {info} unknown")
+    }
+}
 
 /// Counts the operations of a history. `main_s` is the length of its main phase.
 pub fn operations(history: &History, coverage: &Coverage, main_s: f64) -> Operations {

@@ -82,6 +82,11 @@ impl ViolationRow {
         &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
     }
 
+    /// Letters of all operations.
+    pub(crate) fn labels(&self) -> Vec<&str> {
+        self.core.iter().map(|member| member.label.as_str()).collect()
+    }
+
     /// Whether transactions contradict an isolation level.
     pub fn is_about_isolation(&self) -> bool {
         self.code.starts_with("transactions.")

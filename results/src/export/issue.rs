@@ -5,11 +5,11 @@
 //! that a tracker finds no markup, links or mentions in it.
 
 use super::Run;
-use crate::block::{call, untold_crashes, when};
+use crate::block::{call, when};
 use crate::document::{CoreRow, FaultRow, Outcome, Results, ViolationRow};
-use crate::markdown::{bounded, cell, code_block, fenced, prose};
+use crate::markdown::{bounded, cell, code_block, crashes, fenced, prose, reasons, table};
 use crate::report::logs;
-use crate::text::{capitalized, command, counted, line, listed, visible};
+use crate::text::{capitalized, command, counted, line, listed, seconds, visible};
 use regex::Regex;
 use std::sync::LazyLock;
 
@@ -56,10 +56,10 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
     sections.push(facts(results, repetition));
     sections.extend(events(results, violation));
     if let Some(violation) = violation {
-        sections.push(reasons(violation));
+        sections.push(reasons(violation, FAULTS_MAX));
         sections.extend(node_logs(run, violation));
     }
-    sections.extend(crashes(results));
+    sections.extend(crashes(results, LOGS_MAX));
     sections.extend(how_to_repeat(results, repetition));
     let text = bounded(&sections, CUT);
     Some(run.redaction.apply(&text).into_owned())
@@ -132,7 +132,7 @@ fn summary(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
 }
 
 fn facts(results: &Results, repetition: &Repetition) -> String {
-    let mut rows = vec!["| | |".to_owned(), "| --- | --- |".to_owned()];
+    let mut rows = Vec::new();
     let mut row = |name: &str, text: String| rows.push(format!("| {name} | {} |", cell(&text)));
     if let Some(system) = &results.system {
         let version = system.version.as_deref().unwrap_or("unknown");
@@ -148,9 +148,9 @@ fn facts(results: &Results, repetition: &Repetition) -> String {
     if let Some(rate) = &repetition.rate {
         row("How often", rate.clone());
     }
-    match rows.len() {
-        2 => String::new(),
-        _ => rows.join("\n"),
+    match rows.is_empty() {
+        true => String::new(),
+        false => table("| | |", rows),
     }
 }
 
@@ -187,22 +187,16 @@ fn events(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
     let end_s = violation.map_or(f64::INFINITY, |violation| violation.window_s[1]);
     rows.retain(|(at_s, _)| *at_s <= end_s);
     if let Some(violation) = violation {
-        let digits = violation.digits();
-        let members = violation.shown().iter();
-        rows.extend(
-            members.map(|member| (member.start_ns as f64 / 1e9, operation(member, violation, digits))),
-        );
+        for member in violation.shown() {
+            rows.push((seconds(member.start_ns), operation(member, violation)));
+        }
     }
     if rows.is_empty() {
         return Vec::new();
     }
     rows.sort_by(|a, b| a.0.total_cmp(&b.0));
-    let head = ["| time | | |", "| --- | --- | --- |"].map(str::to_owned);
-    let table: Vec<String> = head
-        .into_iter()
-        .chain(rows.into_iter().map(|(_, row)| row))
-        .collect();
-    let mut sections = vec!["## What happened".to_owned(), table.join("\n")];
+    let table = table("| time | | |", rows.into_iter().map(|(_, row)| row));
+    let mut sections = vec!["## What happened".to_owned(), table];
     if left_out > 0 {
         sections.push(format!(
             "{} came before.",
@@ -214,11 +208,8 @@ fn events(results: &Results, violation: Option<&ViolationRow>) -> Vec<String> {
 }
 
 /// A row for an operation: `| 1.304 – 1.310 s | A | client 3 at n2: write(7) → 7 |`
-fn operation(member: &CoreRow, violation: &ViolationRow, digits: usize) -> String {
-    let time = match violation.has_times() {
-        true => when(member, digits),
-        false => String::new(),
-    };
+fn operation(member: &CoreRow, violation: &ViolationRow) -> String {
+    let time = when(member, violation);
     let node = member.node.as_ref();
     let node = node.map_or(String::new(), |node| format!(" at {}", visible(node, 40)));
     let client = format!("client {}{node}: ", member.client);
@@ -231,9 +222,12 @@ fn operation(member: &CoreRow, violation: &ViolationRow, digits: usize) -> Strin
 
 /// The beginning and the end of a fault, in words that need no explanation.
 fn in_words(fault: &FaultRow) -> (String, String) {
-    let nodes: Vec<String> = fault.nodes.iter().map(|node| visible(node, 40)).collect();
-    let names = listed(&nodes, "and");
-    let (is, has) = match nodes.len() {
+    let name = |nodes: &[String]| {
+        let nodes: Vec<String> = nodes.iter().map(|node| visible(node, 40)).collect();
+        listed(&nodes, "and")
+    };
+    let names = name(&fault.nodes);
+    let (is, has) = match fault.nodes.len() {
         1 => ("is", "has"),
         _ => ("are", "have"),
     };
@@ -252,10 +246,6 @@ fn in_words(fault: &FaultRow) -> (String, String) {
             format!("{names} {has} permission to go on (SIGCONT)"),
         ),
         ("partition", [one, other]) if !one.is_empty() && !other.is_empty() => {
-            let name = |side: &[String]| {
-                let side: Vec<String> = side.iter().map(|node| visible(node, 40)).collect();
-                listed(&side, "and")
-            };
             let verb = if one.len() == 1 { "is" } else { "are" };
             let who = format!("{} {verb}", name(one));
             (
@@ -268,13 +258,6 @@ fn in_words(fault: &FaultRow) -> (String, String) {
             capitalized(&visible(&fault.ending, 200)),
         ),
     }
-}
-
-/// Why the results contradict each other.
-fn reasons(violation: &ViolationRow) -> String {
-    let reasons = (1..).zip(&violation.edges);
-    let reasons = reasons.map(|(number, edge)| format!("{number}. {}", prose(&line(&edge.sentence))));
-    reasons.take(FAULTS_MAX).collect::<Vec<_>>().join("\n")
 }
 
 /// What the nodes logged meanwhile.
@@ -316,18 +299,6 @@ fn node_logs(run: &Run<'_>, row: &ViolationRow) -> Vec<String> {
     }
     if !sections.is_empty() {
         sections.insert(0, "## Logs".to_owned());
-    }
-    sections
-}
-
-/// The last lines of nodes that exited by themselves.
-fn crashes(results: &Results) -> Vec<String> {
-    let mut sections = Vec::new();
-    for (sentence, log) in untold_crashes(results).into_iter().take(LOGS_MAX) {
-        sections.extend(sentence.map(|sentence| prose(&sentence)));
-        if !log.is_empty() {
-            sections.push(code_block("", &log.join("\n")));
-        }
     }
     sections
 }

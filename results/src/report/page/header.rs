@@ -82,15 +82,9 @@ fn duration(results: &Results) -> Tile {
 fn operations(results: &Results) -> Tile {
     let ops = &results.ops;
     let percent = |number: usize| number as f64 / ops.total.max(1) as f64 * 100.0;
-    let note = format!(
-        "{} ok · {} failed · {} unknown",
-        count(ops.ok),
-        count(ops.fail),
-        count(ops.info)
-    );
     Tile {
         bar: Some([ops.ok, ops.fail, ops.info].map(percent)),
-        ..Tile::new("Operations", count(ops.total), note)
+        ..Tile::new("Operations", count(ops.total), ops.outcomes())
     }
 }
 

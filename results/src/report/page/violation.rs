@@ -307,7 +307,7 @@ fn claim(results: &Results, row: &ViolationRow) -> String {
     if row.is_about_events() {
         return crate::block::REVISIONS_DECIDE.to_owned();
     }
-    let labels: Vec<&str> = row.core.iter().map(|member| member.label.as_str()).collect();
+    let labels = row.labels();
     let of_core = match labels.as_slice() {
         [_] => String::new(),
         labels if labels.len() > row.shown().len() => {
