@@ -38,7 +38,6 @@ pub fn write_csv(history: &History, out: impl Write) -> Result<(), ::csv::Error>
     let mut table = ::csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
     for (index, operation) in history.operations.iter().enumerate() {
-        let phase = phase_at(&phases, operation.start_ns).map_or("", Phase::name);
         let json = |id| value(&history.values.json(id));
         let has_answer = operation.outcome == Outcome::Ok;
         let completed = operation.complete != NEVER;
@@ -48,7 +47,7 @@ pub fn write_csv(history: &History, out: impl Write) -> Result<(), ::csv::Error>
         table.write_record([
             operation.invoke.to_string(),
             optional(completed.then(|| operation.complete.into())),
-            phase.to_owned(),
+            phase_at(&phases, operation.start_ns),
             history.client(operation).to_string(),
             operation.process.to_string(),
             text(history.node_name(operation).unwrap_or_default()),
@@ -81,14 +80,13 @@ fn write_subscriptions(
         true => String::new(),
         false => value(&history.values.json(id)),
     };
-    let phase = |time_ns| phase_at(phases, time_ns).map_or("", Phase::name).to_owned();
     let node = |index: u16| text(history.nodes.get(index as usize).map_or("", String::as_str));
     for subscription in &history.subscriptions {
         let end_ns = (subscription.end_ns != u64::MAX).then_some(subscription.end_ns);
         table.write_record([
             subscription.invoke.to_string(),
             optional((subscription.complete != NEVER).then(|| subscription.complete.into())),
-            phase(subscription.start_ns),
+            phase_at(phases, subscription.start_ns),
             history.subscriber(subscription).to_string(),
             subscription.process.to_string(),
             node(subscription.node),
@@ -109,7 +107,7 @@ fn write_subscriptions(
         table.write_record([
             event.event.to_string(),
             String::new(),
-            phase(event.time_ns),
+            phase_at(phases, event.time_ns),
             history.subscriber(subscription).to_string(),
             subscription.process.to_string(),
             node(subscription.node),
@@ -132,7 +130,7 @@ fn optional(number: Option<u64>) -> String {
     number.map(|it| it.to_string()).unwrap_or_default()
 }
 
-fn phase_at(phases: &[(Phase, u64, u64)], time_ns: u64) -> Option<Phase> {
+fn phase_at(phases: &[(Phase, u64, u64)], time_ns: u64) -> String {
     let begun = phases.iter().rev().find(|(_, start_ns, _)| *start_ns <= time_ns);
-    begun.map(|(phase, ..)| *phase)
+    begun.map_or("", |(phase, ..)| phase.name()).to_owned()
 }

@@ -28,7 +28,6 @@ use history::{History, Operation, Outcome};
 use serde_json::json;
 use std::io::{self, Write};
 use std::path::Path;
-use tracks::Tracks;
 use write::{Event, Trace};
 
 /// Process numbers in the trace. Nodes have `NODES` and above.
@@ -62,30 +61,25 @@ pub fn write_perfetto(run: &Run<'_>, out: &mut impl Write) -> io::Result<()> {
         ..*run
     };
     let mut trace = Trace::begin(out)?;
-    let mut tracks = Tracks::default();
     trace.process(RUN, "run", 0)?;
     trace.process(FAULTS, "faults", 1)?;
     for (index, node) in (0..).zip(&run.history.nodes) {
         trace.process(NODES + index, &visible(node, 60), 2 + i64::from(index))?;
     }
-    if run
-        .history
-        .operations
-        .iter()
-        .any(|operation| node_pid(run, operation).is_none())
-    {
+    let mut all = run.history.operations.iter();
+    if all.any(|operation| node_pid(run, operation).is_none()) {
         let pid = unknown_node_pid(run);
         trace.process(pid, "clients", i64::from(pid))?;
     }
-    phases(run, &mut tracks, &mut trace)?;
-    faults(run, &mut tracks, &mut trace)?;
-    let flows = operations(run, &mut tracks, &mut trace)?;
+    phases(run, &mut trace)?;
+    faults(run, &mut trace)?;
+    let flows = operations(run, &mut trace)?;
     for flow in flows {
         flow.write(&mut trace)?;
     }
     counters::write(run, &mut trace)?;
-    instants(run, &mut tracks, &mut trace)?;
-    trace.end(run.history.header.as_ref(), tracks.left_out())
+    instants(run, &mut trace)?;
+    trace.end(run.history.header.as_ref())
 }
 
 /// Process of the node that handled an operation.
@@ -99,17 +93,17 @@ fn unknown_node_pid(run: &Run<'_>) -> u32 {
     NODES + run.history.nodes.len() as u32
 }
 
-fn phases<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, W>) -> io::Result<()> {
+fn phases<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
     for (phase, start_ns, end_ns) in history::timeline::phases(run.history) {
         let span = (start_ns, end_ns);
-        if let Some(tid) = tracks.reserve(RUN, "phases", 0, span, trace)? {
+        if let Some(tid) = trace.reserve(RUN, "phases", 0, span)? {
             trace.put(&Event::slice(phase.name(), "phase", (RUN, tid), span, json!({})))?;
         }
     }
     Ok(())
 }
 
-fn faults<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, W>) -> io::Result<()> {
+fn faults<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
     let end_ns = run.history.end_ns();
     let mut spans: Vec<_> = run.coverage.faults.iter().collect();
     spans.sort_by_key(|span| span.installed_ns);
@@ -123,21 +117,16 @@ fn faults<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, W>
             .iter()
             .map(|text| visible(&run.redaction.apply(text), CHARS_MAX))
             .collect();
+        let kind = span.fault.kind();
         for node in span.fault.nodes() {
             let index = run.history.nodes.iter().position(|it| it == node);
             let sort = index.map_or(1000, |index| index as i64 * 10);
-            let thread = format!("{} {}", visible(node, 40), span.fault.kind());
-            let Some(tid) = tracks.reserve(FAULTS, &thread, sort, active, trace)? else {
+            let thread = format!("{} {kind}", visible(node, 40));
+            let Some(tid) = trace.reserve(FAULTS, &thread, sort, active)? else {
                 continue;
             };
             let args = json!({"fault": span.id, "confirmed": span.confirmed(), "evidence": evidence});
-            trace.put(&Event::slice(
-                &name,
-                span.fault.kind(),
-                (FAULTS, tid),
-                active,
-                args,
-            ))?;
+            trace.put(&Event::slice(&name, kind, (FAULTS, tid), active, args))?;
         }
     }
     Ok(())
@@ -149,11 +138,7 @@ fn violation<'a>(run: &Run<'a>) -> Option<&'a Violation> {
 }
 
 /// Writes all operations, and returns the flows for the reasons of the first violation.
-fn operations<W: Write>(
-    run: &Run<'_>,
-    tracks: &mut Tracks,
-    trace: &mut Trace<'_, W>,
-) -> io::Result<Vec<Flow>> {
+fn operations<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<Vec<Flow>> {
     let history = run.history;
     let end_ns = history.end_ns();
     let core = violation(run).map_or(&[][..], |violation| &violation.core);
@@ -170,7 +155,7 @@ fn operations<W: Write>(
         let client = history.client(operation);
         let thread = format!("client {client}, process {}", operation.process);
         let sort = i64::try_from(client).unwrap_or(i64::MAX).min(1 << 30);
-        let Some(tid) = tracks.reserve(pid, &thread, sort, span, trace)? else {
+        let Some(tid) = trace.reserve(pid, &thread, sort, span)? else {
             continue;
         };
         let member = core.iter().position(|member| member.operation as usize == number);
@@ -239,10 +224,11 @@ impl Flow {
 }
 
 /// Writes exits and log lines of nodes.
-fn instants<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, W>) -> io::Result<()> {
-    let mut put = |node: u32, thread: &str, (at_ns, name): (u64, &str), trace: &mut Trace<'_, W>| {
+fn instants<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()> {
+    let mut put = |node: u32, thread: &str, at_ns: u64, name: &str| {
         let pid = NODES + node;
-        let tid = tracks.thread(pid, thread, -1, trace)?;
+        let reserved = trace.reserve(pid, thread, -1, (0, 0))?;
+        let tid = reserved.expect("instants take no time, so they share one thread");
         trace.put(&Event {
             s: Some("t"),
             ..Event::new("i", name, "log", (pid, tid), at_ns)
@@ -252,7 +238,7 @@ fn instants<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, 
         let index = run.history.nodes.iter().position(|it| it == node);
         if let Some(index) = index.and_then(|index| u32::try_from(index).ok()) {
             let name = format!("exited by itself: {}", visible(status, CHARS_MAX));
-            put(index, "exits", (at_ns, &name), trace)?;
+            put(index, "exits", at_ns, &name)?;
         }
     }
     let Some(directory) = run.directory else {
@@ -260,7 +246,7 @@ fn instants<W: Write>(run: &Run<'_>, tracks: &mut Tracks, trace: &mut Trace<'_, 
     };
     for (index, node) in (0..).zip(&run.history.nodes) {
         for (at_ns, line) in logs::of_node(directory, node, run.redaction) {
-            put(index, "log", (at_ns, &line), trace)?;
+            put(index, "log", at_ns, &line)?;
         }
     }
     Ok(())

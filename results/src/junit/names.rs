@@ -47,17 +47,11 @@ impl Names {
     /// A run that failed before it stored its options takes the names of another one in its series.
     pub fn new(results: &Results, series: &[(&Results, Option<&str>)], number: usize) -> Names {
         let any_run = || series.iter().find_map(|(results, _)| results.run.as_ref());
-        match results.run.as_ref().or_else(any_run) {
-            Some(run) => Names {
-                class: class(run),
-                options: options(run),
-                number,
-            },
-            None => Names {
-                class: "history".to_owned(),
-                options: String::new(),
-                number,
-            },
+        let run = results.run.as_ref().or_else(any_run);
+        Names {
+            class: run.map_or("history".to_owned(), class),
+            options: run.map(options).unwrap_or_default(),
+            number,
         }
     }
 

@@ -48,17 +48,12 @@ fn nodes_up<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()>
     }
     let mut changes: Vec<(u64, bool, &str)> = Vec::new();
     for span in &run.coverage.faults {
-        let (
-            Fault::Kill { nodes: down, .. }
-            | Fault::Terminate { nodes: down }
-            | Fault::Member { nodes: down }
-            | Fault::Upgrade { nodes: down, .. },
-            Some((start, end)),
-        ) = (&span.fault, span.active_ns(run.history.end_ns()))
-        else {
+        // A paused node is still up.
+        let is_pause = matches!(span.fault, Fault::Pause { .. });
+        let Some((start, end)) = span.active_ns(run.history.end_ns()).filter(|_| !is_pause) else {
             continue;
         };
-        for node in down.iter().filter(|node| nodes.contains(node)) {
+        for node in span.fault.stopped().iter().filter(|node| nodes.contains(node)) {
             changes.extend([(start, true, node.as_str()), (end, false, node.as_str())]);
         }
     }

@@ -20,7 +20,8 @@ pub struct Tracks {
     /// By process and name.
     lanes: HashMap<(u32, String), Vec<Lane>>,
     threads: u32,
-    left_out: usize,
+    /// Number of slices without a thread.
+    pub left_out: usize,
 }
 
 struct Lane {
@@ -29,56 +30,32 @@ struct Lane {
     busy_until_ns: u64,
 }
 
-impl Tracks {
+impl<W: Write> Trace<'_, W> {
     /// Reserves a thread with this name for a slice. `None` if there are too many already.
-    pub fn reserve<W: Write>(
+    pub fn reserve(
         &mut self,
         pid: u32,
         name: &str,
         sort: i64,
         (start_ns, end_ns): (u64, u64),
-        trace: &mut Trace<'_, W>,
     ) -> io::Result<Option<u32>> {
-        let lanes = self.lanes.entry((pid, name.to_owned())).or_default();
+        let tracks = &mut self.tracks;
+        let lanes = tracks.lanes.entry((pid, name.to_owned())).or_default();
         if let Some(lane) = lanes.iter_mut().find(|lane| lane.busy_until_ns <= start_ns) {
             lane.busy_until_ns = end_ns;
             return Ok(Some(lane.tid));
         }
         if lanes.len() == LANES_MAX {
-            self.left_out += 1;
+            tracks.left_out += 1;
             return Ok(None);
         }
-        let tid = FIRST_TID + self.threads;
-        self.threads += 1;
+        let tid = FIRST_TID + tracks.threads;
+        tracks.threads += 1;
         lanes.push(Lane {
             tid,
             busy_until_ns: end_ns,
         });
-        trace.thread((pid, tid), name, sort)?;
+        self.thread((pid, tid), name, sort)?;
         Ok(Some(tid))
-    }
-
-    /// Returns the thread with this name for instants, which need no reservation.
-    pub fn thread<W: Write>(
-        &mut self,
-        pid: u32,
-        name: &str,
-        sort: i64,
-        trace: &mut Trace<'_, W>,
-    ) -> io::Result<u32> {
-        if let Some(lane) = self
-            .lanes
-            .get(&(pid, name.to_owned()))
-            .and_then(|lanes| lanes.first())
-        {
-            return Ok(lane.tid);
-        }
-        let reserved = self.reserve(pid, name, sort, (0, 0), trace)?;
-        Ok(reserved.expect("there is no other thread with this name"))
-    }
-
-    /// Number of slices without a thread.
-    pub fn left_out(&self) -> usize {
-        self.left_out
     }
 }

@@ -1,5 +1,6 @@
 //! Writer for the Trace Event format: a JSON object with a list of events.
 
+use super::tracks::Tracks;
 use crate::text::visible;
 use history::Header;
 use serde::Serialize;
@@ -86,12 +87,17 @@ fn microseconds(time_ns: u64) -> f64 {
 pub struct Trace<'w, W: Write> {
     out: &'w mut W,
     is_first: bool,
+    pub tracks: Tracks,
 }
 
 impl<'w, W: Write> Trace<'w, W> {
     pub fn begin(out: &'w mut W) -> io::Result<Trace<'w, W>> {
         out.write_all(b"{\"displayTimeUnit\":\"ms\",\"traceEvents\":[\n")?;
-        Ok(Trace { out, is_first: true })
+        Ok(Trace {
+            out,
+            is_first: true,
+            tracks: Tracks::default(),
+        })
     }
 
     pub fn put(&mut self, event: &Event<'_>) -> io::Result<()> {
@@ -121,7 +127,7 @@ impl<'w, W: Write> Trace<'w, W> {
     }
 
     /// Ends the trace with a description of the run.
-    pub fn end(self, header: Option<&Header>, left_out: usize) -> io::Result<()> {
+    pub fn end(self, header: Option<&Header>) -> io::Result<()> {
         let run = header.map(|header| {
             json!({
                 "run": visible(&header.run, 80),
@@ -131,7 +137,7 @@ impl<'w, W: Write> Trace<'w, W> {
                 "started_at": visible(&header.started_at, 40),
             })
         });
-        let other_data = json!({"run": run, "slices_left_out": left_out});
+        let other_data = json!({"run": run, "slices_left_out": self.tracks.left_out});
         write!(self.out, "\n],\"otherData\":{other_data}}}\n")?;
         self.out.flush()
     }
