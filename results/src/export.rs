@@ -12,10 +12,11 @@ mod events;
 pub mod issue;
 pub mod perfetto;
 
+pub use crate::report::Run;
 pub use csv::write_csv;
 pub use edn::write_edn;
 pub use issue::{Repetition, issue};
-pub use perfetto::{Run, write_perfetto};
+pub use perfetto::write_perfetto;
 
 /// Escapes invisible characters in JSON. They only occur within strings, so its meaning stays the
 /// same.

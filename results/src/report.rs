@@ -1,32 +1,33 @@
 //! `report.html`: one self-contained page that opens offline and needs no JavaScript.
 //!
 //! All HTML and SVG is rendered here, except the interactive view of single operations: these are
-//! embedded as data ([`operations`]) and drawn by the page's scripts. The page's content security
+//! embedded as data (`operations`) and drawn by the page's scripts. The page's content security
 //! policy forbids every request. Text of the system under test is made printable by [`crate::text`]
 //! and escaped by the templates and by [`svg`]; it never becomes markup.
 //!
-//! Read next: `page` for the sections, [`timeline`] for the drawing of a counterexample,
-//! [`overview`] for the plots of the whole run, [`logs`] for excerpts of the nodes' logs.
+//! Read next: `page` for the sections, `timeline` for the drawing of a counterexample,
+//! `overview` for the plots of the whole run, `logs` for excerpts of the nodes' logs.
 
 mod axis;
 mod cycle;
-pub mod logs;
+pub(crate) mod logs;
 mod mentions;
 mod messages;
-pub mod operations;
-pub mod overview;
+mod operations;
+mod overview;
 mod page;
 mod palette;
 mod search_profile;
 mod span;
 mod standalone;
 pub mod svg;
-pub mod timeline;
+pub(crate) mod timeline;
 mod visible_ops;
 
+pub use page::report_html;
 pub use standalone::counterexample_svg;
 
-use crate::document::Results;
+use crate::redaction::Redaction;
 use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
@@ -51,13 +52,16 @@ pub static STYLE: LazyLock<String> = LazyLock::new(|| {
     style
 });
 
-/// Renders the page of a run. Node logs and captured messages are read from `directory`, if given.
-pub fn report_html(
-    results: &Results,
-    history: &History,
-    analysis: Option<&Analysis>,
-    coverage: &Coverage,
-    directory: Option<&Path>,
-) -> Result<String, askama::Error> {
-    page::render(results, history, analysis, coverage, directory).map(crate::text::permitted)
+/// What pages and exports are made from, beside the results.
+pub struct Run<'a> {
+    /// History of the run.
+    pub history: &'a History,
+    /// Coverage of the history.
+    pub coverage: &'a Coverage,
+    /// Analysis of the history, if it was checked.
+    pub analysis: Option<&'a Analysis>,
+    /// Folder of the run with the logs of its nodes and the captured messages, if there is one.
+    pub directory: Option<&'a Path>,
+    /// Text from nodes and clients to redact.
+    pub redaction: &'a Redaction,
 }

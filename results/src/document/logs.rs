@@ -1,9 +1,9 @@
 //! Positions of the node logs around a violation: the lines that the report shows.
 
-use super::{Results, ViolationRow};
+use super::Results;
 use crate::redaction::Redaction;
-use crate::report::logs;
-use checker::{Analysis, Violation};
+use crate::report::{Run, logs};
+use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
 use schemars::JsonSchema;
@@ -35,28 +35,21 @@ impl Results {
         coverage: &Coverage,
         directory: &Path,
     ) {
+        let run = Run {
+            history,
+            coverage,
+            analysis: Some(analysis),
+            directory: Some(directory),
+            redaction: &Redaction::default(),
+        };
         let rows = self.violations.iter_mut().zip(&analysis.violations);
         for (row, violation) in rows.take(VIOLATIONS_MAX) {
-            row.logs = excerpts(history, coverage, violation, row, directory);
+            row.logs = excerpts(logs::around(&run, violation, row));
         }
     }
 }
 
-fn excerpts(
-    history: &History,
-    coverage: &Coverage,
-    violation: &Violation,
-    row: &ViolationRow,
-    directory: &Path,
-) -> Vec<LogRow> {
-    let logs = logs::around(
-        history,
-        coverage,
-        violation,
-        row,
-        directory,
-        &Redaction::default(),
-    );
+fn excerpts(logs: logs::Logs) -> Vec<LogRow> {
     let excerpt = |log: logs::NodeLog| {
         let numbers = || log.lines.iter().filter_map(|line| line.number);
         Some(LogRow {

@@ -262,18 +262,10 @@ fn in_words(fault: &FaultRow) -> (String, String) {
 
 /// What the nodes logged meanwhile.
 fn node_logs(run: &Run<'_>, row: &ViolationRow) -> Vec<String> {
-    let violation = run.analysis.and_then(|analysis| analysis.violations.first());
-    let (Some(violation), Some(directory)) = (violation, run.directory) else {
+    let Some(violation) = run.analysis.and_then(|analysis| analysis.violations.first()) else {
         return Vec::new();
     };
-    let logs = logs::around(
-        run.history,
-        run.coverage,
-        violation,
-        row,
-        directory,
-        run.redaction,
-    );
+    let logs = logs::around(run, violation, row);
     let mut sections = Vec::new();
     for log in logs.shown.into_iter().take(LOGS_MAX) {
         // Those about the object say most.

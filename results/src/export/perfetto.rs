@@ -19,15 +19,12 @@ mod counters;
 mod tracks;
 mod write;
 
-use crate::redaction::Redaction;
-use crate::report::{logs, timeline};
+use crate::report::{Run, logs, timeline};
 use crate::text::{self, visible};
-use checker::{Analysis, Violation};
-use evidence::coverage::Coverage;
-use history::{History, Operation, Outcome};
+use checker::Violation;
+use history::{Operation, Outcome};
 use serde_json::json;
 use std::io::{self, Write};
-use std::path::Path;
 use write::{Event, Trace};
 
 /// Process numbers in the trace. Nodes have `NODES` and above.
@@ -36,20 +33,6 @@ const FAULTS: u32 = 2;
 const NODES: u32 = 3;
 /// Longest text in the trace.
 const CHARS_MAX: usize = 200;
-
-/// Data of a run.
-pub struct Run<'a> {
-    /// History of the run.
-    pub history: &'a History,
-    /// Coverage of the history.
-    pub coverage: &'a Coverage,
-    /// Analysis of the history, if it was checked.
-    pub analysis: Option<&'a Analysis>,
-    /// Folder of the run with the logs of its nodes, if there is one.
-    pub directory: Option<&'a Path>,
-    /// Text from nodes and clients to redact.
-    pub redaction: &'a Redaction,
-}
 
 /// Writes a run as a trace.
 pub fn write_perfetto(run: &Run<'_>, out: &mut impl Write) -> io::Result<()> {

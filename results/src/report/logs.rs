@@ -10,6 +10,7 @@ mod last_output;
 mod read;
 mod select;
 
+use super::Run;
 use super::mentions::ObjectName;
 use super::palette::Palette;
 use super::span::StyledSpan;
@@ -26,6 +27,7 @@ pub use read::noted_line;
 use read::{Entry, EntryKind, OWN_LOG};
 use select::select_lines;
 use std::cmp::Reverse;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// Time before and after each core operation that is included.
@@ -65,6 +67,20 @@ pub struct NodeLog {
     pub file: String,
     /// Its lines, in the order of time.
     pub lines: Vec<LogLine>,
+}
+
+impl NodeLog {
+    /// Sorts lines by their time in nanoseconds. Of those at the same time, rules come first.
+    fn new(node: &str, program: &str, file: &str, why: String, mut lines: Vec<(u64, LogLine)>) -> NodeLog {
+        lines.sort_by_key(|(at_ns, line)| (*at_ns, !line.class.starts_with("rule")));
+        NodeLog {
+            node: visible(node, 40),
+            program: visible(program, 40),
+            why,
+            file: format!("nodes/{}/{}", visible(node, 60), visible(file, 60)),
+            lines: lines.into_iter().map(|(_, line)| line).collect(),
+        }
+    }
 }
 
 /// A line of an excerpt.
@@ -155,14 +171,11 @@ impl Candidate {
 }
 
 /// The logs of the nodes that took part in a violation, and of others that mention its object.
-pub fn around(
-    history: &History,
-    coverage: &Coverage,
-    violation: &Violation,
-    row: &ViolationRow,
-    directory: &Path,
-    redaction: &Redaction,
-) -> Logs {
+pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs {
+    let Some(directory) = run.directory else {
+        return Logs::default();
+    };
+    let (history, coverage, redaction) = (run.history, run.coverage, run.redaction);
     let window = Window::new(history, violation);
     let key = match crate::text::is_whole_database(history) {
         true => String::new(),
@@ -216,18 +229,11 @@ pub fn around(
         lines.extend(client_lines(history, violation, &node));
         lines.extend(partition_lines(coverage, &node, &window));
         lines.extend(primary_lines(history, &node, &window));
-        lines.sort_by_key(|(at_ns, line)| (*at_ns, !line.class.starts_with("rule")));
-        NodeLog {
-            file: format!("nodes/{}/{OWN_LOG}", visible(&node, 60)),
-            node: visible(&node, 40),
-            program: String::new(),
-            why: candidate.why,
-            lines: lines.into_iter().map(|(_, line)| line).collect(),
-        }
+        NodeLog::new(&node, "", OWN_LOG, candidate.why, lines)
     };
     let mut shown: Vec<NodeLog> = candidates.into_iter().map(log).collect();
     let mut more: Vec<NodeLog> = more.into_iter().map(log).collect();
-    let beside = companions::logs(&history.nodes, coverage, &window, object, directory, redaction);
+    let beside = companions::logs(run, directory, &window, object);
     let mut beside = beside.into_iter();
     shown.extend(beside.by_ref().take(COLUMNS.saturating_sub(shown.len())));
     more.extend(beside);
@@ -236,27 +242,17 @@ pub fn around(
 
 /// Names the nodes without relevant lines, and those that exceed the maximum.
 fn note(object: ObjectName<'_>, silent: &[Candidate], omitted: &[Candidate]) -> String {
-    let names = |candidates: &[Candidate]| {
-        let nodes: Vec<&str> = candidates
-            .iter()
-            .map(|candidate| candidate.node.as_str())
-            .collect();
-        names(&nodes)
+    let object_name = format!("{} {}", object.noun, object.key);
+    let source = |candidates: &[Candidate]| {
+        let nodes: Vec<&String> = candidates.iter().map(|candidate| &candidate.node).collect();
+        format!("about {object_name} from {}", names(&nodes))
     };
-    let key = object.key;
-    let object = format!("{} {key}", object.noun);
     let mut sentences = Vec::new();
-    if !silent.is_empty() && !key.is_empty() {
-        sentences.push(format!(
-            "No lines about {object} from {} at this time.",
-            names(silent)
-        ));
+    if !silent.is_empty() && !object.key.is_empty() {
+        sentences.push(format!("No lines {} at this time.", source(silent)));
     }
     if !omitted.is_empty() {
-        sentences.push(format!(
-            "Not shown: lines about {object} from {}.",
-            names(omitted)
-        ));
+        sentences.push(format!("Not shown: lines {}.", source(omitted)));
     }
     sentences.join(" ")
 }
@@ -342,27 +338,25 @@ fn client_lines(history: &History, violation: &Violation, node: &str) -> Vec<(u6
 fn partition_lines(coverage: &Coverage, node: &str, window: &Window) -> Vec<(u64, LogLine)> {
     let mut lines = Vec::new();
     for span in &coverage.faults {
-        let mut others: Vec<&str> = Vec::new();
+        let mut others: BTreeSet<&str> = BTreeSet::new();
         for (from, to) in span.fault.cut() {
             let other = match (from == node, to == node) {
                 (true, _) => to,
                 (_, true) => from,
                 _ => continue,
             };
-            if !others.contains(&other.as_str()) {
-                others.push(other);
-            }
+            others.insert(other);
         }
         if others.is_empty() {
             continue;
         }
-        others.sort_unstable();
+        let others = names(&Vec::from_iter(others));
         let until = match span.healing_ns {
             Some(healing_ns) if !window.contains(healing_ns) => format!(", until {}", moment(healing_ns)),
             _ => String::new(),
         };
-        let start = format!("cut off from {}{until}", names(&others));
-        let end = format!("reconnected to {}", names(&others));
+        let start = format!("cut off from {others}{until}");
+        let end = format!("reconnected to {others}");
         for (at_ns, text) in [(span.installed_ns, start), (span.healing_ns, end)] {
             if let Some(at_ns) = at_ns.filter(|at_ns| window.contains(*at_ns)) {
                 lines.push((at_ns, LogLine::inserted(at_ns, text, "rule cut")));

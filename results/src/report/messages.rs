@@ -16,17 +16,15 @@ mod packet_note;
 mod read;
 mod select;
 
+use super::Run;
 use super::mentions::ObjectName;
 use crate::document::{CoreRow, ViolationRow};
-use crate::redaction::Redaction;
 use crate::text::{count, counted, moment, visible};
 use checker::Violation;
-use history::History;
 use read::{Capture, Message, Query};
 use serde::Deserialize;
 use std::fs::File;
 use std::io::Read;
-use std::path::Path;
 
 /// Time before and after the core operations that is included, in nanoseconds.
 const MARGIN_NS: u64 = 20_000_000;
@@ -59,13 +57,8 @@ struct CaptureInfo {
 }
 
 /// Renders the messages around a violation. `None` if the run has no readable capture.
-pub fn messages(
-    history: &History,
-    violation: &Violation,
-    row: &ViolationRow,
-    directory: &Path,
-    redaction: &Redaction,
-) -> Option<MessagesView> {
+pub fn messages(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Option<MessagesView> {
+    let (history, directory) = (run.history, run.directory?);
     let mut text = String::new();
     let info = File::open(directory.join("capture.json")).ok()?;
     info.take(4096).read_to_string(&mut text).ok()?;
@@ -86,7 +79,7 @@ pub fn messages(
     };
     let mut capture = read::read(file, &query)?;
     for message in &mut capture.messages {
-        message.excerpt = redaction.apply(&message.excerpt).into_owned();
+        message.excerpt = run.redaction.apply(&message.excerpt).into_owned();
     }
     let selected = select::select(&capture, row);
     if selected.is_empty() {

@@ -18,6 +18,7 @@ mod violation;
 
 use self::crashes::{CrashView, crashes};
 use self::evidence::{EvidenceView, evidence_view};
+use super::Run;
 use super::operations::{EmbeddedOps, EmbeddedViolation, Surroundings, embed, link_to_violation};
 use super::overview::lanes::lanes;
 use super::overview::{self, Overview};
@@ -51,8 +52,6 @@ const LISTED_MAX: usize = 12;
 #[template(path = "report.html")]
 struct Page<'a> {
     results: &'a Results,
-    verdict_class: &'static str,
-    verdict_word: &'static str,
     eyebrow: String,
     breadcrumb: String,
     heading: Vec<StyledSpan>,
@@ -102,20 +101,10 @@ struct OtherView {
     in_run: String,
 }
 
-/// The data that the page is rendered from, after redaction.
-struct RunData<'a> {
-    results: &'a Results,
-    history: &'a History,
-    analysis: Option<&'a Analysis>,
-    coverage: &'a Coverage,
-    /// The run's directory, for logs and captured messages.
-    directory: Option<&'a Path>,
-    /// For texts that are read from that directory.
-    redaction: &'a Redaction,
-}
-
-/// Renders the page. Everything on it is made from redacted copies.
-pub fn render(
+/// Renders the page of a run. Node logs and captured messages are read from `directory`, if given.
+///
+/// Everything on it is made from redacted copies.
+pub fn report_html(
     results: &Results,
     history: &History,
     analysis: Option<&Analysis>,
@@ -134,22 +123,20 @@ pub fn render(
         redaction.results(results.to_mut());
         coverage = Cow::Owned(Coverage::new(&history));
     }
-    let data = RunData {
-        results: &results,
+    let data = Run {
         history: &history,
         analysis: analysis.as_deref(),
         coverage: &coverage,
         directory,
         redaction: &redaction,
     };
-    page(&data).render()
+    page(&data, &results).render().map(crate::text::permitted)
 }
 
-fn page<'a>(data: &RunData<'a>) -> Page<'a> {
-    let (results, history, coverage) = (data.results, data.history, data.coverage);
+fn page<'a>(data: &Run<'a>, results: &'a Results) -> Page<'a> {
+    let (history, coverage) = (data.history, data.coverage);
     let run = results.run.as_ref();
-    let violations = Violations::new(data);
-    let (verdict_class, eyebrow) = verdict(data);
+    let violations = Violations::new(data, results);
     let invalid = data.analysis.map_or(0, |analysis| analysis.keys.invalid);
     let lanes = lanes(history, coverage);
     let surroundings = Surroundings {
@@ -164,9 +151,7 @@ fn page<'a>(data: &RunData<'a>) -> Page<'a> {
     let argv = run.map(RunInfo::argv_without_redact);
     Page {
         results,
-        verdict_class,
-        verdict_word: results.verdict.word(),
-        eyebrow,
+        eyebrow: eyebrow(data, results),
         breadcrumb: breadcrumb(results),
         heading: heading(results),
         detail: results
@@ -183,11 +168,11 @@ fn page<'a>(data: &RunData<'a>) -> Page<'a> {
             format!("harness {}", crate::text::command(argv))
         }),
         replays: replays(results),
-        tiles: tiles(data),
+        tiles: tiles(data, results),
         tabs_legend: tabs_legend(&violations, invalid, crate::text::noun(history)),
         crashes: crashes(results),
         overview: overview::draw(history, coverage, &lanes, &violations.core_spans(history)),
-        violations: violations.views(data),
+        violations: violations.views(data, results),
         others,
         more_others,
         unexplained: match invalid.saturating_sub(violations.rows.len()) {
@@ -201,7 +186,7 @@ fn page<'a>(data: &RunData<'a>) -> Page<'a> {
         evidence: data
             .analysis
             .is_some_and(|analysis| analysis.violations.is_empty())
-            .then(|| evidence_view(data)),
+            .then(|| evidence_view(data, results)),
         operations,
         has_operations: !history.operations.is_empty() || data.analysis.is_some(),
         kinds: kinds(coverage),
@@ -241,21 +226,21 @@ fn heading(results: &Results) -> Vec<StyledSpan> {
     }
 }
 
-/// The class of the verdict, and the result in capitals.
-fn verdict(data: &RunData<'_>) -> (&'static str, String) {
+/// The result in capitals.
+fn eyebrow(data: &Run<'_>, results: &Results) -> String {
     let guarantee = data
         .analysis
         .map_or("linearizable", |analysis| analysis.model.property())
         .to_uppercase();
     let has_violation = data.analysis.is_some_and(|analysis| analysis.keys.invalid > 0);
-    match data.results.verdict {
-        Outcome::Valid => ("valid", guarantee),
-        Outcome::Invalid if has_violation => ("invalid", format!("NOT {guarantee}")),
-        Outcome::Invalid if data.results.reason.code == CRASH => ("invalid", "CRASHED".to_owned()),
+    match results.verdict {
+        Outcome::Valid => guarantee,
+        Outcome::Invalid if has_violation => format!("NOT {guarantee}"),
+        Outcome::Invalid if results.reason.code == CRASH => "CRASHED".to_owned(),
         // The history is legal, but the run missed another requirement, such as --availability.
-        Outcome::Invalid => ("invalid", "REQUIREMENT NOT MET".to_owned()),
-        Outcome::Unknown => ("unknown", "UNDECIDED".to_owned()),
-        Outcome::Error => ("error", "NO VERDICT".to_owned()),
+        Outcome::Invalid => "REQUIREMENT NOT MET".to_owned(),
+        Outcome::Unknown => "UNDECIDED".to_owned(),
+        Outcome::Error => "NO VERDICT".to_owned(),
     }
 }
 
@@ -267,9 +252,9 @@ struct Violations<'a> {
 }
 
 impl<'a> Violations<'a> {
-    fn new(data: &RunData<'a>) -> Violations<'a> {
+    fn new(data: &Run<'a>, results: &'a Results) -> Violations<'a> {
         let violations = data.analysis.map_or(&[][..], |analysis| &analysis.violations[..]);
-        let rows = &data.results.violations;
+        let rows = &results.violations;
         let ops: Vec<VisibleOps<'_>> = violations
             .iter()
             .zip(rows)
@@ -284,10 +269,10 @@ impl<'a> Violations<'a> {
     }
 
     /// The violations with a section of their own.
-    fn views(&self, data: &RunData<'_>) -> Vec<ViolationView> {
+    fn views(&self, data: &Run<'_>, results: &Results) -> Vec<ViolationView> {
         let view = |index: &usize| {
             let similar = self.shapes.count_similar(*index);
-            violation_view(data, &self.rows[*index], &self.ops[*index], similar)
+            violation_view(data, results, &self.rows[*index], &self.ops[*index], similar)
         };
         self.shapes.shown.iter().map(view).collect()
     }

@@ -6,9 +6,8 @@
 use super::read::{EntryKind, node_directory, read_log};
 use super::select::select_lines;
 use super::{NodeLog, ObjectName, Window, partition_lines};
-use crate::redaction::Redaction;
-use crate::text::{counted, visible};
-use evidence::coverage::Coverage;
+use crate::report::Run;
+use crate::text::counted;
 use std::path::Path;
 
 /// Maximum number of lines of a log.
@@ -19,22 +18,15 @@ const LOGS_MAX: usize = 9;
 const SUFFIXES: [&str; 2] = [".stderr.log", ".stdout.log"];
 
 /// The logs of such programs that have lines in a window, in the order of the nodes.
-pub fn logs(
-    nodes: &[String],
-    coverage: &Coverage,
-    window: &Window,
-    object: ObjectName<'_>,
-    directory: &Path,
-    redaction: &Redaction,
-) -> Vec<NodeLog> {
+pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName<'_>) -> Vec<NodeLog> {
     let whole_window = Window {
         around: vec![(window.from, window.to)],
         ..*window
     };
     let mut logs = Vec::new();
-    for node in nodes {
+    for node in &run.history.nodes {
         for (program, file) in files(directory, node) {
-            let mut entries = read_log(directory, node, &file, &whole_window, object, redaction);
+            let mut entries = read_log(directory, node, &file, &whole_window, object, run.redaction);
             let lines = entries.iter().filter(|entry| entry.kind != EntryKind::Harness);
             let count = lines.count();
             if count == 0 {
@@ -46,15 +38,8 @@ pub fn logs(
                 }
             }
             let mut lines = select_lines(entries, &[], object.noun, LINES_MAX);
-            lines.extend(partition_lines(coverage, node, window));
-            lines.sort_by_key(|(at_ns, line)| (*at_ns, !line.class.starts_with("rule")));
-            logs.push(NodeLog {
-                node: visible(node, 40),
-                program: visible(&program, 40),
-                why: counted(count, "line"),
-                file: format!("nodes/{}/{}", visible(node, 60), visible(&file, 60)),
-                lines: lines.into_iter().map(|(_, line)| line).collect(),
-            });
+            lines.extend(partition_lines(run.coverage, node, window));
+            logs.push(NodeLog::new(node, &program, &file, counted(count, "line"), lines));
             if logs.len() == LOGS_MAX {
                 return logs;
             }

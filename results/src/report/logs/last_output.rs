@@ -1,22 +1,16 @@
 //! The last lines that a program wrote before it ended.
 
-use super::read::{LINE_CHARS_MAX, node_directory, parse_line, read_line, without_colours};
+use super::read::{HARNESS_PREFIX, open, parse_line, printable, read_line};
 use crate::redaction::Redaction;
-use crate::text::visible;
 use std::collections::VecDeque;
-use std::fs::File;
-use std::io::{BufRead, BufReader, Read};
+use std::io::BufRead;
 use std::path::Path;
 
-/// Maximum part of a file that is read.
-const BYTES_MAX: u64 = 512 << 20;
 /// Maximum number of lines that are kept, enough for the traces of some threads.
 const LINES_MAX: usize = 300;
 /// How the harness notes the start and the end of a program in its log.
 const STARTED: &str = "[harness] started";
 const ENDED: &str = "[harness] ended";
-/// The beginning of all its notes.
-const NOTE: &str = "[harness] ";
 
 /// An end of a program.
 pub struct End<'a> {
@@ -41,8 +35,7 @@ pub fn last_output(directory: &Path, end: &End<'_>, redaction: &Redaction) -> Ve
         None => String::new(),
     };
     let read = |stream: &str, from_ns: u64| {
-        let file = node_directory(directory, end.node)?.join(format!("{prefix}{stream}.log"));
-        let reader = BufReader::with_capacity(1 << 20, File::open(file).ok()?.take(BYTES_MAX));
+        let reader = open(directory, end.node, &format!("{prefix}{stream}.log"))?;
         Some(Output::read(reader, (from_ns, end.at_ns)))
     };
     let errors = read("stderr", 0).unwrap_or_default();
@@ -50,8 +43,7 @@ pub fn last_output(directory: &Path, end: &End<'_>, redaction: &Redaction) -> Ve
         true => read("stdout", errors.started_ns).unwrap_or_default(),
         false => errors,
     };
-    // Redacted before they are cut, so that no part of a secret remains.
-    let shown = |line: &String| visible(&redaction.apply(&without_colours(line)), LINE_CHARS_MAX);
+    let shown = |line: &String| printable(line, redaction);
     output.lines.iter().map(shown).collect()
 }
 
@@ -82,7 +74,7 @@ impl Output {
                     ..Output::default()
                 };
             }
-            if at_ns < from_ns || text.starts_with(NOTE) || text.trim().is_empty() {
+            if at_ns < from_ns || text.starts_with(HARNESS_PREFIX) || text.trim().is_empty() {
                 continue;
             }
             output.lines.push_back(text);

@@ -8,7 +8,7 @@ use crate::redaction::Redaction;
 use crate::report::mentions::ObjectName;
 use crate::text::visible;
 use std::fs::File;
-use std::io::{BufRead, BufReader, ErrorKind, Read};
+use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 /// The log of the node's own program.
@@ -17,13 +17,13 @@ pub const OWN_LOG: &str = "stderr.log";
 const BYTES_MAX: u64 = 512 << 20;
 const LINE_BYTES_MAX: usize = 16 * 1024;
 /// Longer lines are cut.
-pub const LINE_CHARS_MAX: usize = 220;
+const LINE_CHARS_MAX: usize = 220;
 /// Maximum number of entries to select from.
 const ENTRIES_MAX: usize = 20_000;
 /// Number of relevant lines after a restart.
 const AFTER_RESTART: usize = 3;
 /// The prefix of the harness's own lines in a node's log.
-const HARNESS_PREFIX: &str = "[harness] ";
+pub const HARNESS_PREFIX: &str = "[harness] ";
 
 /// The relevance of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -68,11 +68,19 @@ pub fn read_log(
     object: ObjectName<'_>,
     redaction: &Redaction,
 ) -> Vec<Entry> {
-    let file = node_directory(directory, node).and_then(|folder| File::open(folder.join(log)).ok());
-    file.map_or_else(Vec::new, |file| {
-        let reader = BufReader::with_capacity(1 << 20, file.take(BYTES_MAX));
-        entries(reader, window, object, redaction)
-    })
+    let reader = open(directory, node, log);
+    reader.map_or_else(Vec::new, |reader| entries(reader, window, object, redaction))
+}
+
+/// Opens one of a node's logs. `directory` is that of the run.
+pub fn open(directory: &Path, node: &str, log: &str) -> Option<impl BufRead + use<>> {
+    let file = File::open(node_directory(directory, node)?.join(log)).ok()?;
+    Some(BufReader::with_capacity(1 << 20, file.take(BYTES_MAX)))
+}
+
+/// Makes a line printable. It is redacted before it is cut, so that no part of a secret remains.
+pub fn printable(line: &str, redaction: &Redaction) -> String {
+    visible(&redaction.apply(&without_colours(line)), LINE_CHARS_MAX)
 }
 
 /// The directory with the logs of a node. Names of nodes come from a history file and must not lead
@@ -130,8 +138,7 @@ fn entries(
         entries.push(Entry {
             number,
             at_ns,
-            // Redacted before it is cut, so that no part of a secret remains.
-            text: visible(&redaction.apply(&without_colours(text)), LINE_CHARS_MAX),
+            text: printable(text, redaction),
             kind,
             has_noun,
             is_near_operation,
@@ -165,23 +172,15 @@ fn without_false_mentions(mut entries: Vec<Entry>) -> Vec<Entry> {
 /// at the end.
 pub fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> bool {
     line.clear();
-    let mut has_read = false;
-    loop {
-        let chunk = match reader.fill_buf() {
-            Err(error) if error.kind() == ErrorKind::Interrupted => continue,
-            Ok([]) | Err(_) => return has_read,
-            Ok(chunk) => chunk,
-        };
-        has_read = true;
-        let end = chunk.iter().position(|byte| *byte == b'\n');
-        let length = end.map_or(chunk.len(), |end| end + 1);
-        let remaining = LINE_BYTES_MAX.saturating_sub(line.len());
-        line.extend(&chunk[..length.min(remaining)]);
-        reader.consume(length);
-        if end.is_some() {
-            return true;
-        }
+    // An error ends the log like the end of the file.
+    let _ = reader
+        .by_ref()
+        .take(LINE_BYTES_MAX as u64)
+        .read_until(b'\n', line);
+    if line.len() == LINE_BYTES_MAX && !line.ends_with(b"\n") {
+        let _ = reader.skip_until(b'\n');
     }
+    !line.is_empty()
 }
 
 /// Splits a line into its time in nanoseconds and its text.
@@ -195,14 +194,11 @@ pub fn parse_line(line: &[u8]) -> Option<(u64, String)> {
 /// The text of a log line that was noted in the history, as the excerpts of the log have it. Notes
 /// have visible escapes instead of control characters.
 pub fn noted_line(line: &str) -> String {
-    visible(
-        &without_colours(&line.replace(r"\u{1b}", "\u{1b}")),
-        LINE_CHARS_MAX,
-    )
+    printable(&line.replace(r"\u{1b}", "\u{1b}"), &Redaction::default())
 }
 
 /// Removes terminal colours. Other control characters are made visible later.
-pub fn without_colours(text: &str) -> String {
+fn without_colours(text: &str) -> String {
     let mut plain = String::new();
     let mut chars = text.chars().peekable();
     while let Some(c) = chars.next() {

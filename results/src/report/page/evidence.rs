@@ -1,8 +1,8 @@
 //! The section of a run without a violation: the faults, the system's behaviour under them, and the
 //! rules that decide whether this is enough to call the run valid.
 
-use super::RunData;
-use crate::document::Outcome;
+use crate::document::{Outcome, Results};
+use crate::report::Run;
 use crate::report::{operations, timeline};
 use crate::text::{self, count, counted, moment, noun, seconds, stretch, times, visible};
 use evidence::Rule;
@@ -52,10 +52,10 @@ pub struct RuleView {
     pub value: String,
 }
 
-pub fn evidence_view(data: &RunData<'_>) -> EvidenceView {
+pub fn evidence_view(data: &Run<'_>, results: &Results) -> EvidenceView {
     let (peak, peak_in_run) = peak(data.history, data.coverage);
     EvidenceView {
-        title: match data.results.verdict {
+        title: match results.verdict {
             Outcome::Valid => "Evidence",
             _ => "Evidence, and what is missing",
         },
@@ -76,12 +76,12 @@ pub fn evidence_view(data: &RunData<'_>) -> EvidenceView {
                 count(data.coverage.no_quorum_begun.total())
             ),
         ],
-        rules: data.results.coverage.evidence.iter().map(rule_view).collect(),
-        remedy: data.results.remedy(),
+        rules: results.coverage.evidence.iter().map(rule_view).collect(),
+        remedy: results.remedy(),
         peak,
         peak_in_run,
         witness: witness(data.history),
-        witness_file: witness_file(data).unwrap_or_default(),
+        witness_file: witness_file(results, data.directory).unwrap_or_default(),
     }
 }
 
@@ -186,10 +186,10 @@ fn peak(history: &History, coverage: &Coverage) -> (String, String) {
 }
 
 /// The name of the file with the legal orders, if it exists.
-fn witness_file(data: &RunData<'_>) -> Option<String> {
-    let file = data.results.files.get("witness")?;
+fn witness_file(results: &Results, directory: Option<&Path>) -> Option<String> {
+    let file = results.files.get("witness")?;
     let exists = |directory: &Path| directory.join(file).is_file();
-    data.directory.is_some_and(exists).then(|| file.clone())
+    directory.is_some_and(exists).then(|| file.clone())
 }
 
 /// A legal order of the largest object that is small enough to be shown.

@@ -1,9 +1,9 @@
 //! The panel of faults: which ones were in force during a violation, beside its operations.
 
-use super::RunData;
 use super::tables::swatch;
 use super::violation::time_range;
-use crate::document::{ChangeRow, ViolationRow, shown_changes};
+use crate::document::{ChangeRow, Results, ViolationRow, shown_changes};
+use crate::report::Run;
 use crate::report::palette::Palette;
 use crate::report::span::StyledSpan;
 use crate::text::{count, listed, stretch};
@@ -39,9 +39,14 @@ struct Event {
 }
 
 /// Lists the faults that were in force during a violation: the same as on the terminal.
-pub fn faults_panel(data: &RunData<'_>, violation: &Violation, row: &ViolationRow) -> FaultsPanel {
+pub fn faults_panel(
+    data: &Run<'_>,
+    results: &Results,
+    violation: &Violation,
+    row: &ViolationRow,
+) -> FaultsPanel {
     let (from, until) = time_range(data.history, violation);
-    let (changes, others) = shown_changes(data.results, row);
+    let (changes, others) = shown_changes(results, row);
     let has_faults = !changes.is_empty();
     let mut rows = Vec::new();
     let mut events = operation_events(data.history, violation, &Palette::new(row));

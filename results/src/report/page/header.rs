@@ -1,8 +1,8 @@
 //! The top of the page: breadcrumb, command and the tiles with the key figures.
 
-use super::RunData;
 use super::tables::is_verified;
 use crate::document::Results;
+use crate::report::Run;
 use crate::text::{self, count, counted, seconds, times, visible};
 use checker::{Analysis, Verdict};
 
@@ -56,14 +56,14 @@ pub fn command_lines(argv: &[String]) -> Vec<String> {
 }
 
 /// The tiles, in the order of the page.
-pub fn tiles(data: &RunData<'_>) -> Vec<Tile> {
+pub fn tiles(data: &Run<'_>, results: &Results) -> Vec<Tile> {
     let mut tiles = vec![
-        duration(data.results),
-        operations(data.results),
+        duration(results),
+        operations(results),
         objects(data),
         clients(data),
         faults(data),
-        no_quorum(data),
+        no_quorum(data, results),
     ];
     tiles.extend(data.analysis.map(check));
     tiles
@@ -88,7 +88,7 @@ fn operations(results: &Results) -> Tile {
     }
 }
 
-fn objects(data: &RunData<'_>) -> Tile {
+fn objects(data: &Run<'_>) -> Tile {
     let note = data.analysis.map(|analysis| {
         let guarantee = analysis.model.property();
         match (analysis.keys.invalid, analysis.keys.unknown) {
@@ -104,7 +104,7 @@ fn objects(data: &RunData<'_>) -> Tile {
     )
 }
 
-fn clients(data: &RunData<'_>) -> Tile {
+fn clients(data: &Run<'_>) -> Tile {
     let header = data.history.header.as_ref();
     let clients = header.map_or(0, |header| header.clients) as usize;
     let nodes = data.history.nodes.len();
@@ -119,7 +119,7 @@ fn clients(data: &RunData<'_>) -> Tile {
     )
 }
 
-fn faults(data: &RunData<'_>) -> Tile {
+fn faults(data: &Run<'_>) -> Tile {
     let power_failures = data.coverage.power_failures();
     let installed = data.coverage.confirmed().1;
     let kinds = data.coverage.kinds.iter();
@@ -134,7 +134,7 @@ fn faults(data: &RunData<'_>) -> Tile {
     Tile::new("Faults", count(installed), note)
 }
 
-fn no_quorum(data: &RunData<'_>) -> Tile {
+fn no_quorum(data: &Run<'_>, results: &Results) -> Tile {
     if !data.coverage.knows_nodes {
         return Tile::new(
             "No quorum for",
@@ -145,7 +145,7 @@ fn no_quorum(data: &RunData<'_>) -> Tile {
     let duration_s = seconds(data.coverage.no_quorum_ns());
     let mut note = times(data.coverage.no_quorum.len());
     if !data.coverage.no_quorum.is_empty() {
-        let percent = duration_s / data.results.duration_s.max(0.001) * 100.0;
+        let percent = duration_s / results.duration_s.max(0.001) * 100.0;
         note += &format!(", {percent:.0} % of the run");
     }
     let on_and_off_ns = data.coverage.quorum_on_and_off_ns();

@@ -2,13 +2,13 @@
 //!
 //! Read next: [`super::outputs`] and [`super::faults`] for the panels.
 
-use super::RunData;
 use super::faults::{FaultsPanel, faults_panel};
 use super::in_full::{FullOperation, in_full};
 use super::outputs::{OutputRow, outputs};
 use crate::document::{
     OrderRow, PossibleStatesRow, Results, ShrinkRow, StreamRow, ViolationRow, core_operations,
 };
+use crate::report::Run;
 use crate::report::logs::{self, Logs};
 use crate::report::messages::{MessagesView, messages};
 use crate::report::palette::Palette;
@@ -102,7 +102,8 @@ pub fn core_letters(violation: &Violation) -> Vec<(String, u32)> {
 
 /// Renders a violation. `similar` is the number of other violations of the same shape.
 pub fn violation_view(
-    data: &RunData<'_>,
+    data: &Run<'_>,
+    results: &Results,
     row: &ViolationRow,
     ops: &VisibleOps<'_>,
     similar: usize,
@@ -143,8 +144,8 @@ pub fn violation_view(
         steps: steps(row, &palette),
         sentence: sentence(row, &palette),
         claim: match row.caveat() {
-            None => claim(data.results, row),
-            Some(caveat) => format!("{} {caveat}", claim(data.results, row)),
+            None => claim(results, row),
+            Some(caveat) => format!("{} {caveat}", claim(results, row)),
         },
         possible_states: row
             .possible_states
@@ -153,20 +154,15 @@ pub fn violation_view(
         stream: row.stream.clone(),
         outputs: outputs(history, &on_object, &Palette::new(&ops.row)),
         in_full: in_full(row, &palette),
-        faults: faults_panel(data, violation, &ops.row),
+        faults: faults_panel(data, results, violation, &ops.row),
         counts: counts(history, &on_object, row),
         in_run: operations::link_to_key(history, violation.key),
-        messages: data
-            .directory
-            .and_then(|directory| messages(history, violation, &ops.row, directory, data.redaction)),
+        messages: messages(data, violation, &ops.row),
         highlighted: match has_no_name {
             true => String::new(),
             false => format!("lines about {key_name} are highlighted; "),
         },
-        logs: data
-            .directory
-            .map(|directory| logs::around(history, coverage, violation, &ops.row, directory, data.redaction))
-            .unwrap_or_default(),
+        logs: logs::around(data, violation, &ops.row),
         key_name,
     }
 }
