@@ -200,30 +200,26 @@ fn tags(svg: &mut Svg, violations: &[Vec<(u64, u64)>], scale: TimeScale) {
         });
         (from + to) / 2.0
     };
-    let (word, mut tags): (&str, Vec<(f64, String)>) = match violations {
+    let mut tags: Vec<(f64, String)> = Vec::new();
+    let word = match violations {
         [] => return,
-        [one] => (
-            "violation",
-            one.iter()
-                .zip('A'..)
-                .map(|(span, letter)| (center(&[*span]), letter.to_string()))
-                .collect(),
-        ),
-        several => (
-            "violations",
-            several
-                .iter()
-                .zip(1..)
-                .map(|(spans, number)| (center(spans), number.to_string()))
-                .collect(),
-        ),
+        [one] => {
+            for (span, letter) in one.iter().zip('A'..) {
+                tags.push((center(&[*span]), letter.to_string()));
+            }
+            "violation"
+        }
+        several => {
+            for (spans, number) in several.iter().zip(1..) {
+                tags.push((center(spans), number.to_string()));
+            }
+            "violations"
+        }
     };
     tags.sort_by(|a, b| a.0.total_cmp(&b.0));
     let is_crowded = tags.windows(2).any(|pair| pair[1].0 - pair[0].0 < TAG_SPACING);
     if is_crowded || tags.len() == 1 {
-        let (Some((first, _)), Some((last, _))) = (tags.first(), tags.last()) else {
-            return;
-        };
+        let (first, last) = (tags[0].0, tags[tags.len() - 1].0);
         let x = ((first + last) / 2.0).max(LEFT + 34.0);
         svg.pill("pill-violation", [x, TAGS], word);
         return;
@@ -244,16 +240,16 @@ fn quorum(svg: &mut Svg, coverage: &Coverage, scale: TimeScale, top: f64, bottom
     }
 }
 
+fn plot_title(svg: &mut Svg, title: &str, note: &str, top: f64) {
+    svg.text("plot-title", "start", [0.0, top - 10.0], title);
+    svg.text("tick", "start", [94.0, top - 10.0], note);
+}
+
 /// Draws the throughput, scaled to the main phase. Returns the highest rate per second if it was
 /// clipped.
 fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), scale: TimeScale, top: f64) -> Option<f64> {
-    svg.text("plot-title", "start", [0.0, top - 10.0], "Throughput");
-    svg.text(
-        "tick",
-        "start",
-        [94.0, top - 10.0],
-        "completed operations per second, stacked: ok, failed, unknown",
-    );
+    let note = "completed operations per second, stacked: ok, failed, unknown";
+    plot_title(svg, "Throughput", note, top);
     let totals = || bins.counts.iter().map(|counts| counts.iter().sum::<usize>());
     let is_main = |index: usize| {
         let start = bins.start_of(index);
@@ -290,13 +286,9 @@ fn throughput(svg: &mut Svg, bins: &Bins, main_ns: (u64, u64), scale: TimeScale,
 
 /// Draws the latencies on a log scale. Returns n if every nth operation is a point.
 fn latency(svg: &mut Svg, history: &History, bins: &Bins, scale: TimeScale, top: f64) -> usize {
-    svg.text("plot-title", "start", [0.0, top - 10.0], "Latency");
-    svg.text(
-        "tick",
-        "start",
-        [94.0, top - 10.0],
-        "ok operations, log scale; thick line: median, thin line: 99th percentile; top: unknown outcomes",
-    );
+    let note =
+        "ok operations, log scale; thick line: median, thin line: 99th percentile; top: unknown outcomes";
+    plot_title(svg, "Latency", note, top);
     let longest = bins
         .latencies_ns
         .iter()

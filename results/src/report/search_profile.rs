@@ -90,12 +90,8 @@ fn plot(curve: &Curve<'_>, samples: &[SampleRow], time_max_s: Option<f64>) -> St
         svg.line("grid", [LEFT, y(value), RIGHT, y(value)]);
         let is_near_end = end.is_some_and(|(end, _)| (y(end) - y(value)).abs() < 12.0);
         if !is_near_end || value == 0 {
-            svg.text(
-                "tick",
-                "end",
-                [LEFT - 8.0, y(value) + 4.0],
-                &(curve.format)(value),
-            );
+            let label = (curve.format)(value);
+            svg.text("tick", "end", [LEFT - 8.0, y(value) + 4.0], &label);
         }
     }
     time_axis(&mut svg, until_s, &x);

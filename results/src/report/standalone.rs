@@ -5,6 +5,7 @@
 //! dark mode.
 
 use crate::document::Results;
+use crate::report::svg::theme::{Theme, with_colours};
 use crate::report::timeline::{self, Context};
 use crate::report::visible_ops::VisibleOps;
 use crate::run_info::RunInfo;
@@ -12,7 +13,6 @@ use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
 
-const COLORS: &str = include_str!("../../templates/colors.css");
 const DRAWING: &str = include_str!("../../templates/drawing.css");
 
 /// Draws the first violation. `None` if there is none.
@@ -41,39 +41,13 @@ fn with_style(drawing: &str) -> String {
 }
 
 fn style() -> String {
-    let (light, dark) = (variables(root_rule(0)), variables(root_rule(2)));
     let background = "svg { background: var(--surface); }";
     let rules = format!("{background}\n{DRAWING}");
     format!(
         "{}\n@media (prefers-color-scheme: dark) {{\n{}\n}}",
-        with_colours(&rules, &light),
-        with_colours(&rules, &dark)
+        with_colours(&rules, Theme::Light),
+        with_colours(&rules, Theme::Dark)
     )
-}
-
-/// The declarations of a `:root` rule, by its number: light, dark by preference, dark by click.
-fn root_rule(number: usize) -> &'static str {
-    let rule = COLORS.split(":root").nth(number + 1).unwrap_or_default();
-    let block = rule.split_once('{').map_or("", |(_, block)| block);
-    block.split_once('}').map_or(block, |(block, _)| block)
-}
-
-/// The variables of a rule with their values.
-fn variables(block: &str) -> Vec<(&str, &str)> {
-    block
-        .split(';')
-        .filter_map(|declaration| declaration.trim().split_once(": "))
-        .filter(|(name, _)| name.starts_with("--"))
-        .collect()
-}
-
-/// Replaces variables by their values.
-fn with_colours(rules: &str, variables: &[(&str, &str)]) -> String {
-    let mut text = rules.to_owned();
-    for (name, value) in variables {
-        text = text.replace(&format!("var({name})"), value);
-    }
-    text
 }
 
 #[cfg(test)]

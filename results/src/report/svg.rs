@@ -1,8 +1,9 @@
 //! Writes SVG drawings. Texts and attributes are escaped here, so callers pass them as they are.
 //!
-//! Read next: `attributes` for viewers that ignore style sheets.
+//! Read next: `attributes` for viewers that ignore style sheets, `theme` for their colours.
 
 mod attributes;
+pub(super) mod theme;
 
 use attributes::with_attributes;
 use std::fmt::Write;
@@ -46,11 +47,7 @@ impl Svg {
 
     /// Adds a path with the commands `d`.
     pub fn path(&mut self, class: &str, d: &str) {
-        self.write(format_args!(
-            r#"<path class="{}" d="{}"/>"#,
-            escaped(class),
-            escaped(d)
-        ));
+        self.path_titled(class, d, "");
     }
 
     /// Adds a path with a title that is shown on hover.
@@ -100,14 +97,12 @@ impl Svg {
         ));
     }
 
-    /// Adds a text in a rounded box around a centre, and returns the width of the box.
-    pub fn pill(&mut self, class: &str, [x, y]: [f64; 2], text: &str) -> f64 {
-        let width = text_width(text, 11.0) + 16.0;
+    /// Adds a text in a rounded box around a centre.
+    pub fn pill(&mut self, class: &str, [x, y]: [f64; 2], text: &str) {
+        let width = pill_width(text);
         // Keep the box within the drawing.
-        let x = x.clamp(
-            width / 2.0 + 1.0,
-            (self.width - width / 2.0 - 1.0).max(width / 2.0 + 1.0),
-        );
+        let margin = width / 2.0 + 1.0;
+        let x = x.clamp(margin, (self.width - width / 2.0 - 1.0).max(margin));
         self.write(format_args!(
             r#"<rect class="pill {}" x="{:.1}" y="{:.1}" width="{width:.1}" height="18" rx="9"/>"#,
             escaped(class),
@@ -115,7 +110,6 @@ impl Svg {
             y - 9.0
         ));
         self.text(&format!("pilltext {class}"), "middle", [x, y + 3.8], text);
-        width
     }
 
     /// Returns the finished drawing. Title and description are for screen readers.
@@ -199,6 +193,11 @@ pub fn escaped(text: &str) -> String {
 /// The approximate width of a text in pixels. It is a little generous, since system fonts differ.
 pub fn text_width(text: &str, size: f64) -> f64 {
     text.chars().count() as f64 * size * 0.58
+}
+
+/// The width of a text with the box of [`Svg::pill`].
+pub fn pill_width(text: &str) -> f64 {
+    text_width(text, 11.0) + 16.0
 }
 
 /// The approximate width of a text in a monospace font.

@@ -4,7 +4,8 @@
 use super::strings::{StringTable, zigzag};
 use history::holds::holds;
 use history::{History, Operation, Value};
-use rustc_hash::FxHashMap;
+use indexmap::IndexSet;
+use rustc_hash::{FxBuildHasher, FxHashMap};
 
 /// Maximum time in microseconds (142 years). JavaScript has no larger exact integers.
 const TIME_MAX_US: u64 = 1 << 52;
@@ -73,7 +74,7 @@ pub fn columns(history: &History, numbers: &[u32], line_of: &[u16], strings: &mu
     let has_column = |column: &Column| column.name != HELD || !held.is_empty();
     Columns {
         columns: columns.into_iter().filter(has_column).collect(),
-        keys: previous.keys,
+        keys: previous.keys.into_iter().collect(),
     }
 }
 
@@ -91,9 +92,7 @@ struct Previous {
     /// Process and node by line.
     line: FxHashMap<u16, (i64, i64)>,
     /// The keys so far.
-    keys: Vec<u32>,
-    /// Their indices.
-    key_index: FxHashMap<u32, i64>,
+    keys: IndexSet<u32, FxBuildHasher>,
     /// The last output by key.
     output: FxHashMap<u32, Value>,
 }
@@ -119,11 +118,7 @@ impl Previous {
         } else {
             i64::from(operation.node) + 1
         };
-        let next = self.keys.len() as i64;
-        let key = *self.key_index.entry(operation.key).or_insert(next);
-        if key == next {
-            self.keys.push(operation.key);
-        }
+        let key = self.keys.insert_full(operation.key).0 as i64;
         let last_output = self.output.entry(operation.key).or_insert(Value::NULL);
         let output = match operation.output {
             output if output == *last_output => 0,

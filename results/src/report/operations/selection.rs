@@ -46,18 +46,9 @@ pub fn select(history: &History, surroundings: &Surroundings<'_>, ops_max: usize
     }
     if numbers.len() > ops_max {
         // The violated objects have priority, whenever their operations were.
-        let mut remaining = ops_max;
-        let mut keep = vec![false; numbers.len()];
-        for wanted in [true, false] {
-            for (index, number) in numbers.iter().enumerate() {
-                if remaining > 0 && is_on_violated_object(number) == wanted {
-                    keep[index] = true;
-                    remaining -= 1;
-                }
-            }
-        }
-        let mut keep = keep.into_iter();
-        numbers.retain(|_| keep.next().unwrap_or(false));
+        numbers.sort_by_cached_key(|number| !is_on_violated_object(number));
+        numbers.truncate(ops_max);
+        numbers.sort_by_key(|number| (operations[*number as usize].start_ns, *number));
     }
     let start_s =
         |number: Option<&u32>| number.map_or(0.0, |number| seconds(operations[*number as usize].start_ns));

@@ -64,17 +64,11 @@ fn lane(history: &History, coverage: &Coverage, node: &str) -> Vec<LaneSpan> {
                 Layer::Stopped => span.stopped_ns(history, node, end_ns),
                 Layer::Partition | Layer::Disturbance => span.active_ns(end_ns),
             };
-            let effect = Effect::new(&span.fault, node, &history.nodes);
-            if let (Some((start_ns, end_ns)), Some(effect)) = (active, effect) {
-                lane.push(LaneSpan {
-                    class: effect.class,
-                    kind: span.fault.kind(),
-                    flaps: span.fault.flap().is_some(),
-                    start_ns,
-                    end_ns,
-                    title: effect.title,
-                    label: effect.label,
-                });
+            // The middle node of a bridge belongs to a side, but no node is cut off from it.
+            if let Some(active) = active
+                && span.fault.nodes().contains(&node)
+            {
+                lane.push(fault_span(&span.fault, active, node, &history.nodes));
             }
         }
         if layer == Layer::Stopped {
@@ -180,58 +174,36 @@ impl Layer {
     }
 }
 
-/// How a fault appears on the lane of one node.
-struct Effect {
-    class: &'static str,
-    title: String,
-    label: String,
-}
-
-impl Effect {
-    /// `None` if the fault does not affect the node. The middle node of a bridge belongs to a side,
-    /// but no node is cut off from it.
-    fn new(fault: &Fault, node: &str, nodes: &[String]) -> Option<Effect> {
-        if !fault.nodes().contains(&node) {
-            return None;
-        }
-        let description = crate::text::fault(fault);
-        let effect = match fault {
-            Fault::Partition { shape, cut, .. } => {
-                let reached = reached(nodes, cut, node);
-                let lost: Vec<&String> = nodes
-                    .iter()
-                    .filter(|other| *other != node && !reached.contains(other))
-                    .collect();
-                let (shape, lost) = (visible(shape, 20), names(&lost));
-                Effect {
-                    class: match reached.len() + 1 > nodes.len() / 2 {
-                        true => "cut-majority",
-                        false => "cut-minority",
-                    },
-                    title: format!(
-                        "{shape}: {description}; {} is cut off from {lost}",
-                        visible(node, 20)
-                    ),
-                    label: format!("✂ {lost}"),
-                }
-            }
-            _ if !fault.stopped().is_empty() => {
-                let state = crate::text::fault::what_befell(fault).unwrap_or("stopped");
-                Effect {
-                    class: match fault {
-                        Fault::Pause { .. } => "paused",
-                        _ => "down",
-                    },
-                    title: format!("{} {state}", visible(node, 20)),
-                    label: String::new(),
-                }
-            }
-            _ => Effect {
-                class: "disturbed",
-                title: description,
-                label: String::new(),
-            },
+/// How a fault appears on the lane of a node that it affects.
+fn fault_span(fault: &Fault, (start_ns, end_ns): (u64, u64), node: &str, nodes: &[String]) -> LaneSpan {
+    let mut span = LaneSpan {
+        class: "disturbed",
+        kind: fault.kind(),
+        flaps: fault.flap().is_some(),
+        start_ns,
+        end_ns,
+        title: crate::text::fault(fault),
+        label: String::new(),
+    };
+    let name = visible(node, 20);
+    if let Fault::Partition { shape, cut, .. } = fault {
+        let reached = reached(nodes, cut, node);
+        let is_lost = |other: &&String| *other != node && !reached.contains(other);
+        let lost = names(&nodes.iter().filter(is_lost).collect::<Vec<_>>());
+        span.class = match reached.len() + 1 > nodes.len() / 2 {
+            true => "cut-majority",
+            false => "cut-minority",
         };
-        Some(effect)
+        let shape = visible(shape, 20);
+        span.title = format!("{shape}: {}; {name} is cut off from {lost}", span.title);
+        span.label = format!("✂ {lost}");
+    } else if !fault.stopped().is_empty() {
+        let state = crate::text::fault::what_befell(fault).unwrap_or("stopped");
+        span.class = match fault {
+            Fault::Pause { .. } => "paused",
+            _ => "down",
+        };
+        span.title = format!("{name} {state}");
     }
+    span
 }

@@ -6,6 +6,7 @@ use crate::report::svg::Svg;
 use crate::text::visible;
 use evidence::coverage::Coverage;
 use history::History;
+use indexmap::IndexSet;
 
 /// The styles of versions, in the order of their first use. Further ones begin again.
 const CLASSES: [&str; 4] = ["version-0", "version-1", "version-2", "version-3"];
@@ -17,7 +18,7 @@ pub struct Versions {
     /// The spans of each node. Empty without upgrades.
     nodes: Vec<Vec<VersionSpan>>,
     /// The names, in the order of their first use.
-    names: Vec<String>,
+    names: IndexSet<String>,
 }
 
 impl Versions {
@@ -28,12 +29,7 @@ impl Versions {
             .collect();
         let mut spans: Vec<&VersionSpan> = nodes.iter().flatten().collect();
         spans.sort_by_key(|span| span.start_ns);
-        let mut names: Vec<String> = Vec::new();
-        for span in spans {
-            if !names.contains(&span.version) {
-                names.push(span.version.clone());
-            }
-        }
+        let names = spans.iter().map(|span| span.version.clone()).collect();
         Versions { nodes, names }
     }
 
@@ -49,7 +45,7 @@ impl Versions {
         for (index, (node, spans)) in history.nodes.iter().zip(&self.nodes).enumerate() {
             let y = top + (index + 1) as f64 * LANE - BAND;
             for span in spans {
-                let number = self.names.iter().position(|name| *name == span.version);
+                let number = self.names.get_index_of(&span.version);
                 let class = CLASSES[number.unwrap_or(0) % CLASSES.len()];
                 let (left, right) = (scale.x(span.start_ns), scale.x(span.end_ns));
                 let title = format!("{} ran {}", visible(node, 20), visible(&span.version, 40));

@@ -8,7 +8,6 @@ use crate::report::palette::Palette;
 use crate::report::span::StyledSpan;
 use crate::text::{count, listed, stretch};
 use checker::Violation;
-use history::History;
 use history::timeline::FaultSpan;
 
 /// Maximum number of core operations that are listed. Of more, only the first and the last are.
@@ -49,7 +48,7 @@ pub fn faults_panel(
     let (changes, others) = shown_changes(results, row);
     let has_faults = !changes.is_empty();
     let mut rows = Vec::new();
-    let mut events = operation_events(data.history, violation, &Palette::new(row));
+    let mut events = operation_events(row);
     for change in &changes {
         let mut spans = data.coverage.faults.iter();
         let Some(span) = spans.find(|span| span.id == change.fault) else {
@@ -85,7 +84,7 @@ pub fn faults_panel(
         });
     }
     FaultsPanel {
-        title: title(data.history, violation),
+        title: title(row),
         rows,
         note: match has_faults {
             true => "An active fault is not necessarily the cause.",
@@ -94,18 +93,12 @@ pub fn faults_panel(
     }
 }
 
-fn title(history: &History, violation: &Violation) -> String {
-    let operation = |index: usize| &history.operations[violation.core[index].operation as usize];
-    let labels: Vec<String> = violation
-        .core
-        .iter()
-        .map(|member| member.label.to_string())
-        .collect();
-    match labels.as_slice() {
-        [first, .., last] if operation(0).end_ns <= operation(labels.len() - 1).start_ns => {
-            format!("Faults from {first} to {last}")
+fn title(row: &ViolationRow) -> String {
+    match row.core.as_slice() {
+        [first, .., last] if first.end_ns.unwrap_or(u64::MAX) <= last.start_ns => {
+            format!("Faults from {} to {}", first.label, last.label)
         }
-        labels => format!("Faults during {}", listed(labels, "and")),
+        _ => format!("Faults during {}", listed(&row.labels(), "and")),
     }
 }
 
@@ -125,25 +118,25 @@ fn event(span: &FaultSpan, change: &ChangeRow, swatch: &'static str) -> Option<E
 }
 
 /// The starts and ends of the core operations.
-fn operation_events(history: &History, violation: &Violation, palette: &Palette<'_>) -> Vec<Event> {
-    let last = violation.core.len() - 1;
+fn operation_events(row: &ViolationRow) -> Vec<Event> {
+    let palette = Palette::new(row);
+    let last = row.core.len() - 1;
     let mut events = Vec::new();
-    for (index, member) in violation.core.iter().enumerate() {
+    for (index, member) in row.core.iter().enumerate() {
         if last >= OPERATIONS_MAX && index != 0 && index != last {
             continue;
         }
-        let operation = &history.operations[member.operation as usize];
         let mut add = |at_ns: u64, verb: &str| {
-            let chip = StyledSpan::operation(&member.label.to_string(), palette);
+            let chip = StyledSpan::operation(&member.label, &palette);
             events.push(Event {
                 at_ns,
                 swatch: "",
                 text: vec![chip, StyledSpan::plain(verb)],
             });
         };
-        add(operation.start_ns, " started");
-        if operation.end_ns != u64::MAX {
-            add(operation.end_ns, " completed");
+        add(member.start_ns, " started");
+        if let Some(end_ns) = member.end_ns {
+            add(end_ns, " completed");
         }
     }
     events

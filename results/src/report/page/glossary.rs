@@ -74,11 +74,7 @@ pub fn glossary(results: &Results, history: &History, coverage: &Coverage) -> Ve
 }
 
 fn is_stutter(fault: &Fault) -> bool {
-    let effect = match fault {
-        Fault::Packet { effect, .. } => effect,
-        _ => return false,
-    };
-    matches!(effect, PacketEffect::Stutter { .. })
+    matches!(fault, Fault::Packet { effect, .. } if matches!(effect, PacketEffect::Stutter { .. }))
 }
 
 #[cfg(test)]

@@ -4,6 +4,7 @@
 //! and the reasons between these are the same. A reader who understands one understands the others.
 
 use crate::document::ViolationRow;
+use indexmap::IndexSet;
 
 /// Maximum number of violations with a section of their own.
 const SHOWN_MAX: usize = 4;
@@ -21,16 +22,14 @@ pub struct Shapes {
 impl Shapes {
     /// Selects the first violation of each shape, then further ones up to the maximum.
     pub fn new(rows: &[ViolationRow]) -> Shapes {
-        let mut shapes: Vec<String> = Vec::new();
+        let mut shapes: IndexSet<String> = IndexSet::new();
         let mut firsts = Vec::new();
         let mut shape_of = Vec::new();
         for (index, row) in rows.iter().enumerate() {
-            let shape = shape(row);
-            let known = shapes.iter().position(|known| *known == shape);
-            shape_of.push(known.unwrap_or(shapes.len()));
-            if known.is_none() {
+            let (shape, is_new) = shapes.insert_full(shape(row));
+            shape_of.push(shape);
+            if is_new {
                 firsts.push(index);
-                shapes.push(shape);
             }
         }
         let rest = (0..rows.len()).filter(|index| !firsts.contains(index));

@@ -15,11 +15,8 @@ pub struct KindView {
     pub count: String,
     /// How long faults were active.
     pub active: String,
-    /// Operations that started during that time; below by outcome.
-    pub started: String,
-    pub ok: String,
-    pub failed: String,
-    pub unknown: String,
+    /// Operations that started during that time.
+    pub started: Tally,
     /// The class of its style in the drawings.
     pub swatch: &'static str,
     /// Percentage of the main phase's operations.
@@ -50,10 +47,7 @@ pub fn kinds(coverage: &Coverage) -> Vec<KindView> {
         name,
         count: number,
         active: format!("{:.1} s", seconds(active_ns)),
-        started: count(started.total()),
-        ok: count(started.ok),
-        failed: count(started.fail),
-        unknown: count(started.info),
+        started,
         swatch,
         share: started.total() as f64 / total * 100.0,
     };
@@ -250,12 +244,9 @@ pub fn environment(results: &Results) -> Vec<(&'static str, String)> {
 fn system(run: &RunInfo, known: Option<&SystemRow>) -> String {
     let version = known.and_then(|system| system.version.as_ref());
     let digest = known.and_then(|system| system.sha256.as_ref());
-    let version = version.map(|version| visible(version, 60));
-    let digest = digest.map(|digest| format!("SHA-256 {}", visible(digest, 12)));
-    let parts: Vec<String> = [Some(visible(&run.system, 60)), version, digest]
-        .into_iter()
-        .flatten()
-        .collect();
+    let mut parts = vec![visible(&run.system, 60)];
+    parts.extend(version.map(|version| visible(version, 60)));
+    parts.extend(digest.map(|digest| format!("SHA-256 {}", visible(digest, 12))));
     parts.join(" · ")
 }
 
@@ -306,30 +297,19 @@ pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String
         "witness" => "a legal order for each object",
         _ => "",
     };
-    let size = |file: &str| {
-        let known = directory.and_then(|directory| directory.join(file).metadata().ok());
-        known
-            .filter(|metadata| metadata.is_file())
-            .map_or(String::new(), |metadata| {
-                format!(", {}", file_size(metadata.len()))
-            })
+    let size = |file: &str| match directory.map(|directory| directory.join(file).metadata()) {
+        Some(Ok(metadata)) if metadata.is_file() => format!(", {}", file_size(metadata.len())),
+        _ => String::new(),
     };
-    let mut files: Vec<(String, String)> = results
-        .files
-        .iter()
-        .filter(|(name, file)| {
-            *name == "report" || directory.is_none_or(|directory| directory.join(file).exists())
-        })
-        .map(|(name, file)| {
+    let mut files = Vec::new();
+    for (name, file) in &results.files {
+        if name == "report" {
             // The page is being written, so an existing file is an older version.
-            let size = if name == "report" {
-                String::new()
-            } else {
-                size(file)
-            };
-            (file.clone(), format!("{}{size}", describe(name)))
-        })
-        .collect();
+            files.push((file.clone(), describe(name).to_owned()));
+        } else if directory.is_none_or(|directory| directory.join(file).exists()) {
+            files.push((file.clone(), format!("{}{}", describe(name), size(file))));
+        }
+    }
     // Files that only some runs have.
     for (file, description) in [
         ("capture.pcapng", "every packet; Wireshark opens it"),

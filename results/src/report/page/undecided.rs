@@ -68,10 +68,8 @@ fn split_command(remedy: &str) -> (String, String) {
 fn object(row: &UndecidedRow, noun: &str, history: &History, limits: Option<&LimitsRow>) -> ObjectView {
     let name = row.key.to_string();
     let key = (0..history.keys.len() as u32).find(|key| history.key_name(*key) == name);
-    let sentences: Vec<String> = [Some(row.sentence()), row.standstill()]
-        .into_iter()
-        .flatten()
-        .collect();
+    let mut sentences = vec![row.sentence()];
+    sentences.extend(row.standstill());
     ObjectView {
         name: row.name(noun),
         share: row.placed as f64 / row.of.max(1) as f64 * 100.0,

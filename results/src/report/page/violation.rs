@@ -24,8 +24,6 @@ use history::{History, Operation, Outcome};
 pub const VALUE_STYLE: &str = "value-chip";
 
 pub struct ViolationView {
-    /// The name of its tab, if there are several violations.
-    pub tab: String,
     /// Its size, and the number of similar violations.
     pub tab_note: String,
     pub title: String,
@@ -127,7 +125,6 @@ pub fn violation_view(
     let all = timeline::context_ops(history, violation, Context::All).len();
     let others = on_object.len() - violation.core.len();
     ViolationView {
-        tab: key_name.clone(),
         tab_note: match similar {
             0 => size.clone(),
             _ => format!("{size}, {} more like it", count(similar)),

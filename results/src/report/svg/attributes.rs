@@ -4,10 +4,10 @@
 //! not support CSS; shapes would be black there. The attributes are derived from the page's style
 //! sheets, so there is one source. Where the style sheets apply, they override the attributes.
 
+use super::theme::{Theme, with_colours};
 use std::collections::HashMap;
 use std::sync::LazyLock;
 
-const COLORS: &str = include_str!("../../../templates/colors.css");
 /// The style sheets with rules for drawings. Their selectors begin with `svg`.
 const RULES: [&str; 2] = [
     include_str!("../../../templates/report.css"),
@@ -51,7 +51,7 @@ static CASCADE: LazyLock<Vec<Rule>> = LazyLock::new(|| {
 /// Adds presentation attributes to every element of a drawing. Its texts are escaped, so `<` and
 /// `>` only occur as delimiters of elements.
 pub fn with_attributes(markup: &str) -> String {
-    let mut styles: HashMap<(&str, &str), String> = HashMap::new();
+    let mut styles: HashMap<(&str, &str), Vec<(&str, &str)>> = HashMap::new();
     let mut text = String::with_capacity(markup.len() * 3 / 2);
     let mut rest = markup;
     while let Some((before, after)) = rest.split_once('<') {
@@ -68,11 +68,9 @@ pub fn with_attributes(markup: &str) -> String {
             let style = styles
                 .entry((name, class))
                 .or_insert_with(|| computed_style(name, class));
-            for declaration in style.split_inclusive("\" ") {
-                let (property, _) = declaration.split_once('=').unwrap_or_default();
-                if !property.is_empty() && attribute(tag, property).is_none() {
-                    text.push(' ');
-                    text.push_str(declaration.trim_end());
+            for (property, value) in style.iter() {
+                if attribute(tag, property).is_none() {
+                    text.extend([" ", property, "=\"", value, "\""]);
                 }
             }
         }
@@ -90,8 +88,8 @@ fn attribute<'e>(element: &'e str, name: &str) -> Option<&'e str> {
     after.split_once('"').map(|(value, _)| value)
 }
 
-/// The attributes of an element with these classes: `fill="#fff" rx="3px" `.
-fn computed_style(element: &str, classes: &str) -> String {
+/// The properties of an element with these classes, and their values.
+fn computed_style(element: &str, classes: &str) -> Vec<(&'static str, &'static str)> {
     let classes: Vec<&str> = classes.split(' ').collect();
     let mut properties: Vec<(&str, &str)> = Vec::new();
     for rule in CASCADE.iter() {
@@ -103,8 +101,7 @@ fn computed_style(element: &str, classes: &str) -> String {
             }
         }
     }
-    let attribute = |(property, value): (&str, &str)| format!("{property}=\"{value}\" ");
-    properties.into_iter().map(attribute).collect()
+    properties
 }
 
 /// The unconditional rules for drawings in a style sheet. `@media` and `:hover` are left out.
@@ -145,27 +142,13 @@ fn rule(selector: &'static str, declarations: &'static str) -> Option<Rule> {
     let declaration = |text: &'static str| {
         let (property, value) = text.trim().split_once(": ")?;
         let is_attribute = PROPERTIES.contains(&property);
-        is_attribute.then(|| (property, light(value).replace('"', "'")))
+        is_attribute.then(|| (property, with_colours(value, Theme::Light).replace('"', "'")))
     };
     Some(Rule {
         element: parts.next().unwrap_or_default(),
         classes: parts.collect(),
         declarations: declarations.split(';').filter_map(declaration).collect(),
     })
-}
-
-/// Replaces variables in a value by the colours of the light theme.
-fn light(value: &str) -> String {
-    let Some((before, (name, after))) = value
-        .split_once("var(")
-        .and_then(|(before, rest)| Some((before, rest.split_once(')')?)))
-    else {
-        return value.to_owned();
-    };
-    let colour = COLORS
-        .split_once(&format!("{name}: "))
-        .and_then(|(_, rest)| rest.split(';').next());
-    format!("{before}{}{after}", colour.unwrap_or("currentColor"))
 }
 
 #[cfg(test)]

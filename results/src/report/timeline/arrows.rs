@@ -3,7 +3,7 @@
 
 use super::label_space::Area;
 use super::{BAR, Drawing, LEFT, RIGHT};
-use crate::report::svg::text_width;
+use crate::report::svg::pill_width;
 use checker::{Reason, ReasonKind, Violation};
 
 /// Height of a label.
@@ -45,7 +45,7 @@ impl Drawing<'_> {
                 continue;
             };
             let label = format!("{number} {}", reason.short);
-            let width = text_width(&label, 11.0) + 16.0;
+            let width = pill_width(&label);
             let (class, candidates) = match reason.kind {
                 ReasonKind::RealTime { .. } => ("pill-real", self.real_time(&from, &to, &label)),
                 ReasonKind::Value => {
@@ -120,7 +120,7 @@ impl Drawing<'_> {
             self.along([x1, y1], [x2, y2])
         } else {
             let x2 = (x2 + 4.0).min(x2 + to.width / 2.0);
-            self.straight_down([x1 - 2.0, y1], [x2, y2], text_width(label, 11.0) + 16.0)
+            self.straight_down([x1 - 2.0, y1], [x2, y2], pill_width(label))
         }
     }
 
@@ -232,7 +232,7 @@ impl Drawing<'_> {
 
     /// Places a label on the candidate where it covers least.
     pub(super) fn pill(&mut self, class: &str, candidates: &[(f64, f64)], label: &str) {
-        let width = text_width(label, 11.0) + 16.0;
+        let width = pill_width(label);
         let area = |(x, y): &(f64, f64)| {
             let x = (x - width / 2.0).clamp(LEFT, (RIGHT - width).max(LEFT));
             Area::new(x, y - PILL / 2.0, width, PILL)

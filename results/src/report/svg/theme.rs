@@ -1,0 +1,21 @@
+//! The colours of the light and the dark theme, for viewers that do not support CSS variables.
+
+const COLORS: &str = include_str!("../../../templates/colors.css");
+
+/// A theme, as the number of its `:root` rule. Between them is the one for a dark preference.
+#[derive(Clone, Copy)]
+pub enum Theme {
+    Light = 1,
+    Dark = 3,
+}
+
+/// Replaces the variables in some CSS by their values.
+pub fn with_colours(css: &str, theme: Theme) -> String {
+    let rule = COLORS.split(":root").nth(theme as usize).unwrap_or_default();
+    let block = rule.split(['{', '}']).nth(1).unwrap_or_default();
+    let mut css = css.to_owned();
+    for (name, value) in block.split(';').filter_map(|text| text.split_once(": ")) {
+        css = css.replace(&format!("var({})", name.trim()), value.trim());
+    }
+    css
+}
