@@ -10,9 +10,7 @@ const TIMEOUTS_MIN: usize = 2;
 
 #[derive(Debug)]
 pub(crate) struct FinalAnswers {
-    /// Their number.
     pub operations: usize,
-    /// Number of those that were answered.
     pub answered: usize,
     /// Names of the nodes that answered none of theirs.
     pub silent_nodes: Vec<String>,

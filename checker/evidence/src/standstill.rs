@@ -27,7 +27,6 @@ struct Standstill {
     from_ns: u64,
     /// End of the next operation with one, or of the last without.
     until_ns: u64,
-    /// Number of operations without an answer.
     unanswered: usize,
     timed_out: usize,
     is_final: bool,

@@ -19,7 +19,6 @@ use std::sync::LazyLock;
 
 /// Maximum number of crashes that are listed.
 const CRASHES_MAX: usize = 20;
-/// Maximum number of lines of a log.
 const LINES_MAX: usize = 8;
 /// Maximum number of lines from the beginning of a long trace.
 const FIRST_LINES_MAX: usize = 5;

@@ -17,7 +17,6 @@ use history::History;
 
 pub use remedy::REMEDIES;
 
-/// Decides on the verdict and its reason.
 pub fn decide(
     history: &History,
     analysis: &Analysis,

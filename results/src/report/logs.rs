@@ -38,7 +38,6 @@ const LINES_MAX: usize = 40;
 const LINES_OF_OTHERS_MAX: usize = 24;
 /// The class of the object's key in a line.
 const KEY_CLASS: &str = "key";
-/// Maximum number of nodes.
 const NODES_MAX: usize = 9;
 /// Number of nodes that are shown at once. The others are folded.
 const COLUMNS: usize = 3;
@@ -57,7 +56,6 @@ pub struct Logs {
 
 /// A log of one node.
 pub struct NodeLog {
-    /// The node.
     pub node: String,
     /// The program that runs beside it and wrote the log; empty for the node's own.
     pub program: String,
@@ -89,7 +87,6 @@ pub struct LogLine {
     pub at: String,
     /// The number in the file, from 1. `None` for lines that are not from the file.
     pub number: Option<usize>,
-    /// The text.
     pub text: Vec<StyledSpan>,
     /// The class: empty, `marked`, `rule`, `rule cut`, `client` or `gap`.
     pub class: &'static str,

@@ -45,7 +45,6 @@ pub struct EmbeddedViolation {
     pub core: Vec<(String, u32)>,
 }
 
-/// The embedded operations.
 pub struct EmbeddedOps {
     /// The block, in base64.
     pub base64: String,

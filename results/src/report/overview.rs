@@ -33,9 +33,7 @@ const POINTS_MAX: usize = 4000;
 /// Minimum distance between the names of the two percentile lines.
 const LINE_NAMES_SPACING: f64 = 13.0;
 
-/// The drawing and its caption.
 pub struct Overview {
-    /// The drawing.
     pub svg: String,
     /// What it omits or clips.
     pub caption: String,

@@ -20,7 +20,6 @@ pub struct StyledSpan {
 }
 
 impl StyledSpan {
-    /// A part without a class.
     pub fn plain(text: impl Into<String>) -> StyledSpan {
         StyledSpan {
             text: text.into(),

@@ -86,7 +86,6 @@ struct Drawing<'a> {
 
 /// A finished drawing, as SVG.
 pub struct Timeline {
-    /// The drawing.
     pub drawing: String,
     /// The names of lanes and rows again. They stay in place while a drawing that is wider than the
     /// page is scrolled.
@@ -95,7 +94,6 @@ pub struct Timeline {
     pub has_holds: bool,
 }
 
-/// Draws a violation.
 pub fn draw(history: &History, coverage: &Coverage, ops: &VisibleOps<'_>, context: Context) -> Timeline {
     let (violation, row) = (&*ops.violation, &*ops.row);
     let has_times = history.end_ns() > 0;

@@ -108,7 +108,6 @@ fn compress(path: &Path, deadline: Instant) -> io::Result<()> {
     }
 }
 
-/// Whether a file is compressed already.
 fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "gz")
 }

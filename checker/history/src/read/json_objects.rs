@@ -23,7 +23,6 @@ pub fn is_match(head: &[u8]) -> bool {
     head.starts_with(b"[") || head.starts_with(b"{") && continues && object_length(first_line).is_none()
 }
 
-/// The reader for JSON objects in an array or on several lines.
 pub struct JsonObjects {
     general: GeneralDecoder,
     builder: Builder,

@@ -58,7 +58,6 @@ fn is_plain_event(line: &[u8]) -> bool {
     line::is_event(line::strip_container(&line::strip_colours(line)))
 }
 
-/// The reader for `history.txt` and logs.
 pub struct Log {
     operations: Operations,
     lines: usize,

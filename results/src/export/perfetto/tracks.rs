@@ -14,7 +14,6 @@ const LANES_MAX: usize = 64;
 /// is above all of those.
 const FIRST_TID: u32 = 10_000;
 
-/// Threads that exist so far.
 #[derive(Default)]
 pub struct Tracks {
     /// By process and name.

@@ -15,11 +15,8 @@ pub struct Event<'a> {
     /// Type: `X` slice, `s` and `f` ends of a flow, `C` counter, `i` instant, `M` metadata.
     pub ph: &'static str,
     pub name: &'a str,
-    /// Category.
     pub cat: &'static str,
-    /// Process number.
     pub pid: u32,
-    /// Thread number.
     pub tid: u32,
     /// Start in microseconds.
     pub ts: f64,

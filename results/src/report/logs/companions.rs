@@ -12,7 +12,6 @@ use std::path::Path;
 
 /// Maximum number of lines of a log.
 const LINES_MAX: usize = 24;
-/// Maximum number of logs.
 const LOGS_MAX: usize = 9;
 /// What follows the name of the program in the name of its log. Many servers log to stdout.
 const SUFFIXES: [&str; 2] = [".stderr.log", ".stdout.log"];

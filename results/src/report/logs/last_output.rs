@@ -14,7 +14,6 @@ const ENDED: &str = "[harness] ended";
 
 /// An end of a program.
 pub struct End<'a> {
-    /// The node.
     pub node: &'a str,
     /// The program beside the node; `None` for the node's own.
     pub program: Option<&'a str>,

@@ -49,7 +49,6 @@ pub struct Entry {
     pub at_ns: u64,
     /// The text, printable.
     pub text: String,
-    /// The relevance.
     pub kind: EntryKind,
     /// Whether it mentions the object with its noun: `decree=7`, and not only `7`.
     pub has_noun: bool,

@@ -16,7 +16,6 @@ pub struct PacketComments {
 /// What rules did to a packet, in total.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub struct PacketNote {
-    /// Whether the packet was dropped.
     pub dropped: bool,
     /// The sum of all delays.
     pub delay_ns: u64,

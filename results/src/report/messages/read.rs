@@ -18,7 +18,6 @@ use std::net::Ipv4Addr;
 const BYTES_MAX: u64 = 8 << 30;
 /// Maximum size of a block. Packets are smaller than 64 KiB.
 const BLOCK_BYTES_MAX: usize = 1 << 20;
-/// Maximum number of hosts.
 const HOSTS_MAX: usize = 200;
 /// Maximum number of messages to select from.
 const MESSAGES_MAX: usize = 50_000;
@@ -26,7 +25,6 @@ const MESSAGES_MAX: usize = 50_000;
 const PAYLOAD_BYTES: usize = 16 * 1024;
 /// Length of an excerpt in front of the object's name.
 const BEFORE_CHARS: usize = 60;
-/// Maximum length of an excerpt.
 const EXCERPT_CHARS_MAX: usize = 240;
 /// Packets are only roughly in the order of time, so reading continues for this long after the
 /// window.

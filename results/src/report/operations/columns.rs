@@ -18,7 +18,6 @@ pub struct Column {
     pub bytes: Vec<u8>,
 }
 
-/// The columns of some operations.
 pub struct Columns {
     /// The columns in the order of [`NAMES`].
     pub columns: Vec<Column>,

@@ -4,7 +4,6 @@
 use history::History;
 use rustc_hash::FxHashMap;
 
-/// Maximum number of lines.
 pub const LINES_MAX: usize = 120;
 
 pub struct Lines {

@@ -9,7 +9,6 @@ pub const OPERATIONS_MAX: usize = 1_000_000;
 /// Time before and after a violation that is kept.
 const MARGIN_NS: u64 = 5_000_000_000;
 
-/// Selected operations of a history.
 pub struct Selection {
     /// Their numbers, in the order of their start.
     pub numbers: Vec<u32>,

@@ -15,13 +15,11 @@ use history::{Fault, History, Note, Outcome};
 
 /// Height of the stripe for faults of packets, disks and clocks.
 pub const STRIPE: f64 = 4.0;
-/// Height of the stripe of the primary.
 pub const PRIMARY_STRIPE: f64 = 3.0;
 /// Width of the mark of a log line.
 const LOG_MARK: f64 = 1.5;
 /// Baseline of the title and of the legend beside it.
 pub const BASELINE: f64 = 17.0;
-/// Font size of labels on a lane.
 const LABEL_SIZE: f64 = 9.5;
 
 /// A fault on one node's lane.
@@ -36,7 +34,6 @@ pub struct LaneSpan {
     pub flaps: bool,
     /// Its confirmed start, in nanoseconds.
     pub start_ns: u64,
-    /// Its end.
     pub end_ns: u64,
     /// The description on hover.
     pub title: String,
@@ -130,7 +127,6 @@ pub(super) fn draw_primary(
     }
 }
 
-/// Draws the lanes of all nodes.
 pub(super) fn draw(svg: &mut Svg, history: &History, lanes: &[Vec<LaneSpan>], scale: TimeScale, top: f64) {
     svg.text("plot-title", "start", [0.0, BASELINE], "Faults");
     for (index, (node, lane)) in history.nodes.iter().zip(lanes).enumerate() {

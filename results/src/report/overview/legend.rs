@@ -9,7 +9,6 @@ use history::fault::KINDS;
 
 /// Width of a sample and the gap behind it.
 const SAMPLE: f64 = 18.0;
-/// Gap between entries.
 const GAP: f64 = 14.0;
 
 /// An explained style.

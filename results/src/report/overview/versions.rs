@@ -13,7 +13,6 @@ const CLASSES: [&str; 4] = ["version-0", "version-1", "version-2", "version-3"];
 /// Height of a band, which fits between two lanes.
 pub const BAND: f64 = 2.5;
 
-/// The versions that the nodes had.
 pub struct Versions {
     /// The spans of each node. Empty without upgrades.
     nodes: Vec<Vec<VersionSpan>>,

@@ -10,7 +10,6 @@ const SQUARES_MAX: usize = 40;
 pub struct ReplaysView {
     /// The class of each square: `hit`, `miss`, or `none` for a replay without a verdict.
     pub squares: Vec<&'static str>,
-    /// The rate.
     pub sentence: String,
     /// The command that replays the run, if nobody did; else empty.
     pub command: String,

@@ -11,7 +11,6 @@ use std::path::Path;
 /// Operations under one kind of fault.
 pub struct KindView {
     pub name: String,
-    /// Number of faults.
     pub count: String,
     /// How long faults were active.
     pub active: String,

@@ -30,7 +30,6 @@ pub struct LabelSpace {
 }
 
 impl LabelSpace {
-    /// An empty drawing.
     pub fn new(bounds: Area) -> LabelSpace {
         LabelSpace {
             bounds,

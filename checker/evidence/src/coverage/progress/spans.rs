@@ -22,7 +22,6 @@ const STEPS_MAX: usize = 4096;
 /// A set of nodes, with a bit for each index in `History::nodes`.
 type NodeSet = u128;
 
-/// A span and its majority.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
     majority: NodeSet,
@@ -53,7 +52,6 @@ impl Span {
 /// Decides which sets of nodes can serve.
 #[derive(Clone, Copy)]
 struct Quorum {
-    /// Number of all nodes.
     nodes: usize,
     /// Nodes that every such set needs: the fixed primary, if there is one.
     needed: NodeSet,

@@ -27,7 +27,6 @@ pub enum Line {
     },
 }
 
-/// The end of a subscription.
 struct End {
     process: u32,
     time_ns: u64,

@@ -10,7 +10,6 @@ const FORM_BYTES_MAX: usize = 64 << 20;
 /// The length of the form at the beginning of some bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Extent {
-    /// Length in bytes.
     pub length: usize,
     /// Whether the form is discarded by `#_`.
     pub is_discarded: bool,

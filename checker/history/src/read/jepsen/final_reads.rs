@@ -6,7 +6,6 @@
 
 use crate::{History, NEVER, Note, Phase};
 
-/// Remembers the first marked read.
 #[derive(Debug, Default)]
 pub struct FinalReads {
     first: Option<usize>,

@@ -43,7 +43,6 @@ impl Independent {
     }
 }
 
-/// Splits values into keys and values.
 #[derive(Debug)]
 pub struct Keys {
     independent: Independent,
