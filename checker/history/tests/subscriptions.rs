@@ -23,6 +23,19 @@ fn refused(lines: &[&str]) -> String {
 }
 
 #[test]
+fn a_revision_stays_with_its_write_when_events_are_sorted() {
+    let lines = [
+        r#"{"time":30,"process":0,"type":"invoke","f":"write","value":2}"#,
+        r#"{"time":40,"process":0,"type":"ok","f":"write","value":2,"revision":58}"#,
+        r#"{"time":10,"process":1,"type":"invoke","f":"write","value":1}"#,
+        r#"{"time":20,"process":1,"type":"ok","f":"write","value":1,"revision":57}"#,
+    ];
+    let history = read_bytes(lines.join("\n").as_bytes()).unwrap();
+    let sorted = history::import::sorted_by_time(&history).unwrap();
+    assert_eq!((sorted.operations[0].process, sorted.revisions[&0]), (1, 57));
+}
+
+#[test]
 fn a_subscription_has_its_events_and_is_no_operation() {
     let history = read_bytes(LINES.join("\n").as_bytes()).unwrap();
     assert_eq!((history.operations.len(), history.events), (1, 8));

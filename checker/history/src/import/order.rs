@@ -134,6 +134,10 @@ fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
         .into_iter()
         .map(|index| new_indices[index as usize])
         .collect();
+    history.revisions = std::mem::take(&mut history.revisions)
+        .into_iter()
+        .map(|(index, revision)| (new_indices[index as usize], revision))
+        .collect();
     history.notes.sort_by_key(|(time_ns, _)| *time_ns);
     history.backwards.clear();
     Ok(())
