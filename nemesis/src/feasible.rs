@@ -1,32 +1,18 @@
 //! Faults that a network backend does not support, refused before the run starts.
 
 use crate::package::Form;
-use crate::{Package, Schedule};
+use crate::{Error, Package, Schedule};
 use cluster::Backend;
 use history::Fault;
 use history::fault::PacketEffect;
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-/// A requested fault that the backend does not support.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{fault} is not supported with {}: {reason}; {instead}", option(*.backend))]
-pub struct Infeasible {
-    /// The fault, such as `packet:loss`.
-    pub fault: String,
-    /// The backend.
-    pub backend: Backend,
-    /// Why the backend does not support it.
-    pub reason: String,
-    /// What to do instead.
-    pub instead: String,
-}
-
 /// Checks that the backend supports every fault of a `--nemesis` list.
 ///
 /// # Errors
 /// The first unsupported fault, and the list without all unsupported ones.
-pub fn check_packages(packages: &[Package], backend: Backend) -> Result<(), Infeasible> {
+pub fn check_packages(packages: &[Package], backend: Backend) -> Result<(), Error> {
     let Some((fault, reason)) = packages.iter().find_map(|package| unsupported(package, backend)) else {
         return Ok(());
     };
@@ -34,17 +20,11 @@ pub fn check_packages(packages: &[Package], backend: Backend) -> Result<(), Infe
         .iter()
         .map(Package::to_string)
         .collect();
-    let instead = if supported.is_empty() {
-        format!("choose other faults{}", or_switch(backend))
-    } else {
-        format!("use --nemesis {}{}", supported.join(","), or_switch(backend))
+    let instead = match supported.is_empty() {
+        true => "choose other faults".to_owned(),
+        false => format!("use --nemesis {}", supported.join(",")),
     };
-    Err(Infeasible {
-        fault,
-        backend,
-        reason,
-        instead,
-    })
+    Err(refusal(&fault, backend, &reason, &instead))
 }
 
 /// The part of a `--nemesis` list that the backend supports.
@@ -59,7 +39,7 @@ pub fn possible(packages: &[Package], backend: Backend) -> Vec<Package> {
 ///
 /// # Errors
 /// The first unsupported fault.
-pub fn check_schedule(schedule: &Schedule, backend: Backend) -> Result<(), Infeasible> {
+pub fn check_schedule(schedule: &Schedule, backend: Backend) -> Result<(), Error> {
     for planned in &schedule.faults {
         let reason = match &planned.fault {
             _ if backend == Backend::Hosts && planned.waits_for_packets() => {
@@ -70,32 +50,23 @@ pub fn check_schedule(schedule: &Schedule, backend: Backend) -> Result<(), Infea
             other => kind_reason(other.kind(), backend),
         };
         if let Some(reason) = reason {
-            return Err(Infeasible {
-                fault: format!("fault {} of the schedule ({})", planned.id, planned.fault.kind()),
-                backend,
-                reason,
-                instead: format!("remove it{}", or_switch(backend)),
-            });
+            let fault = format!("fault {} of the schedule ({})", planned.id, planned.fault.kind());
+            return Err(refusal(&fault, backend, &reason, "remove it"));
         }
     }
     Ok(())
 }
 
-/// The option that chose the backend.
-fn option(backend: Backend) -> String {
-    match backend {
-        Backend::Hosts => "--hosts".to_owned(),
-        _ => format!("--network {backend}"),
-    }
-}
-
-/// The other backend to suggest. Nodes that speak by messages have none.
-fn or_switch(backend: Backend) -> &'static str {
-    match backend {
-        Backend::Switch | Backend::Proxy => ", or use --network switch",
-        Backend::Messages => "",
-        Backend::Hosts => ", or test without --hosts",
-    }
+/// The error for an unsupported fault. It suggests `instead`, and another backend if there is one.
+fn refusal(fault: &str, backend: Backend, reason: &str, instead: &str) -> Error {
+    let (option, other) = match backend {
+        Backend::Switch | Backend::Proxy => (format!("--network {backend}"), ", or use --network switch"),
+        Backend::Messages => (format!("--network {backend}"), ""),
+        Backend::Hosts => ("--hosts".to_owned(), ", or test without --hosts"),
+    };
+    Error(format!(
+        "{fault} is not supported with {option}: {reason}; {instead}{other}"
+    ))
 }
 
 /// Why the backend does not support a kind of fault at all; `None` if it does.

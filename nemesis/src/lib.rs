@@ -23,12 +23,14 @@ pub mod schedule;
 pub mod target;
 
 pub use executor::{ChosenClient, ClientControl, Journal, UpdateCount, execute};
-pub use feasible::Infeasible;
 pub use interval::Interval;
 pub use package::process::ProcessForm;
 pub use package::shape::Shape;
 pub use package::{Kind, Package, PackageError, parse};
-pub use schedule::{
-    FailoverTime, MEMBERS_MIN, PlannedFault, Request, Schedule, ScheduleError, ScheduleFileError, Trigger,
-};
+pub use schedule::{FailoverTime, MEMBERS_MIN, PlannedFault, Request, Schedule, Trigger};
 pub use target::Target;
+
+/// Why there is no schedule, or why a run cannot have it. The text is a whole phrase with the way out.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(String);

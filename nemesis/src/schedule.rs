@@ -32,10 +32,10 @@ mod repeat;
 mod rotation;
 mod upgrades;
 
-pub use file::{ScheduleFileError, schema};
+pub use file::schema;
 pub use generator::MEMBERS_MIN;
 
-use crate::{Interval, Package, Target, role};
+use crate::{Error, Interval, Package, Target, role};
 use history::Fault;
 use history::fault::PacketMatch;
 use schemars::JsonSchema;
@@ -292,57 +292,18 @@ pub struct Schedule {
     pub faults: Vec<PlannedFault>,
 }
 
-/// A request that these nodes cannot fulfil.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ScheduleError {
-    /// The cluster is too small for a requested partition.
-    #[error("partition `{shape}` needs at least {needs} nodes, but there are {nodes}; raise --node-count")]
-    TooFewNodes {
-        /// The shape's name.
-        shape: &'static str,
-        /// The smallest possible cluster.
-        needs: usize,
-        /// The number of nodes.
-        nodes: usize,
-    },
-    /// The cluster is too small for membership changes.
-    #[error(
-        "member needs at least 3 nodes, so that a majority remains, but there are {nodes}; raise --node-count"
-    )]
-    TooFewMembers {
-        /// The number of nodes.
-        nodes: usize,
-    },
-    /// A form names an unknown node.
-    #[error("{kind} `{name}`: no such node; the nodes are {}", .nodes.join(", "))]
-    UnknownNode {
-        /// The kind of fault.
-        kind: &'static str,
-        /// The unknown name.
-        name: String,
-        /// The names of all nodes.
-        nodes: Vec<String>,
-    },
-    /// Faults of the primary are requested, but a node has the name of a role.
-    #[error(
-        "node name `{node}` has a special meaning in faults of the primary; rename the node, or remove `primary` from \
-         --nemesis"
-    )]
-    ReservedName {
-        /// The name.
-        node: &'static str,
-    },
-}
-
 impl Schedule {
     /// Generates the faults of a run.
     ///
     /// # Errors
     /// If a fault was requested by name that is impossible with these nodes.
-    pub fn generate(request: &Request<'_>) -> Result<Schedule, ScheduleError> {
+    pub fn generate(request: &Request<'_>) -> Result<Schedule, Error> {
         let names_primary = request.packages.iter().any(Package::names_primary);
         if let Some(node) = role::shadowed(request.nodes).filter(|_| names_primary) {
-            return Err(ScheduleError::ReservedName { node });
+            return Err(Error(format!(
+                "node name `{node}` has a special meaning in faults of the primary; rename the node, or remove \
+                 `primary` from --nemesis"
+            )));
         }
         // With one node or two, no majority is left to elect another primary.
         let has_failovers = role::shadowed(request.nodes).is_none() && request.nodes.len() > 2;

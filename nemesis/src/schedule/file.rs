@@ -8,6 +8,7 @@
 mod check;
 
 use super::{PlannedFault, SCHEMA, Schedule, repeat};
+use crate::Error;
 use crate::role::{self, ANOTHER, OTHERS, PRIMARY, REST};
 use check::check;
 use schemars::JsonSchema;
@@ -18,45 +19,6 @@ use std::time::Duration;
 
 /// The largest number of faults, far more than any run can carry out.
 const FAULTS_MAX: usize = 100_000;
-
-/// An invalid schedule file.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum ScheduleFileError {
-    /// Invalid JSON, or an unknown or missing field.
-    #[error("line {line}, column {column}: {reason}")]
-    Form {
-        /// The line, from 1.
-        line: usize,
-        /// The column, from 1.
-        column: usize,
-        /// The error of the JSON parser.
-        reason: String,
-    },
-    /// An unknown version of the format.
-    #[error("line {line}: unknown schema {found:?}; this version reads {SCHEMA:?}")]
-    Schema {
-        /// The line where the schedule begins.
-        line: usize,
-        /// The schema of the file.
-        found: String,
-    },
-    /// An invalid fault.
-    #[error("line {line}: fault {id}: {reason}")]
-    Fault {
-        /// The line where the fault begins.
-        line: usize,
-        /// The id of the fault.
-        id: u32,
-        /// What is wrong with it.
-        reason: String,
-    },
-    /// Repetitions that would overlap.
-    #[error("line 1: {0}")]
-    Repetition(String),
-    /// Too many faults, repetitions included.
-    #[error("{0} faults are too many; the limit is {FAULTS_MAX}")]
-    TooMany(usize),
-}
 
 /// A schedule: which faults happen when.
 #[derive(Deserialize, JsonSchema)]
@@ -95,15 +57,13 @@ impl Schedule {
     /// `time_limit`.
     ///
     /// # Errors
-    /// See [`ScheduleFileError`].
-    pub fn from_json(
-        text: &str,
-        nodes: &[String],
-        time_limit: Duration,
-    ) -> Result<Schedule, ScheduleFileError> {
+    /// Invalid JSON, an unknown version of the format, an invalid fault, or too many faults.
+    pub fn from_json(text: &str, nodes: &[String], time_limit: Duration) -> Result<Schedule, Error> {
         let form: FileForm<'_> = serde_json::from_str(text).map_err(|error| form_error(&error, 1))?;
         if let Some(found) = form.schema.filter(|schema| schema != SCHEMA) {
-            return Err(ScheduleFileError::Schema { line: 1, found });
+            return Err(Error(format!(
+                "line 1: unknown schema {found:?}; this version reads {SCHEMA:?}"
+            )));
         }
         check_count(form.faults.len())?;
         let names = with_roles(nodes);
@@ -119,7 +79,7 @@ impl Schedule {
                 fault.id = number;
             }
             let id = fault.id;
-            let fault_error = |reason: String| ScheduleFileError::Fault { line, id, reason };
+            let fault_error = |reason: String| Error(format!("line {line}: fault {id}: {reason}"));
             if !ids.insert(id) {
                 return Err(fault_error("another fault has this id".to_owned()));
             }
@@ -127,8 +87,8 @@ impl Schedule {
             faults.push(fault);
         }
         if let Some(every_ms) = form.every_ms {
-            let count =
-                repeat::count(time_limit, every_ms, &faults).map_err(ScheduleFileError::Repetition)?;
+            let count = repeat::count(time_limit, every_ms, &faults)
+                .map_err(|reason| Error(format!("line 1: {reason}")))?;
             check_count(count.saturating_mul(faults.len()))?;
             faults = repeat::repeat(count, every_ms, &faults);
         }
@@ -152,24 +112,23 @@ impl Schedule {
     }
 }
 
-fn check_count(faults: usize) -> Result<(), ScheduleFileError> {
+fn check_count(faults: usize) -> Result<(), Error> {
     match faults > FAULTS_MAX {
-        true => Err(ScheduleFileError::TooMany(faults)),
+        true => Err(Error(format!(
+            "{faults} faults are too many; the limit is {FAULTS_MAX}"
+        ))),
         false => Ok(()),
     }
 }
 
-fn form_error(error: &serde_json::Error, first_line: usize) -> ScheduleFileError {
+fn form_error(error: &serde_json::Error, first_line: usize) -> Error {
     let text = error.to_string();
     // serde_json appends the position, which is relative to the parsed part of the file.
     let reason = text
         .rsplit_once(" at line ")
         .map_or(text.as_str(), |(reason, _)| reason);
-    ScheduleFileError::Form {
-        line: first_line + error.line().saturating_sub(1),
-        column: error.column(),
-        reason: reason.to_owned(),
-    }
+    let line = first_line + error.line().saturating_sub(1);
+    Error(format!("line {line}, column {}: {reason}", error.column()))
 }
 
 /// The names that a fault may use: those of all nodes, and the roles unless a node shadows them.

@@ -4,11 +4,11 @@
 //! format: a change gives every seed another schedule.
 
 use super::phases::{self, PhaseKind, SHORTEST_MS};
-use super::{PlannedFault, Request, ScheduleError, upgrades};
+use super::{PlannedFault, Request, upgrades};
 use crate::package::process::Mode;
 use crate::package::{Form, packet};
 use crate::random::{log_uniform, scaled, stream};
-use crate::{Kind, Package, ProcessForm, Shape, Target, Trigger};
+use crate::{Error, Kind, Package, ProcessForm, Shape, Target, Trigger};
 use history::{Fault, Flap, SlowStart};
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, RngExt};
@@ -25,7 +25,7 @@ pub const DOWN_MS: (f64, f64) = (1.0, 30.0);
 const UP_MS: (f64, f64) = (10.0, 200.0);
 
 /// The faults of one package with their times.
-pub fn faults(package: &Package, request: &Request<'_>) -> Result<Vec<PlannedFault>, ScheduleError> {
+pub fn faults(package: &Package, request: &Request<'_>) -> Result<Vec<PlannedFault>, Error> {
     if package.is_steady() {
         return faults(&without_steady(package, request), &request.steady());
     }
@@ -146,7 +146,7 @@ impl<'a, F: Copy> Bag<'a, F> {
 
 /// The shapes that cut a link in a cluster of this size. Only the usual shapes are left out
 /// silently.
-fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, ScheduleError> {
+fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> {
     let possible: Vec<Shape> = shapes
         .iter()
         .copied()
@@ -154,11 +154,11 @@ fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Schedul
         .collect();
     let is_requested_by_name = !shapes.starts_with(&Shape::USUAL);
     match shapes.iter().find(|shape| shape.nodes_min() > nodes) {
-        Some(shape) if is_requested_by_name || possible.is_empty() => Err(ScheduleError::TooFewNodes {
-            shape: shape.name(),
-            needs: shape.nodes_min(),
-            nodes,
-        }),
+        Some(shape) if is_requested_by_name || possible.is_empty() => Err(Error(format!(
+            "partition `{}` needs at least {} nodes, but there are {nodes}; raise --node-count",
+            shape.name(),
+            shape.nodes_min()
+        ))),
         _ => Ok(possible),
     }
 }
@@ -214,20 +214,15 @@ fn isolated_partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFa
 }
 
 /// Checks that the named nodes of all forms exist.
-fn check_names(
-    forms: &[ProcessForm],
-    kind: &'static str,
-    request: &Request<'_>,
-) -> Result<(), ScheduleError> {
+fn check_names(forms: &[ProcessForm], kind: &str, request: &Request<'_>) -> Result<(), Error> {
     for form in forms {
         if let Target::Node(name) = &form.target
             && !request.nodes.contains(name)
         {
-            return Err(ScheduleError::UnknownNode {
-                kind,
-                name: name.clone(),
-                nodes: request.nodes.to_vec(),
-            });
+            let nodes = request.nodes.join(", ");
+            return Err(Error(format!(
+                "{kind} `{name}`: no such node; the nodes are {nodes}"
+            )));
         }
     }
     Ok(())
@@ -359,11 +354,12 @@ pub const MEMBERS_MIN: usize = 3;
 
 /// Membership changes. They are slower than other faults, as in practice: some nodes are replaced
 /// at once, others stay away until the cluster has moved on.
-fn member_changes(forms: &[ProcessForm], request: &Request<'_>) -> Result<Vec<PlannedFault>, ScheduleError> {
-    if request.nodes.len() < MEMBERS_MIN {
-        return Err(ScheduleError::TooFewMembers {
-            nodes: request.nodes.len(),
-        });
+fn member_changes(forms: &[ProcessForm], request: &Request<'_>) -> Result<Vec<PlannedFault>, Error> {
+    let nodes = request.nodes.len();
+    if nodes < MEMBERS_MIN {
+        return Err(Error(format!(
+            "member needs at least 3 nodes, so that a majority remains, but there are {nodes}; raise --node-count"
+        )));
     }
     let mut rng = stream_of("member", request);
     Ok(phases::mixed(request, "member", &mut rng, |rng, interval_ms| {
