@@ -31,9 +31,9 @@ pub use nodes::start_all;
 
 use coordinator::FaultCoordinator;
 use group::Group;
-use nodes::{Restart, StopMethod};
-use trigger::{Hold, TriggerOutcome};
-use upgrades::Upgrade;
+use nodes::StopMethod;
+use trigger::{Hold, NoEvent};
+use upgrades::from_version;
 
 use crate::{PlannedFault, Schedule, Trigger};
 use cluster::Cluster;
@@ -166,7 +166,7 @@ impl Task {
         let lasts = Duration::from_millis(lasts_ms);
         match self.group.clone() {
             None => self.begin_alone(lasts).await,
-            Some(group) if self.leads(&group) => self.lead(&group, lasts).await,
+            Some(group) if group.first == self.planned.id => self.lead(&group, lasts).await,
             Some(group) => self.follow(&group, lasts).await,
         }
     }
@@ -211,12 +211,12 @@ impl Task {
         let outcome = tokio::select! {
             biased;
             outcome = tokio::time::timeout(patience, self.triggered(trigger)) => outcome,
-            () = group::skipped(group.as_deref()) => return self.skip_with_group(),
+            () = group::skipped(group.as_deref()) => return self.skip(group::SKIPPED),
         };
         let (step, reason) = match outcome {
-            Ok(TriggerOutcome::Fired(evidence)) => return Some(evidence),
-            Ok(TriggerOutcome::Stopped) => (FaultStep::Skipped, "trigger did not fire".to_owned()),
-            Ok(TriggerOutcome::Impossible(reason)) => (FaultStep::Failed, reason),
+            Ok(Ok(evidence)) => return Some(evidence),
+            Ok(Err(NoEvent::Stopped)) => (FaultStep::Skipped, "trigger did not fire".to_owned()),
+            Ok(Err(NoEvent::Impossible(reason))) => (FaultStep::Failed, reason),
             Err(_) => {
                 let reason = format!("trigger did not fire within {}", milliseconds(patience));
                 if !self.planned.give_up {
@@ -228,8 +228,7 @@ impl Task {
                 (FaultStep::Skipped, reason)
             }
         };
-        let fault = self.planned.fault.clone();
-        self.step(step, &fault, None, Some(reason));
+        self.step(step, &self.planned.fault.clone(), None, Some(reason));
         None
     }
 
@@ -238,63 +237,52 @@ impl Task {
         let evidence = (!evidence.is_empty()).then(|| evidence.join("; "));
         self.step(FaultStep::Requested, &fault, None, evidence);
         match self.planned.until.clone() {
-            None => self.inject(fault, end).await,
-            Some(event) => self.inject_until(&event, fault, end).await,
+            None => self.inject(&fault, end).await,
+            Some(event) => self.inject_until(&event, &fault, end).await,
         }
     }
 
     /// Installs the fault, and heals it at `end` or when the run stops.
-    async fn inject(&mut self, fault: Fault, end: Instant) {
+    async fn inject(&mut self, fault: &Fault, end: Instant) {
         match fault {
-            Fault::Partition { cut, flap, .. } => self.partition(&cut, flap, end).await,
-            Fault::Kill {
-                nodes,
-                power,
-                flap,
-                slow_start,
-            } => {
+            Fault::Partition { cut, .. } => self.partition(fault, cut, end).await,
+            Fault::Kill { nodes, power, .. } => {
                 let method = match power {
                     true => StopMethod::PowerFailure,
                     false => StopMethod::Kill,
                 };
-                let restart = Restart {
-                    method,
-                    flap,
-                    slow_start,
-                };
-                self.restart_nodes(nodes, restart, end).await
+                self.restart_nodes(fault, nodes, method, end).await
             }
-            Fault::Terminate { nodes } => self.restart_nodes(nodes, StopMethod::Terminate.into(), end).await,
-            Fault::Member { nodes } => self.replace_members(nodes, None, end).await,
+            Fault::Terminate { nodes } => self.restart_nodes(fault, nodes, StopMethod::Terminate, end).await,
+            Fault::Member { nodes } => self.replace_members(fault, nodes, None, end).await,
             Fault::Upgrade {
-                nodes,
-                from: _,
-                to,
-                replace,
-                killed_after_ms,
+                nodes, to, replace, ..
             } => {
-                let upgrade = Upgrade {
-                    from: nodes.first().and_then(|node| self.cluster.version(node)),
-                    to,
-                    replace,
-                    killed_after_ms,
-                };
+                let fault = &from_version(fault, self.version_of(nodes));
                 match replace {
-                    true => self.replace_members(nodes, Some(upgrade), end).await,
-                    false => self.upgrade(nodes, upgrade, end).await,
+                    true => self.replace_members(fault, nodes, Some(to), end).await,
+                    false => self.upgrade(fault, nodes, to, end).await,
                 }
             }
-            Fault::Pause { nodes } => self.pause(nodes, end).await,
+            Fault::Pause { nodes } => self.pause(fault, nodes, end).await,
             Fault::Packet {
                 links,
                 effect,
                 matching,
-            } => self.packets(&links, effect, matching.as_ref(), end).await,
-            Fault::Disk { nodes, effect } => self.disks(nodes, effect, end).await,
-            Fault::Clock { nodes, effect } => self.clocks(nodes, effect, end).await,
-            Fault::ClientPause { clients } => self.pause_clients(&clients, end).await,
-            Fault::ClientKill { clients } => self.kill_clients(&clients, end).await,
+            } => self.packets(fault, links, *effect, matching.as_ref(), end).await,
+            Fault::Disk { nodes, effect } => self.disks(fault, nodes, *effect, end).await,
+            Fault::Clock { nodes, effect } => self.clocks(fault, nodes, *effect, end).await,
+            Fault::ClientPause { clients } | Fault::ClientKill { clients } => {
+                self.stop_clients(fault, clients, end).await
+            }
         }
+    }
+
+    /// Records that the fault is skipped before it has begun.
+    fn skip<T>(&mut self, reason: &str) -> Option<T> {
+        let fault = self.planned.fault.clone();
+        self.step(FaultStep::Skipped, &fault, None, Some(reason.to_owned()));
+        None
     }
 
     /// Records a step. `took_effect` is `None` as long as that is unknown.
@@ -324,12 +312,28 @@ impl Task {
 
     /// Waits until `deadline`. Returns true if the run stopped before.
     async fn stopped_before(&mut self, deadline: Instant) -> bool {
+        self.unless_stopped(tokio::time::sleep_until(deadline))
+            .await
+            .is_err()
+    }
+
+    /// Waits for an event, unless the run stops before.
+    async fn unless_stopped<T>(&mut self, event: impl Future<Output = T>) -> Result<T, NoEvent> {
         // `wait_for` also returns if the sender is gone, which means that the run is over.
         tokio::select! {
-            () = tokio::time::sleep_until(deadline) => false,
-            _ = self.stop.wait_for(|stop| *stop) => true,
+            result = event => Ok(result),
+            _ = self.stop.wait_for(|stop| *stop) => Err(NoEvent::Stopped),
         }
     }
+}
+
+/// The fault as it is recorded if it has hit only these nodes.
+fn on_nodes(fault: &Fault, hit: &[String]) -> Fault {
+    let mut fault = fault.clone();
+    if let Some(nodes) = fault.node_list_mut() {
+        *nodes = hit.to_vec();
+    }
+    fault
 }
 
 fn milliseconds(duration: Duration) -> String {

@@ -4,7 +4,6 @@
 use super::Task;
 use history::fault::ClientSet;
 use history::{Fault, FaultStep};
-use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -76,18 +75,6 @@ impl ClientControl for () {
 }
 
 impl Task {
-    /// Pauses clients until `end`.
-    pub(super) async fn pause_clients(&mut self, clients: &ClientSet, end: Instant) {
-        self.stop_clients(clients, end, |control, client| control.pause(client))
-            .await;
-    }
-
-    /// Kills clients, which start again at `end`.
-    pub(super) async fn kill_clients(&mut self, clients: &ClientSet, end: Instant) {
-        self.stop_clients(clients, end, |control, client| control.kill(client))
-            .await;
-    }
-
     /// Chooses the clients. Locks may be free for a moment, so a holder is waited for.
     async fn choose_clients(&self, clients: &ClientSet) -> Vec<ChosenClient> {
         let latest = Instant::now() + HOLDER_WAIT_MAX;
@@ -102,36 +89,29 @@ impl Task {
         }
     }
 
-    async fn stop_clients(&mut self, clients: &ClientSet, end: Instant, stop: fn(&dyn ClientControl, u64)) {
-        let control = Arc::clone(&self.clients);
+    /// Pauses or kills clients until `end`.
+    pub(super) async fn stop_clients(&mut self, fault: &Fault, clients: &ClientSet, end: Instant) {
         let chosen = self.choose_clients(clients).await;
-        let fault = self.planned.fault.clone();
         if chosen.is_empty() {
             let reason = "there is no such client".to_owned();
-            return self.step(FaultStep::Skipped, &fault, None, Some(reason));
+            return self.step(FaultStep::Skipped, fault, None, Some(reason));
         }
         let numbers: Vec<u64> = chosen.iter().map(|client| client.number).collect();
         // The schedule keeps the role: in a replay, another client may hold the lock.
-        let fault = with_numbers(&fault, &numbers);
-        for client in &numbers {
-            stop(&*control, *client);
-        }
+        let clients = ClientSet::Numbers(numbers.clone());
+        let fault = if let Fault::ClientKill { .. } = fault {
+            numbers.iter().for_each(|client| self.clients.kill(*client));
+            Fault::ClientKill { clients }
+        } else {
+            numbers.iter().for_each(|client| self.clients.pause(*client));
+            Fault::ClientPause { clients }
+        };
         let evidence = Some(describe(&chosen));
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         self.stopped_before(end).await;
         self.step(FaultStep::Healing, &fault, None, None);
-        for client in &numbers {
-            control.resume(*client);
-        }
+        numbers.iter().for_each(|client| self.clients.resume(*client));
         self.step(FaultStep::Healed, &fault, Some(true), None);
-    }
-}
-
-fn with_numbers(fault: &Fault, numbers: &[u64]) -> Fault {
-    let clients = ClientSet::Numbers(numbers.to_vec());
-    match fault {
-        Fault::ClientKill { .. } => Fault::ClientKill { clients },
-        _ => Fault::ClientPause { clients },
     }
 }
 

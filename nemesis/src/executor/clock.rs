@@ -11,26 +11,28 @@ const TRUE_TIME: ClockEffect = ClockEffect::Offset { ms: 0 };
 impl Task {
     /// Makes clocks wrong until `end`. The fault took effect if another program in the node's
     /// environment reads the wrong time, and the node has read its clock meanwhile.
-    pub(super) async fn clocks(&mut self, nodes: Vec<String>, effect: ClockEffect, end: Instant) {
-        let fault = Fault::Clock {
-            nodes: nodes.clone(),
-            effect,
-        };
+    pub(super) async fn clocks(
+        &mut self,
+        fault: &Fault,
+        nodes: &[String],
+        effect: ClockEffect,
+        end: Instant,
+    ) {
         let cluster = Arc::clone(&self.cluster);
-        for node in &nodes {
+        for node in nodes {
             if let Err(reason) = cluster.set_clock(node, effect) {
-                for node in &nodes {
+                for node in nodes {
                     // This has no effect on clocks that are still right.
                     let _ = cluster.set_clock(node, TRUE_TIME);
                 }
-                return self.step(FaultStep::Failed, &fault, None, Some(reason));
+                return self.step(FaultStep::Failed, fault, None, Some(reason));
             }
         }
-        self.step(FaultStep::Installed, &fault, None, None);
+        self.step(FaultStep::Installed, fault, None, None);
         self.stopped_before(end).await;
         let mut took_effect = false;
         let mut evidence = Vec::new();
-        for node in &nodes {
+        for node in nodes {
             match cluster.measure_clock(node).await {
                 Ok(reading) => {
                     let is_strobe = matches!(effect, ClockEffect::Strobe { .. });
@@ -45,9 +47,9 @@ impl Task {
                 Err(reason) => evidence.push(reason),
             }
         }
-        self.step(FaultStep::Healing, &fault, None, None);
+        self.step(FaultStep::Healing, fault, None, None);
         let mut step = FaultStep::Healed;
-        for node in &nodes {
+        for node in nodes {
             match cluster.set_clock(node, TRUE_TIME) {
                 Ok(0) => {}
                 Ok(jumps) => evidence.push(format!("{node}: clock jumped {jumps} times")),
@@ -57,6 +59,6 @@ impl Task {
                 }
             }
         }
-        self.step(step, &fault, Some(took_effect), Some(evidence.join("; ")));
+        self.step(step, fault, Some(took_effect), Some(evidence.join("; ")));
     }
 }

@@ -2,7 +2,7 @@
 //! keep from starting.
 
 use super::nodes;
-use cluster::{Cluster, NodeState};
+use cluster::Cluster;
 use history::SlowStart;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, PoisonError};
@@ -123,13 +123,12 @@ impl FaultCoordinator {
     ) -> Result<String, String> {
         let mut evidence = Vec::new();
         for _ in 0..STARTS_MAX {
-            let is_down = |node: &&String| cluster.state(node) == NodeState::Down;
-            let down: Vec<String> = nodes.iter().filter(is_down).cloned().collect();
+            let down = nodes::down(cluster, nodes);
             let mut obstacles = self.obstacles.subscribe();
             let count = obstacles.borrow().count(&down);
             let was_hindered = obstacles.borrow().is_any_hindered(&down);
             let is_excused = |obstacles: &Obstacles| was_hindered || obstacles.count(&down) > count;
-            match nodes::start_each(cluster, &down, slow_start).await {
+            match nodes::start_all(cluster, &down, slow_start).await {
                 Ok(started) => {
                     evidence.push(started);
                     return Ok(evidence.join("; "));

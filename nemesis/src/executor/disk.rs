@@ -12,19 +12,15 @@ use tokio::time::Instant;
 impl Task {
     /// Makes disks fail until `end`, and then restarts the nodes that saw an error: they may have
     /// stopped, as they should.
-    pub(super) async fn disks(&mut self, nodes: Vec<String>, effect: DiskEffect, end: Instant) {
-        let fault = Fault::Disk {
-            nodes: nodes.clone(),
-            effect,
-        };
+    pub(super) async fn disks(&mut self, fault: &Fault, nodes: &[String], effect: DiskEffect, end: Instant) {
         let cluster = Arc::clone(&self.cluster);
         let files = match self.planned.files.as_deref().map(compile_pattern).transpose() {
             Ok(files) => files,
-            Err(error) => return self.step(FaultStep::Failed, &fault, None, Some(error)),
+            Err(error) => return self.step(FaultStep::Failed, fault, None, Some(error)),
         };
-        self.coordinator.hinder_starts(&nodes);
+        self.coordinator.hinder_starts(nodes);
         let mut installed = Vec::new();
-        for node in &nodes {
+        for node in nodes {
             match cluster.install_disk_fault(node, effect, files.as_ref()) {
                 Ok(id) => installed.push((node, id)),
                 Err(reason) => {
@@ -32,15 +28,15 @@ impl Task {
                         // A host that does not answer heals itself.
                         let _ = cluster.heal_disk_fault(node, id);
                     }
-                    self.coordinator.allow_starts(&nodes);
-                    return self.step(FaultStep::Failed, &fault, None, Some(reason));
+                    self.coordinator.allow_starts(nodes);
+                    return self.step(FaultStep::Failed, fault, None, Some(reason));
                 }
             }
         }
         let evidence = files.map(|files| format!("in files that match {files}"));
-        self.step(FaultStep::Installed, &fault, None, evidence);
+        self.step(FaultStep::Installed, fault, None, evidence);
         self.stopped_before(end).await;
-        self.step(FaultStep::Healing, &fault, None, None);
+        self.step(FaultStep::Healing, fault, None, None);
         let mut evidence = Vec::new();
         let mut affected = Vec::new();
         for (node, id) in installed {
@@ -51,38 +47,32 @@ impl Task {
                 affected.push(node.clone());
             }
         }
-        self.coordinator.allow_starts(&nodes);
+        self.coordinator.allow_starts(nodes);
         let took_effect = !affected.is_empty();
         let mut step = FaultStep::Healed;
         // After an error, a node may have stopped, as it should if it cannot make its promises durable.
-        if !matches!(effect, DiskEffect::Slow { .. }) {
+        if took_effect && !matches!(effect, DiskEffect::Slow { .. }) {
             match self.restart_affected(&affected).await {
-                Ok(started) => evidence.extend(started),
+                Ok(started) => evidence.push(started),
                 Err(reason) => {
                     step = FaultStep::Failed;
                     evidence.push(reason);
                 }
             }
         }
-        self.step(step, &fault, Some(took_effect), Some(evidence.join("; ")));
+        self.step(step, fault, Some(took_effect), Some(evidence.join("; ")));
     }
 
     /// Kills those of the nodes that still run, and starts all of them. Nodes that another fault
-    /// has stopped follow when that fault ends. Returns the evidence, or `None` without nodes.
-    async fn restart_affected(&self, nodes: &[String]) -> Result<Option<String>, String> {
+    /// has stopped follow when that fault ends. Returns the evidence.
+    async fn restart_affected(&self, nodes: &[String]) -> Result<String, String> {
         join_all(nodes.iter().map(|node| async move {
             self.coordinator.claim_when_free(node).await;
             // An error means that the node has ended already.
             let _ = self.cluster.kill(node).await;
         }))
         .await;
-        let started = match nodes.is_empty() {
-            true => Ok(None),
-            false => {
-                let started = self.coordinator.start(&self.cluster, nodes, None).await;
-                started.map(Some)
-            }
-        };
+        let started = self.coordinator.start(&self.cluster, nodes, None).await;
         nodes.iter().for_each(|node| self.coordinator.release(node));
         started
     }

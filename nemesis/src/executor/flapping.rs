@@ -10,7 +10,8 @@ pub(super) struct Flapping {
     flap: Option<Flap>,
     end: Instant,
     is_on: bool,
-    times: u32,
+    /// How many times the fault has been on, the first time included.
+    pub times: u32,
 }
 
 /// The next change of a flapping fault.
@@ -27,11 +28,6 @@ impl Flapping {
             is_on: true,
             times: 1,
         }
-    }
-
-    /// How many times the fault has been on, the first time included.
-    pub(super) fn times(&self) -> u32 {
-        self.times
     }
 }
 

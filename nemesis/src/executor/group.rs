@@ -13,12 +13,12 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// The reason of faults that are skipped with their group.
-const SKIPPED: &str = "the rest of the group was skipped";
+pub(super) const SKIPPED: &str = "the rest of the group was skipped";
 
 /// The state that the faults of a group share.
 pub(super) struct Group {
     /// The id of the first fault.
-    first: u32,
+    pub first: u32,
     /// The planned beginning of the first fault.
     start_ms: u64,
     /// Whether any fault of the group depends on the primary.
@@ -99,11 +99,6 @@ pub(super) async fn skipped(group: Option<&Group>) {
 }
 
 impl Task {
-    /// Whether this is the first fault of its group.
-    pub(super) fn leads(&self, group: &Group) -> bool {
-        group.first == self.planned.id
-    }
-
     /// Whether another fault of the group depends on the primary, which is not known yet.
     pub(super) fn group_needs_primary(&self) -> bool {
         let group = self.group.as_ref();
@@ -137,7 +132,7 @@ impl Task {
             begun = group.begun() => begun,
         };
         let Some(first) = begun else {
-            return self.skip_with_group();
+            return self.skip(SKIPPED);
         };
         let distance_ms = self.planned.start_ms.saturating_sub(group.start_ms);
         let start = first.at + Duration::from_millis(distance_ms);
@@ -148,7 +143,7 @@ impl Task {
             () = tokio::time::sleep_until(start) => false,
         };
         if is_skipped {
-            return self.skip_with_group();
+            return self.skip(SKIPPED);
         }
         self.planned.start_ms += first.late_ms;
         self.planned.end_ms += first.late_ms;
@@ -159,8 +154,7 @@ impl Task {
                 self.planned = self.planned.with_primary(primary, self.cluster.nodes());
                 let known = format!("{primary} is the primary of the group");
                 if !role::hits_a_node(&self.planned.fault) {
-                    self.skip(&format!("{known}, but the fault hits no other node"));
-                    return None;
+                    return self.skip(&format!("{known}, but the fault hits no other node"));
                 }
                 evidence.push(known);
             }
@@ -172,12 +166,6 @@ impl Task {
         };
         evidence.push(self.wait_for(&trigger).await?);
         Some((Instant::now() + lasts, evidence))
-    }
-
-    /// Records that the fault is skipped with its group.
-    pub(super) fn skip_with_group<T>(&mut self) -> Option<T> {
-        self.skip(SKIPPED);
-        None
     }
 }
 

@@ -16,8 +16,8 @@
 use super::links::{delivered, may_be_idle, observed, on_links};
 use super::{Task, effect};
 use cluster::network::{Network, RuleCounters, RuleId};
-use history::FaultStep;
 use history::fault::{Link, PacketEffect, PacketMatch};
+use history::{Fault, FaultStep};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
@@ -32,12 +32,12 @@ impl Task {
     /// between two links, and before that between two steps in which they fall silent.
     pub(super) async fn late_messages(
         &mut self,
+        fault: &Fault,
         links: &[Link],
         apart: Duration,
         matching: Option<&PacketMatch>,
         end: Instant,
     ) {
-        let fault = self.planned.fault.clone();
         let cluster = Arc::clone(&self.cluster);
         let network = cluster.network();
         let former = self.planned.was_primary.clone();
@@ -46,9 +46,9 @@ impl Task {
         let first = steps.next().unwrap_or_default();
         let mut held = match hold(network, &first, matching) {
             Ok(held) => held,
-            Err(reason) => return self.step(FaultStep::Failed, &fault, None, Some(reason)),
+            Err(reason) => return self.step(FaultStep::Failed, fault, None, Some(reason)),
         };
-        self.step(FaultStep::Installed, &fault, None, Some(on_links(links.len())));
+        self.step(FaultStep::Installed, fault, None, Some(on_links(links.len())));
         for links in steps {
             let next_step = Instant::now() + apart.min(STEP_MAX);
             if self.stopped_before(end.min(next_step)).await {
@@ -59,7 +59,7 @@ impl Task {
         }
         let delivered_before = delivered(network, links);
         self.stopped_before(end).await;
-        self.step(FaultStep::Healing, &fault, None, None);
+        self.step(FaultStep::Healing, fault, None, None);
         let delivered = delivered(network, links).saturating_sub(delivered_before);
         let successor = self
             .journal
@@ -70,7 +70,7 @@ impl Task {
         let late = PacketEffect::Late { apart_ms: 0 };
         let (took_effect, evidence) = effect::evidence(late, &counters);
         let took_effect = observed(took_effect, delivered, || may_be_idle(network));
-        self.step(FaultStep::Healed, &fault, took_effect, Some(evidence));
+        self.step(FaultStep::Healed, fault, took_effect, Some(evidence));
     }
 }
 

@@ -4,30 +4,29 @@ use super::flapping::{Flapping, Switch};
 use super::{Task, effect};
 use cluster::network::{Backend, CLIENT, LinkCounters, LinkRule, Network, RuleCounters};
 use history::fault::{Link, PacketEffect, PacketMatch};
-use history::{FaultStep, Flap};
+use history::{Fault, FaultStep};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
 impl Task {
     /// Cuts links until `end`, with interruptions if the partition flaps.
-    pub(super) async fn partition(&mut self, cut: &[Link], flap: Option<Flap>, end: Instant) {
-        let fault = self.planned.fault.clone();
+    pub(super) async fn partition(&mut self, fault: &Fault, cut: &[Link], end: Instant) {
         let links = cut.len();
         let cluster = Arc::clone(&self.cluster);
         let network = cluster.network();
         let mut rule = match network.cut(cut) {
             Ok(rule) => Some(rule),
-            Err(error) => return self.step(FaultStep::Failed, &fault, None, Some(error.to_string())),
+            Err(error) => return self.step(FaultStep::Failed, fault, None, Some(error.to_string())),
         };
         let delivered_before = delivered(network, cut);
         let unreachable = cut_off_from_clients(cut);
         self.coordinator.hinder_starts(&unreachable);
         let installed = format!("{links} of {links} links cut");
-        self.step(FaultStep::Installed, &fault, None, Some(installed));
+        self.step(FaultStep::Installed, fault, None, Some(installed));
         // Packets by link.
         let mut dropped = vec![0; links];
-        let mut flapping = Flapping::new(flap, end);
+        let mut flapping = Flapping::new(fault.flap(), end);
         while let Some(switch) = self.next_switch(&mut flapping).await {
             match switch {
                 Switch::Off => {
@@ -39,7 +38,7 @@ impl Task {
                 Switch::On => rule = network.cut(cut).ok(),
             }
         }
-        self.step(FaultStep::Healing, &fault, None, None);
+        self.step(FaultStep::Healing, fault, None, None);
         let delivered = delivered(network, cut).saturating_sub(delivered_before);
         if let Some(rule) = rule {
             add_dropped(&mut dropped, &network.heal(rule));
@@ -48,16 +47,17 @@ impl Task {
         let links_with_drops = dropped.iter().filter(|packets| **packets > 0).count();
         let packets: u64 = dropped.iter().sum();
         let mut evidence = format!("{packets} packets dropped on {links_with_drops} of {links} links");
-        if flap.is_some() {
-            evidence += &format!(", cut {} times", flapping.times());
+        if fault.flap().is_some() {
+            evidence += &format!(", cut {} times", flapping.times);
         }
         let took_effect = observed(packets > 0, packets + delivered, || may_be_idle(network));
-        self.step(FaultStep::Healed, &fault, took_effect, Some(evidence));
+        self.step(FaultStep::Healed, fault, took_effect, Some(evidence));
     }
 
     /// Disturbs packets until `end`.
     pub(super) async fn packets(
         &mut self,
+        fault: &Fault,
         links: &[Link],
         effect: PacketEffect,
         matching: Option<&PacketMatch>,
@@ -65,9 +65,8 @@ impl Task {
     ) {
         if let PacketEffect::Late { apart_ms } = effect {
             let apart = Duration::from_millis(apart_ms);
-            return self.late_messages(links, apart, matching, end).await;
+            return self.late_messages(fault, links, apart, matching, end).await;
         }
-        let fault = self.planned.fault.clone();
         let cluster = Arc::clone(&self.cluster);
         let network = cluster.network();
         let rule = LinkRule {
@@ -77,16 +76,16 @@ impl Task {
         };
         let rule = match network.install(&rule) {
             Ok(rule) => rule,
-            Err(error) => return self.step(FaultStep::Failed, &fault, None, Some(error.to_string())),
+            Err(error) => return self.step(FaultStep::Failed, fault, None, Some(error.to_string())),
         };
         let delivered_before = delivered(network, links);
-        self.step(FaultStep::Installed, &fault, None, Some(on_links(links.len())));
+        self.step(FaultStep::Installed, fault, None, Some(on_links(links.len())));
         self.stopped_before(end).await;
-        self.step(FaultStep::Healing, &fault, None, None);
+        self.step(FaultStep::Healing, fault, None, None);
         let delivered = delivered(network, links).saturating_sub(delivered_before);
         let (took_effect, evidence) = effect::evidence(effect, &network.heal(rule));
         let took_effect = observed(took_effect, delivered, || may_be_idle(network));
-        self.step(FaultStep::Healed, &fault, took_effect, Some(evidence));
+        self.step(FaultStep::Healed, fault, took_effect, Some(evidence));
     }
 }
 

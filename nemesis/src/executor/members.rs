@@ -12,8 +12,7 @@
 //!
 //! An upgrade can replace nodes in the same way: they return with another version.
 
-use super::upgrades::Upgrade;
-use super::{Task, milliseconds};
+use super::{Task, milliseconds, on_nodes};
 use cluster::{Cluster, NodeState};
 use futures_util::future::join_all;
 use history::{Fault, FaultStep};
@@ -55,17 +54,14 @@ struct Removal {
 
 impl Task {
     /// Removes nodes from the membership, and adds them again after the duration that the fault has
-    /// until `end`.
+    /// until `end`. An upgrade has the `version` with which they return.
     pub(super) async fn replace_members(
         &mut self,
-        nodes: Vec<String>,
-        upgrade: Option<Upgrade>,
+        fault: &Fault,
+        nodes: &[String],
+        version: Option<&str>,
         end: Instant,
     ) {
-        let fault = |nodes: Vec<String>| match &upgrade {
-            Some(upgrade) => upgrade.fault(nodes),
-            None => Fault::Member { nodes },
-        };
         let lasts = end.saturating_duration_since(Instant::now());
         let coordinator = Arc::clone(&self.coordinator);
         let lock = tokio::select! {
@@ -75,12 +71,12 @@ impl Task {
         };
         let Some(_lock) = lock else {
             let reason = "another membership change lasted until the fault had to end".to_owned();
-            return self.step(FaultStep::Skipped, &fault(nodes), None, Some(reason));
+            return self.step(FaultStep::Skipped, fault, None, Some(reason));
         };
         let mut removed = Vec::new();
         let mut evidence = Vec::new();
         let mut step = FaultStep::Skipped;
-        for node in &nodes {
+        for node in nodes {
             let is_minority = 2 * (removed.len() + 1) < self.cluster.nodes().len();
             if !is_minority {
                 evidence.push(format!("{node}: skipped, because a minority is away already"));
@@ -100,16 +96,16 @@ impl Task {
         }
         let evidence = Some(evidence.join("; "));
         if removed.is_empty() {
-            return self.step(step, &fault(nodes), None, evidence);
+            return self.step(step, fault, None, evidence);
         }
-        let fault = fault(removed.iter().map(|member| member.node.clone()).collect());
+        let hit: Vec<String> = removed.iter().map(|member| member.node.clone()).collect();
+        let fault = on_nodes(fault, &hit);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         self.stopped_before(Instant::now() + lasts).await;
         self.step(FaultStep::Healing, &fault, None, None);
         let mut evidence = Vec::new();
         let mut errors = Vec::new();
         for member in removed {
-            let version = upgrade.as_ref().map(|upgrade| upgrade.to.as_str());
             match self.return_member(&member, version).await {
                 Ok(returned) => evidence.push(format!("{}: {returned}", member.node)),
                 Err(reason) => errors.push(format!("{}: {reason}", member.node)),
@@ -222,9 +218,9 @@ impl Task {
     /// succeed.
     async fn return_member(&self, removed: &RemovedMember, version: Option<&str>) -> Result<String, String> {
         let node = &removed.node;
+        let nodes = std::slice::from_ref(node);
         if let Some(version) = version {
-            let changed = self.cluster.change_version(node, version).await;
-            changed.map_err(|error| error.to_string())?;
+            self.change_versions(nodes, version).await?;
         }
         self.cluster.allow_exit(node, false);
         self.cluster.count_join(node);
@@ -239,7 +235,6 @@ impl Task {
                 }
             }
             if let Some(joined) = &joined {
-                let nodes = std::slice::from_ref(node);
                 match self.coordinator.start(&self.cluster, nodes, None).await {
                     Ok(started) => return Ok(format!("{joined}; {started}")),
                     // It may not reach the other nodes yet.

@@ -1,7 +1,7 @@
 //! Faults of processes: kills, power failures and terminations with their restarts, and pauses.
 
 use super::flapping::{Flapping, Switch};
-use super::{Task, milliseconds};
+use super::{Task, milliseconds, on_nodes};
 use cluster::{Cluster, EndedBy, Killed, LossPolicy, Lost, NodeState, Terminated};
 use futures_util::future::join_all;
 use history::{Fault, FaultStep, Flap, SlowStart};
@@ -25,49 +25,19 @@ pub enum StopMethod {
     Terminate,
 }
 
-/// How nodes are stopped and restarted.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Restart {
-    pub method: StopMethod,
-    /// The times of a restart storm.
-    pub flap: Option<Flap>,
-    /// The interruption of the last start.
-    pub slow_start: Option<SlowStart>,
-}
-
-impl From<StopMethod> for Restart {
-    fn from(method: StopMethod) -> Restart {
-        Restart {
-            method,
-            flap: None,
-            slow_start: None,
-        }
-    }
-}
-
-impl Restart {
-    /// The fault to record for these nodes.
-    fn fault(self, nodes: Vec<String>) -> Fault {
-        match self.method {
-            StopMethod::Terminate => Fault::Terminate { nodes },
-            StopMethod::Kill | StopMethod::PowerFailure => Fault::Kill {
-                nodes,
-                power: self.method == StopMethod::PowerFailure,
-                flap: self.flap,
-                slow_start: self.slow_start,
-            },
-        }
-    }
-}
-
 impl Task {
     /// Stops nodes and starts them again at `end`; in a restart storm also several times before.
-    pub(super) async fn restart_nodes(&mut self, nodes: Vec<String>, restart: Restart, end: Instant) {
-        let method = restart.method;
+    pub(super) async fn restart_nodes(
+        &mut self,
+        fault: &Fault,
+        nodes: &[String],
+        method: StopMethod,
+        end: Instant,
+    ) {
         let can_stop = |task: &Task, node: &str| {
             can_stop(task.cluster.state(node), method) && !task.coordinator.is_claimed(node)
         };
-        self.wait_for_any(&nodes, end, can_stop).await;
+        self.wait_for_any(nodes, end, can_stop).await;
         let attempts = nodes.iter().map(|node| self.claim_and_stop(node, method));
         let mut stopped = Vec::new();
         let mut evidence = Vec::new();
@@ -82,16 +52,17 @@ impl Task {
         }
         let evidence = Some(evidence.join("; "));
         if stopped.is_empty() {
-            return self.step(FaultStep::Skipped, &restart.fault(nodes), None, evidence);
+            return self.step(FaultStep::Skipped, fault, None, evidence);
         }
-        let fault = restart.fault(stopped.clone());
+        let fault = on_nodes(fault, &stopped);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
-        let times = self.restart_loop(&stopped, restart, end).await;
+        let times = self.restart_loop(&stopped, method, fault.flap(), end).await;
         self.step(FaultStep::Healing, &fault, None, None);
-        let started = self
-            .coordinator
-            .start(&self.cluster, &stopped, restart.slow_start)
-            .await;
+        let slow_start = match fault {
+            Fault::Kill { slow_start, .. } => slow_start,
+            _ => None,
+        };
+        let started = self.coordinator.start(&self.cluster, &stopped, slow_start).await;
         let (step, evidence) = match started {
             Ok(evidence) if times > 1 => (FaultStep::Healed, format!("killed {times} times; {evidence}")),
             Ok(evidence) => (FaultStep::Healed, evidence),
@@ -103,8 +74,14 @@ impl Task {
 
     /// Starts and stops nodes in turns until `end`, and leaves them as they are then. Returns how
     /// many times they have been stopped, the first time included. Without a flap this only waits.
-    async fn restart_loop(&mut self, nodes: &[String], restart: Restart, end: Instant) -> u32 {
-        let mut flapping = Flapping::new(restart.flap, end);
+    async fn restart_loop(
+        &mut self,
+        nodes: &[String],
+        method: StopMethod,
+        flap: Option<Flap>,
+        end: Instant,
+    ) -> u32 {
+        let mut flapping = Flapping::new(flap, end);
         while let Some(switch) = self.next_switch(&mut flapping).await {
             match switch {
                 Switch::Off => {
@@ -113,11 +90,11 @@ impl Task {
                     let _ = self.coordinator.start(&self.cluster, nodes, None).await;
                 }
                 Switch::On => {
-                    join_all(nodes.iter().map(|node| self.stop_node(node, restart.method))).await;
+                    join_all(nodes.iter().map(|node| self.stop_node(node, method))).await;
                 }
             }
         }
-        flapping.times()
+        flapping.times
     }
 
     /// Stops a node, unless its state does not allow that or another fault has it. Returns the
@@ -131,29 +108,25 @@ impl Task {
         if outcome.is_err() {
             self.coordinator.release(node);
         }
-        outcome
+        outcome.map_err(|error| error.to_string())
     }
 
-    async fn stop_node(&self, node: &str, method: StopMethod) -> Result<String, String> {
+    async fn stop_node(&self, node: &str, method: StopMethod) -> Result<String, cluster::Error> {
         let cluster = &self.cluster;
-        match method {
-            StopMethod::Kill => {
-                let killed = cluster.kill(node).await;
-                killed.map(describe_kill).map_err(|error| error.to_string())
-            }
+        Ok(match method {
+            StopMethod::Kill => describe_kill(cluster.kill(node).await?),
             StopMethod::PowerFailure => {
-                let failure = cluster.lose_power(node, self.loss_policy()).await;
-                let failure = failure.map_err(|error| error.to_string())?;
-                let (killed, lost) = (describe_kill(failure.killed), describe_loss(&failure.lost));
-                Ok(format!("{killed}, {lost}"))
+                let failure = cluster.lose_power(node, self.loss_policy()).await?;
+                format!(
+                    "{}, {}",
+                    describe_kill(failure.killed),
+                    describe_loss(&failure.lost)
+                )
             }
             StopMethod::Terminate => {
-                let terminated = cluster.terminate(node, SIGTERM_MAX).await;
-                terminated
-                    .map(|terminated| describe_termination(terminated, cluster.stop_signal()))
-                    .map_err(|error| error.to_string())
+                describe_termination(cluster.terminate(node, SIGTERM_MAX).await?, cluster.stop_signal())
             }
-        }
+        })
     }
 
     /// Faults with an odd id lose all unsynced data, the others a random part of it.
@@ -176,9 +149,9 @@ impl Task {
     }
 
     /// Stops nodes with SIGSTOP, and resumes them at `end`.
-    pub(super) async fn pause(&mut self, nodes: Vec<String>, end: Instant) {
+    pub(super) async fn pause(&mut self, fault: &Fault, nodes: &[String], end: Instant) {
         let can_pause = |task: &Task, node: &str| task.cluster.state(node) == NodeState::Up;
-        self.wait_for_any(&nodes, end, can_pause).await;
+        self.wait_for_any(nodes, end, can_pause).await;
         let attempts = join_all(nodes.iter().map(|node| self.cluster.pause(node))).await;
         let mut paused = Vec::new();
         let mut evidence = Vec::new();
@@ -194,11 +167,9 @@ impl Task {
         }
         let evidence = Some(evidence.join("; "));
         if paused.is_empty() {
-            return self.step(FaultStep::Skipped, &Fault::Pause { nodes }, None, evidence);
+            return self.step(FaultStep::Skipped, fault, None, evidence);
         }
-        let fault = Fault::Pause {
-            nodes: paused.clone(),
-        };
+        let fault = on_nodes(fault, &paused);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         self.stopped_before(end).await;
         self.step(FaultStep::Healing, &fault, None, None);
@@ -211,6 +182,12 @@ impl Task {
         let evidence = evidence.collect::<Vec<_>>().join("; ");
         self.step(FaultStep::Healed, &fault, None, Some(evidence));
     }
+}
+
+/// Those of the nodes that are down.
+pub(super) fn down(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
+    let is_down = |node: &&String| cluster.state(node) == NodeState::Down;
+    nodes.iter().filter(is_down).cloned().collect()
 }
 
 /// Whether a node in this state can be stopped.
@@ -228,15 +205,9 @@ fn describe_kill(killed: Killed) -> String {
 }
 
 pub(super) fn describe_termination(terminated: Terminated, signal: &str) -> String {
-    let Terminated {
-        pid,
-        by,
-        status,
-        took,
-    } = terminated;
-    let took = milliseconds(took);
-    match by {
-        EndedBy::Sigterm => format!("pid {pid} ended after {took}, {status}"),
+    let (pid, took) = (terminated.pid, milliseconds(terminated.took));
+    match terminated.by {
+        EndedBy::Sigterm => format!("pid {pid} ended after {took}, {}", terminated.status),
         EndedBy::Sigkill => format!("pid {pid} ignored {signal}, killed after {took}"),
     }
 }
@@ -260,16 +231,11 @@ fn describe_loss(lost: &Lost) -> String {
     }
 }
 
-/// Starts nodes all at once. Returns how long each took to answer.
+/// Starts nodes all at once, perhaps with an interruption of each start. Returns how long each took to answer.
 ///
 /// # Errors
 /// The errors of all nodes that did not start.
-pub async fn start_all(cluster: &Cluster, nodes: &[String]) -> Result<String, String> {
-    start_each(cluster, nodes, None).await
-}
-
-/// The same, with an optional interruption of each start.
-pub(super) async fn start_each(
+pub async fn start_all(
     cluster: &Cluster,
     nodes: &[String],
     slow_start: Option<SlowStart>,

@@ -8,7 +8,7 @@
 use super::{Task, milliseconds};
 use crate::{PlannedFault, role};
 use cluster::PrimaryAnswer;
-use history::FaultStep;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -24,16 +24,13 @@ impl Task {
     /// no primary, which is recorded.
     pub(super) async fn find_primary(&mut self) -> Option<String> {
         let start = Instant::now();
+        let cluster = Arc::clone(&self.cluster);
         let search_max = match self.group {
             Some(_) => SEARCH_FOR_GROUP_MAX,
             None => SEARCH_MAX,
         };
         loop {
-            let answers = tokio::select! {
-                answers = self.cluster.ask_for_primary() => Some(answers),
-                _ = self.stop.wait_for(|stop| *stop) => None,
-            };
-            let Some(answers) = answers else {
+            let Ok(answers) = self.unless_stopped(cluster.ask_for_primary()).await else {
                 return self.skip("the run ended before the primary was known");
             };
             let primaries: Vec<&str> = answers
@@ -73,13 +70,6 @@ impl Task {
         };
         let then = recorded.filter(|then| then != primary)?;
         Some(format!("{primary} is the primary, as {then} was"))
-    }
-
-    /// Records that the fault is skipped.
-    pub(super) fn skip(&mut self, reason: &str) -> Option<String> {
-        let fault = self.planned.fault.clone();
-        self.step(FaultStep::Skipped, &fault, None, Some(reason.to_owned()));
-        None
     }
 }
 

@@ -6,9 +6,8 @@ use cluster::disk::Progress;
 use cluster::log::compile_pattern;
 use cluster::network::RuleId;
 use cluster::{NodeBreakpoint, NodeState};
-use std::sync::Arc;
 use std::time::Duration;
-use tokio::time::Instant;
+use tokio::time::sleep;
 
 /// The time between two looks at the number of operations or updates, or at the primary.
 const POLL_EVERY: Duration = Duration::from_millis(1);
@@ -26,10 +25,8 @@ pub(super) enum Hold {
     Updates,
 }
 
-/// The result of waiting for a trigger.
-pub(super) enum TriggerOutcome {
-    /// The event happened; with the evidence.
-    Fired(String),
+/// Why a wait has ended without its event.
+pub(super) enum NoEvent {
     /// The run stopped first.
     Stopped,
     /// This run has no such event; with the reason.
@@ -37,32 +34,20 @@ pub(super) enum TriggerOutcome {
 }
 
 impl Task {
-    /// Waits for the event of a trigger.
-    pub(super) async fn triggered(&mut self, trigger: &Trigger) -> TriggerOutcome {
+    /// Waits for the event of a trigger, and returns the evidence.
+    pub(super) async fn triggered(&mut self, trigger: &Trigger) -> Result<String, NoEvent> {
         match trigger {
             Trigger::Operations(count) => {
-                while self.journal.operations() < *count {
-                    if self.stopped_before(Instant::now() + POLL_EVERY).await {
-                        return TriggerOutcome::Stopped;
-                    }
-                }
-                TriggerOutcome::Fired(format!("after {} operations", self.journal.operations()))
+                self.poll_until(|task| task.journal.operations() >= *count)
+                    .await?;
+                Ok(format!("after {} operations", self.journal.operations()))
             }
             Trigger::Log { node, line } => {
-                let pattern = match compile_pattern(line) {
-                    Ok(pattern) => pattern,
-                    Err(error) => return TriggerOutcome::Impossible(error),
-                };
+                let pattern = compile_pattern(line).map_err(NoEvent::Impossible)?;
                 let watch = self.cluster.watch_log(node, pattern);
-                tokio::select! {
-                    matched = watch.matched() => match matched {
-                        Some(matched) => {
-                            TriggerOutcome::Fired(format!("after {node} printed {:?}", matched.line))
-                        }
-                        None => TriggerOutcome::Stopped,
-                    },
-                    _ = self.stop.wait_for(|stop| *stop) => TriggerOutcome::Stopped,
-                }
+                let matched = self.unless_stopped(watch.matched()).await?;
+                let line = matched.ok_or(NoEvent::Stopped)?.line;
+                Ok(format!("after {node} printed {line:?}"))
             }
             Trigger::DirectoryChange {
                 node,
@@ -78,104 +63,86 @@ impl Task {
                 held,
             } => {
                 let link = (from.clone(), to.clone());
-                let cluster = Arc::clone(&self.cluster);
-                let network = cluster.network();
-                let rule = match network.install(&effect::watch(link, matching.as_ref(), *held)) {
-                    Ok(rule) => rule,
-                    Err(error) => return TriggerOutcome::Impossible(error.to_string()),
-                };
+                let network = self.cluster.network();
+                let rule = network.install(&effect::watch(link, matching.as_ref(), *held));
+                let rule = rule.map_err(|error| NoEvent::Impossible(error.to_string()))?;
                 let mut matched = network.matched(&rule);
                 // From here on, every outcome leads to a step that releases the rule.
                 self.hold = Some(Hold::Packet(rule));
+                let mut before = 0;
                 // A packet that passes before the fault does not end it.
-                let mut in_force = self.in_force.subscribe();
-                if self.is_end && self.stopped_while(in_force.wait_for(|is| *is)).await {
-                    return TriggerOutcome::Stopped;
+                if self.is_end {
+                    let mut in_force = self.in_force.subscribe();
+                    drop(self.unless_stopped(in_force.wait_for(|is| *is)).await?);
+                    before = *matched.borrow();
                 }
-                let before = if self.is_end { *matched.borrow() } else { 0 };
                 let next = matched.wait_for(|packets| *packets > before);
-                if self.stopped_while(next).await {
-                    return TriggerOutcome::Stopped;
-                }
+                drop(self.unless_stopped(next).await?);
                 let held = if *held { HELD } else { "" };
-                TriggerOutcome::Fired(format!("after a packet from {from} to {to}{held}"))
+                Ok(format!("after a packet from {from} to {to}{held}"))
             }
         }
     }
 
-    async fn directory_changed(&mut self, node: &str, then_requests: u32, held: bool) -> TriggerOutcome {
-        let cluster = Arc::clone(&self.cluster);
+    async fn directory_changed(
+        &mut self,
+        node: &str,
+        then_requests: u32,
+        held: bool,
+    ) -> Result<String, NoEvent> {
         // Changes during a start do not count: most faults are impossible then.
         let moment = loop {
-            let moment = match cluster.set_breakpoint(node, then_requests, held) {
-                Ok(moment) => moment,
-                Err(reason) => return TriggerOutcome::Impossible(reason),
-            };
-            if self.stopped_while(moment.wait_for(Progress::Begun)).await {
-                return TriggerOutcome::Stopped;
-            }
-            if cluster.state(node) == NodeState::Up {
+            let moment = self.cluster.set_breakpoint(node, then_requests, held);
+            let moment = moment.map_err(NoEvent::Impossible)?;
+            self.unless_stopped(moment.wait_for(Progress::Begun)).await?;
+            if self.cluster.state(node) == NodeState::Up {
                 break moment;
             }
         };
-        if self.stopped_while(moment.wait_for(Progress::Reached)).await {
-            return TriggerOutcome::Stopped;
-        }
+        self.unless_stopped(moment.wait_for(Progress::Reached)).await?;
         self.hold = Some(Hold::Disk(moment));
         let requests = match then_requests {
             0 => String::new(),
             count => format!("{count} requests "),
         };
         let held = if held { HELD } else { "" };
-        TriggerOutcome::Fired(format!("{requests}after a directory change of {node}{held}"))
+        Ok(format!("{requests}after a directory change of {node}{held}"))
     }
 
     /// Waits until an update is acknowledged, and then for the end of the others under way. Meanwhile no
     /// further one begins.
-    async fn update_acknowledged(&mut self) -> TriggerOutcome {
+    async fn update_acknowledged(&mut self) -> Result<String, NoEvent> {
         let before = self.clients.updates().acknowledged;
-        while self.clients.updates().acknowledged == before {
-            if self.stopped_before(Instant::now() + POLL_EVERY).await {
-                return TriggerOutcome::Stopped;
-            }
-        }
+        self.poll_until(|task| task.clients.updates().acknowledged != before)
+            .await?;
         self.clients.hold_updates(true);
         // From here on, every outcome leads to a step that lets them go on.
         self.hold = Some(Hold::Updates);
-        while self.clients.updates().pending > 0 {
-            if self.stopped_before(Instant::now() + POLL_EVERY).await {
-                return TriggerOutcome::Stopped;
-            }
-        }
-        TriggerOutcome::Fired("right after an update was acknowledged".to_owned())
+        self.poll_until(|task| task.clients.updates().pending == 0)
+            .await?;
+        Ok("right after an update was acknowledged".to_owned())
     }
 
     /// Waits until another node than the primary of this fault leads, and then for a while. If no
     /// primary was found for the fault, the one at the beginning of the wait counts.
-    async fn primary_changed(&mut self, then: Duration) -> TriggerOutcome {
+    async fn primary_changed(&mut self, then: Duration) -> Result<String, NoEvent> {
         let mut former = self.primary.clone();
         let new = loop {
-            let primary = self.journal.primary();
-            match primary {
+            match self.journal.primary() {
                 Some(new) if former.as_ref().is_some_and(|former| *former != new) => break new,
                 primary => former = former.or(primary),
             }
-            if self.stopped_before(Instant::now() + POLL_EVERY).await {
-                return TriggerOutcome::Stopped;
-            }
+            self.unless_stopped(sleep(POLL_EVERY)).await?;
         };
-        match self.stopped_before(Instant::now() + then).await {
-            true => TriggerOutcome::Stopped,
-            false => TriggerOutcome::Fired(format!("after {new} had led for {}", milliseconds(then))),
-        }
+        self.unless_stopped(sleep(then)).await?;
+        Ok(format!("after {new} had led for {}", milliseconds(then)))
     }
 
-    /// Waits for an event. Returns true if the run stopped before.
-    async fn stopped_while<T>(&mut self, event: impl Future<Output = T>) -> bool {
-        tokio::select! {
-            _ = event => false,
-            _ = self.stop.wait_for(|stop| *stop) => true,
+    async fn poll_until(&mut self, is_reached: impl Fn(&Task) -> bool) -> Result<(), NoEvent> {
+        while !is_reached(self) {
+            self.unless_stopped(sleep(POLL_EVERY)).await?;
         }
+        Ok(())
     }
 
     /// Releases what the trigger held.

@@ -1,7 +1,7 @@
 //! Faults that end on an event.
 
 use super::Task;
-use super::trigger::TriggerOutcome;
+use super::trigger::NoEvent;
 use crate::Trigger;
 use history::Fault;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use tokio::time::Instant;
 
 impl Task {
     /// Carries out the fault until `end`, or until the event of a trigger if that comes first.
-    pub(super) async fn inject_until(&mut self, event: &Trigger, fault: Fault, end: Instant) {
+    pub(super) async fn inject_until(&mut self, event: &Trigger, fault: &Fault, end: Instant) {
         // To the fault, the event looks like the end of the run, at which it heals at once.
         let (ends, stop) = watch::channel(false);
         let mut watcher = Task {
@@ -30,12 +30,12 @@ impl Task {
         };
         let watching = async {
             match watcher.triggered(event).await {
-                TriggerOutcome::Fired(evidence) => {
+                Ok(evidence) => {
                     // Set only here, and only once.
                     let _ = watcher.ended_by.set(format!("ended {evidence}"));
                 }
-                TriggerOutcome::Stopped => {}
-                TriggerOutcome::Impossible(reason) => {
+                Err(NoEvent::Stopped) => {}
+                Err(NoEvent::Impossible(reason)) => {
                     tracing::warn!("fault {} ends by time only: {reason}", watcher.planned.id);
                     let _ = watcher.stop.wait_for(|stop| *stop).await;
                 }

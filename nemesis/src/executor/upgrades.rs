@@ -4,8 +4,8 @@
 //! other faults have stopped, because every node should have the new version in the end. If a node does not start
 //! with it, the node returns to the old version, and the others keep theirs. So they do if it exits by itself later.
 
-use super::nodes::describe_termination;
-use super::{Task, milliseconds};
+use super::nodes::{describe_termination, down};
+use super::{Task, milliseconds, on_nodes};
 use cluster::NodeState;
 use futures_util::future::join_all;
 use history::{Fault, FaultStep};
@@ -20,30 +20,32 @@ const STOP_MAX: Duration = Duration::from_secs(30);
 /// The time between two looks at a node that is down.
 const LOOK_EVERY: Duration = Duration::from_millis(5);
 
-/// What a node changes to, and how.
-pub struct Upgrade {
-    pub from: Option<String>,
-    pub to: String,
-    pub replace: bool,
-    pub killed_after_ms: Option<u64>,
-}
-
-impl Upgrade {
-    /// The fault to record for these nodes.
-    pub fn fault(&self, nodes: Vec<String>) -> Fault {
-        Fault::Upgrade {
-            nodes,
-            from: self.from.clone(),
-            to: self.to.clone(),
-            replace: self.replace,
-            killed_after_ms: self.killed_after_ms,
-        }
+/// An upgrade as it is recorded: with the version that its nodes had before.
+pub(super) fn from_version(upgrade: &Fault, version: Option<String>) -> Fault {
+    let mut upgrade = upgrade.clone();
+    if let Fault::Upgrade { from, .. } = &mut upgrade {
+        *from = version;
     }
+    upgrade
 }
 
 impl Task {
+    /// The version that the first of these nodes has now.
+    pub(super) fn version_of(&self, nodes: &[String]) -> Option<String> {
+        self.cluster.version(nodes.first()?)
+    }
+
+    /// Makes the nodes start with this version from now on.
+    pub(super) async fn change_versions(&self, nodes: &[String], version: &str) -> Result<(), String> {
+        for node in nodes {
+            let changed = self.cluster.change_version(node, version).await;
+            changed.map_err(|error| error.to_string())?;
+        }
+        Ok(())
+    }
+
     /// Stops nodes, and starts them with another version after the duration that the fault has until `end`.
-    pub(super) async fn upgrade(&mut self, nodes: Vec<String>, upgrade: Upgrade, end: Instant) {
+    pub(super) async fn upgrade(&mut self, fault: &Fault, nodes: &[String], to: &str, end: Instant) {
         let lasts = end.saturating_duration_since(Instant::now());
         let coordinator = Arc::clone(&self.coordinator);
         let turn = tokio::select! {
@@ -53,32 +55,27 @@ impl Task {
         };
         let Some(_turn) = turn else {
             let reason = "the run ended during another upgrade".to_owned();
-            return self.step(FaultStep::Skipped, &upgrade.fault(nodes), None, Some(reason));
+            return self.step(FaultStep::Skipped, fault, None, Some(reason));
         };
-        if let Some(node) = coordinator
-            .refused_by(&upgrade.to)
-            .or_else(|| self.crashed_with(&upgrade.to))
-        {
-            let reason = format!("{node} does not run with {}", upgrade.to);
-            return self.step(FaultStep::Skipped, &upgrade.fault(nodes), None, Some(reason));
+        if let Some(node) = coordinator.refused_by(to).or_else(|| self.crashed_with(to)) {
+            let reason = format!("{node} does not run with {to}");
+            return self.step(FaultStep::Skipped, fault, None, Some(reason));
         }
         let mut evidence = Vec::new();
         let mut claimed = Vec::new();
-        for node in &nodes {
+        for node in nodes {
             match self.claim_running(node).await {
                 Ok(()) => claimed.push(node.clone()),
                 Err(reason) => evidence.push(format!("{node}: {reason}")),
             }
         }
-        let upgrade = Upgrade {
-            from: claimed.first().and_then(|node| self.cluster.version(node)),
-            ..upgrade
-        };
+        let from = self.version_of(&claimed);
+        let fault = &from_version(fault, from.clone());
         if !claimed.is_empty()
-            && let Err(reason) = self.prepare(&upgrade.to).await
+            && let Err(reason) = self.prepare(to).await
         {
             claimed.iter().for_each(|node| coordinator.release(node));
-            return self.step(FaultStep::Failed, &upgrade.fault(claimed), None, Some(reason));
+            return self.step(FaultStep::Failed, &on_nodes(fault, &claimed), None, Some(reason));
         }
         let stops = claimed.iter().map(|node| self.cluster.terminate(node, STOP_MAX));
         let mut stopped = Vec::new();
@@ -97,24 +94,21 @@ impl Task {
         }
         let evidence = Some(evidence.join("; "));
         if stopped.is_empty() {
-            return self.step(FaultStep::Skipped, &upgrade.fault(nodes), None, evidence);
+            return self.step(FaultStep::Skipped, fault, None, evidence);
         }
-        let fault = upgrade.fault(stopped.clone());
+        let fault = on_nodes(fault, &stopped);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         self.stopped_before(Instant::now() + lasts).await;
         self.step(FaultStep::Healing, &fault, None, None);
-        match self.start_with_version(&stopped, &upgrade).await {
+        match self.start_with_version(&stopped, to).await {
             Ok(evidence) => self.step(FaultStep::Healed, &fault, None, Some(evidence)),
             Err(reason) => {
                 // The nodes may run although the last command of the descriptor failed.
-                if stopped
-                    .iter()
-                    .any(|node| self.cluster.state(node) == NodeState::Down)
-                {
-                    coordinator.refuse_version(&upgrade.to, &stopped);
+                if !down(&self.cluster, &stopped).is_empty() {
+                    coordinator.refuse_version(to, &stopped);
                 }
                 self.step(FaultStep::Failed, &fault, None, Some(reason));
-                if let Ok(evidence) = self.return_to_old_version(&stopped, &upgrade).await {
+                if let Ok(evidence) = self.return_to_old_version(&stopped, from, to).await {
                     self.step(FaultStep::Healed, &fault, None, Some(evidence));
                 }
             }
@@ -131,17 +125,18 @@ impl Task {
     }
 
     /// Starts those of the nodes that are down with the version that they had before.
-    async fn return_to_old_version(&self, nodes: &[String], upgrade: &Upgrade) -> Result<String, String> {
-        let from = upgrade.from.as_ref().ok_or("the old version is not known")?;
-        let is_down = |node: &&String| self.cluster.state(node) == NodeState::Down;
-        let down: Vec<String> = nodes.iter().filter(is_down).cloned().collect();
+    async fn return_to_old_version(
+        &self,
+        nodes: &[String],
+        from: Option<String>,
+        to: &str,
+    ) -> Result<String, String> {
+        let from = from.ok_or("the old version is not known")?;
+        let down = down(&self.cluster, nodes);
         if down.is_empty() {
-            return Ok(format!("running with {}", upgrade.to));
+            return Ok(format!("running with {to}"));
         }
-        for node in &down {
-            let changed = self.cluster.change_version(node, from).await;
-            changed.map_err(|error| error.to_string())?;
-        }
+        self.change_versions(&down, &from).await?;
         let started = self.coordinator.start(&self.cluster, &down, None).await?;
         Ok(format!("back with {from}, {started}"))
     }
@@ -168,14 +163,16 @@ impl Task {
         Ok(())
     }
 
-    async fn start_with_version(&self, nodes: &[String], upgrade: &Upgrade) -> Result<String, String> {
-        let (cluster, to) = (&self.cluster, &upgrade.to);
-        for node in nodes {
-            let changed = cluster.change_version(node, to).await;
-            changed.map_err(|error| error.to_string())?;
-        }
+    async fn start_with_version(&self, nodes: &[String], to: &str) -> Result<String, String> {
+        let cluster = &self.cluster;
+        self.change_versions(nodes, to).await?;
         let mut evidence = Vec::new();
-        if let Some(after) = upgrade.killed_after_ms.map(Duration::from_millis) {
+        if let Fault::Upgrade {
+            killed_after_ms: Some(after_ms),
+            ..
+        } = self.planned.fault
+        {
+            let after = Duration::from_millis(after_ms);
             let killed = join_all(nodes.iter().map(|node| cluster.start_and_kill(node, after))).await;
             for result in killed {
                 result.map_err(|error| error.to_string())?;
