@@ -36,8 +36,8 @@ pub use file::schema;
 pub use generator::MEMBERS_MIN;
 
 use crate::{Error, Interval, Package, Target, role};
-use history::Fault;
 use history::fault::PacketMatch;
+use history::{Fault, Flap};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
@@ -75,7 +75,7 @@ pub enum FailoverTime {
 }
 
 impl FailoverTime {
-    /// The time.
+    /// The time, whether declared or assumed.
     pub fn time(self) -> Duration {
         match self {
             FailoverTime::Declared(time) | FailoverTime::Assumed(time) => time,
@@ -92,6 +92,11 @@ impl<'a> Request<'a> {
         }
     }
 
+    /// The packages whose faults follow the phases. Steady faults have times of their own.
+    fn phased_packages(&self) -> impl Iterator<Item = &Package> {
+        self.packages.iter().filter(|package| !package.is_steady())
+    }
+
     /// Whether nobody works while a node is down.
     fn is_single_node(&self) -> bool {
         self.nodes.len() == 1
@@ -100,6 +105,16 @@ impl<'a> Request<'a> {
     /// Whether the system is expected to stand still while these nodes are down.
     fn loses_quorum(&self, target: &Target) -> bool {
         self.is_single_node() || target.breaks_quorum()
+    }
+
+    /// A kill of these nodes; with `flap` a restart storm.
+    fn kill(&self, nodes: Vec<String>, flap: Option<Flap>) -> Fault {
+        Fault::Kill {
+            nodes,
+            power: self.kills_are_power_failures(),
+            flap,
+            slow_start: None,
+        }
     }
 
     /// Whether killed nodes lose their unsynced data.
@@ -257,7 +272,7 @@ pub enum Trigger {
     /// than that one.
     NewPrimary {
         /// The time for which the new primary works before the fault begins or ends.
-        #[serde(default, skip_serializing_if = "is_zero_ms")]
+        #[serde(default, skip_serializing_if = "is_zero")]
         then_ms: u64,
     },
 }
@@ -273,12 +288,8 @@ impl Trigger {
     }
 }
 
-fn is_zero(count: &u32) -> bool {
-    *count == 0
-}
-
-fn is_zero_ms(milliseconds: &u64) -> bool {
-    *milliseconds == 0
+fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
+    *number == T::default()
 }
 
 /// The faults of one run in order of their start: `schedule.json`.

@@ -1,6 +1,7 @@
 //! Forms of packet faults: what happens to packets, and on which links. Also the limits of their
 //! numbers.
 
+use super::shape::{self, all_links};
 use super::{Form, check_range};
 use crate::random::log_uniform;
 use history::Fault;
@@ -8,7 +9,6 @@ use history::fault::{Distribution, Link, PacketEffect};
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, RngExt};
 use rand_chacha::ChaCha8Rng;
-use std::slice::from_ref;
 
 /// The form that several faults together bring about; see `schedule/late.rs`.
 pub const LATE: &str = "late";
@@ -132,7 +132,8 @@ fn draw(effect: PacketEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
     on_links(links, effect)
 }
 
-fn on_links(links: Vec<Link>, effect: PacketEffect) -> Fault {
+/// A fault of all packets on these links.
+pub(crate) fn on_links(links: Vec<Link>, effect: PacketEffect) -> Fault {
     Fault::Packet {
         links,
         effect,
@@ -186,22 +187,21 @@ fn percent(rng: &mut impl Rng, min: f64, max: f64) -> u8 {
 fn links(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     let mut shuffled = nodes.to_vec();
     shuffled.shuffle(rng);
-    let (one, others) = shuffled.split_first().expect("a cluster has a node");
-    let client = cluster::network::CLIENT.to_owned();
-    let out = |to: &[String]| -> Vec<Link> { to.iter().map(|to| (one.clone(), to.clone())).collect() };
-    let into =
-        |from: &[String]| -> Vec<Link> { from.iter().map(|from| (from.clone(), one.clone())).collect() };
+    let (one, others) = shuffled.split_at(1);
+    let client = &[cluster::network::CLIENT.to_owned()];
+    let out = |to: &[String]| shape::links(one, to);
+    let into = |from: &[String]| shape::links(from, one);
     // Links of clients are rare: operations without a response reveal little.
     let mut links = match rng.random_range(0..100) {
-        _ if others.is_empty() => [out(from_ref(&client)), into(from_ref(&client))].concat(),
+        _ if others.is_empty() => [out(client), into(client)].concat(),
         0..14 => [out(others), into(others)].concat(),
         14..26 => out(others),
         // A node that receives late acts on old information.
         26..48 => into(others),
         48..53 => out(&others[..1]),
         53..93 => all_links(nodes),
-        93..96 => into(from_ref(&client)),
-        _ => out(from_ref(&client)),
+        93..96 => into(client),
+        _ => out(client),
     };
     links.sort();
     links
@@ -217,12 +217,6 @@ fn links_of_one_node(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     };
     links.sort();
     links
-}
-
-fn all_links(nodes: &[String]) -> Vec<Link> {
-    let pairs = nodes.iter().flat_map(|a| nodes.iter().map(move |b| (a, b)));
-    let apart = pairs.filter(|(a, b)| a != b);
-    apart.map(|(a, b)| (a.clone(), b.clone())).collect()
 }
 
 /// The longest period of a fault that switches on and off.

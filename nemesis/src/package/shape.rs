@@ -43,7 +43,7 @@ pub enum Shape {
 }
 
 impl Shape {
-    /// Every shape, in the order of the documentation.
+    /// Every shape, in the order of the documentation: the usual ones first.
     pub const ALL: [Shape; 12] = [
         Shape::Halves,
         Shape::RandomHalves,
@@ -61,17 +61,7 @@ impl Shape {
 
     /// The shapes of `--nemesis partition`: all but [`Shape::Primary`], which not every system has,
     /// [`Shape::Clients`], which leaves many operations without an answer, and [`Shape::Steady`].
-    pub const USUAL: [Shape; 9] = [
-        Shape::Halves,
-        Shape::RandomHalves,
-        Shape::One,
-        Shape::MajoritiesRing,
-        Shape::Bridge,
-        Shape::OneWay,
-        Shape::MinorityThird,
-        Shape::Shards,
-        Shape::RandomLinks,
-    ];
+    pub const USUAL: [Shape; 9] = *Shape::ALL.first_chunk().expect("they are the first ones");
 
     /// The name, as in `--nemesis partition:bridge` and in files.
     pub fn name(self) -> &'static str {
@@ -161,14 +151,7 @@ impl Shape {
             Shape::One | Shape::Steady => Shape::One.split(&shuffled[..1], &shuffled[1..]),
             Shape::Primary => self.split(&[PRIMARY.to_owned()], &[OTHERS.to_owned()]),
             Shape::Clients => {
-                // The clients may be with the minority or with the majority.
-                let size = if rng.random_bool(0.5) { 1 } else { half };
-                let (small, large) = shuffled.split_at(size);
-                let (with, without) = if rng.random_bool(0.5) {
-                    (small, large)
-                } else {
-                    (large, small)
-                };
+                let (with, without) = uneven_sides(&shuffled, rng);
                 let mut cut = both_ways(with, without);
                 cut.extend(both_ways(&[CLIENT.to_owned()], without));
                 partition(self.name(), vec![with.to_vec(), without.to_vec()], cut)
@@ -178,14 +161,7 @@ impl Shape {
                 self.split(&shuffled[..third], &shuffled[third..])
             }
             Shape::OneWay => {
-                let size = if rng.random_bool(0.5) { 1 } else { half };
-                let (small, large) = shuffled.split_at(size);
-                // Either side may be the one that cannot send.
-                let (from, to) = if rng.random_bool(0.5) {
-                    (small, large)
-                } else {
-                    (large, small)
-                };
+                let (from, to) = uneven_sides(&shuffled, rng);
                 partition(self.name(), vec![from.to_vec(), to.to_vec()], links(from, to))
             }
             Shape::Bridge => {
@@ -206,8 +182,8 @@ impl Shape {
                 partition(self.name(), shards, cut)
             }
             Shape::RandomLinks => {
-                let all = links(nodes, nodes).into_iter().filter(|(from, to)| from != to);
-                let mut cut: Vec<Link> = all.filter(|_| rng.random_bool(0.5)).collect();
+                let mut cut = all_links(nodes);
+                cut.retain(|_| rng.random_bool(0.5));
                 if cut.is_empty() {
                     cut = links(&shuffled[..1], &shuffled[1..]);
                 }
@@ -245,10 +221,27 @@ pub(crate) fn both_ways(left: &[String], right: &[String]) -> Vec<Link> {
     [links(left, right), links(right, left)].concat()
 }
 
-fn links(from: &[String], to: &[String]) -> Vec<Link> {
+/// Every link between two different nodes.
+pub(super) fn all_links(nodes: &[String]) -> Vec<Link> {
+    let mut all = links(nodes, nodes);
+    all.retain(|(from, to)| from != to);
+    all
+}
+
+pub(super) fn links(from: &[String], to: &[String]) -> Vec<Link> {
     from.iter()
         .flat_map(|a| to.iter().map(move |b| (a.clone(), b.clone())))
         .collect()
+}
+
+/// Splits off one node, or the smaller half. Either side may come first.
+fn uneven_sides<'a>(nodes: &'a [String], rng: &mut impl Rng) -> (&'a [String], &'a [String]) {
+    let size = if rng.random_bool(0.5) { 1 } else { nodes.len() / 2 };
+    let (small, large) = nodes.split_at(size);
+    match rng.random_bool(0.5) {
+        true => (small, large),
+        false => (large, small),
+    }
 }
 
 fn one_per_side(nodes: &[String]) -> Vec<Vec<String>> {

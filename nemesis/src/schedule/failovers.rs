@@ -145,8 +145,7 @@ enum SolidKind {
 }
 
 fn solid_kinds(request: &Request<'_>) -> Vec<SolidKind> {
-    let packages = request.packages.iter().filter(|package| !package.is_steady());
-    let solid = packages.filter_map(|package| match package {
+    let solid = request.phased_packages().filter_map(|package| match package {
         Package::Partition(shapes) => Some(SolidKind::Partition(solid_shapes(shapes)?)),
         Package::Process("kill", forms) => Some(SolidKind::Kill(solid_targets(forms, "kill")?)),
         Package::Process("pause", forms) => Some(SolidKind::Pause(solid_targets(forms, "pause")?)),
@@ -198,12 +197,10 @@ impl SolidKind {
                 let shape = *choose(shapes, is_at_primary, rng);
                 shape.draw(request.nodes, rng)
             }
-            SolidKind::Kill(targets) => Fault::Kill {
-                nodes: choose(targets, is_at_primary, rng).draw(request.nodes, rng),
-                power: request.kills_are_power_failures(),
-                flap: None,
-                slow_start: None,
-            },
+            SolidKind::Kill(targets) => {
+                let nodes = choose(targets, is_at_primary, rng).draw(request.nodes, rng);
+                request.kill(nodes, None)
+            }
             SolidKind::Pause(targets) => Fault::Pause {
                 nodes: choose(targets, is_at_primary, rng).draw(request.nodes, rng),
             },

@@ -147,11 +147,8 @@ impl<'a, F: Copy> Bag<'a, F> {
 /// The shapes that cut a link in a cluster of this size. Only the usual shapes are left out
 /// silently.
 fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> {
-    let possible: Vec<Shape> = shapes
-        .iter()
-        .copied()
-        .filter(|shape| shape.nodes_min() <= nodes)
-        .collect();
+    let mut possible = shapes.to_vec();
+    possible.retain(|shape| shape.nodes_min() <= nodes);
     let is_requested_by_name = !shapes.starts_with(&Shape::USUAL);
     match shapes.iter().find(|shape| shape.nodes_min() > nodes) {
         Some(shape) if is_requested_by_name || possible.is_empty() => Err(Error(format!(
@@ -169,16 +166,12 @@ fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> 
 const PARTIAL_WEIGHT: usize = 3;
 
 fn partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFault> {
-    let weighted: Vec<Shape> = shapes
-        .iter()
-        .flat_map(|shape| {
-            let weight = if shape.is_partial() { PARTIAL_WEIGHT } else { 1 };
-            std::iter::repeat_n(*shape, weight)
-        })
-        .collect();
+    let weighted = weighted(
+        shapes,
+        |shape| if shape.is_partial() { PARTIAL_WEIGHT } else { 1 },
+    );
     let mut bag = Bag::new(&weighted);
-    let mut rng = stream_of("partition", request);
-    let mut faults = phases::mixed(request, "partition", &mut rng, |rng, interval_ms| {
+    let mut faults = phases::mixed(request, "partition", |rng, interval_ms| {
         let shape = bag.draw(rng);
         // Short partitions catch messages in flight, long ones outlast timeouts. The mean is one
         // interval.
@@ -230,8 +223,7 @@ fn check_names(forms: &[ProcessForm], kind: &str, request: &Request<'_>) -> Resu
 
 fn kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
     let power = request.kills_are_power_failures();
-    let mut rng = stream_of("kill", request);
-    let mut faults = phases::mixed(request, "kill", &mut rng, |rng, interval_ms| {
+    let mut faults = phases::mixed(request, "kill", |rng, interval_ms| {
         let form = draw_weighted(forms, rng);
         let (lasts_ms, flap) = match (rng.random_range(0..10), request.loses_quorum(&form.target)) {
             // An immediate restart: recently acknowledged data must still be there.
@@ -280,11 +272,8 @@ fn isolated_kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFa
     let target = targets.min_by_key(|target| request.loses_quorum(target));
     let target = target.unwrap_or(Target::One);
     let mut rng = stream(request.seed, ISOLATED_KILLS);
-    phases::isolated(request, PhaseKind::IsolatedKill, || Fault::Kill {
-        nodes: target.draw(request.nodes, &mut rng),
-        power: request.kills_are_power_failures(),
-        flap: None,
-        slow_start: None,
+    phases::isolated(request, PhaseKind::IsolatedKill, || {
+        request.kill(target.draw(request.nodes, &mut rng), None)
     })
 }
 
@@ -336,8 +325,7 @@ pub fn directory_change(node: &str, rng: &mut impl Rng) -> Trigger {
 
 /// Terminations. As in an upgrade, most nodes start again at once.
 fn terminations(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
-    let mut rng = stream_of("terminate", request);
-    phases::mixed(request, "terminate", &mut rng, |rng, interval_ms| {
+    phases::mixed(request, "terminate", |rng, interval_ms| {
         let target = &draw_weighted(forms, rng).target;
         let lasts_ms = match (rng.random_range(0..10), request.loses_quorum(target)) {
             (0..6, _) => scaled(rng, interval_ms, 0.0, 0.2),
@@ -361,8 +349,7 @@ fn member_changes(forms: &[ProcessForm], request: &Request<'_>) -> Result<Vec<Pl
             "member needs at least 3 nodes, so that a majority remains, but there are {nodes}; raise --node-count"
         )));
     }
-    let mut rng = stream_of("member", request);
-    Ok(phases::mixed(request, "member", &mut rng, |rng, interval_ms| {
+    Ok(phases::mixed(request, "member", |rng, interval_ms| {
         let target = &draw_weighted(forms, rng).target;
         let lasts_ms = match rng.random_range(0..10) {
             0..4 => scaled(rng, interval_ms, 0.2, 1.0),
@@ -376,8 +363,7 @@ fn member_changes(forms: &[ProcessForm], request: &Request<'_>) -> Result<Vec<Pl
 
 /// Pauses. Short ones interrupt a node within an action; long ones let the others go on without it.
 fn pauses(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
-    let mut rng = stream_of("pause", request);
-    phases::mixed(request, "pause", &mut rng, |rng, interval_ms| {
+    phases::mixed(request, "pause", |rng, interval_ms| {
         let target = &draw_weighted(forms, rng).target;
         let lasts_ms = match (rng.random_range(0..10), request.loses_quorum(target)) {
             (0..6, _) => log_uniform(rng, (5.0, 120.0)),
@@ -394,10 +380,9 @@ fn pauses(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
 /// interrupt an operation; long ones, and most absences after a kill, outlast what the system grants a
 /// silent client.
 fn from_forms(forms: &[Form], kind: &str, request: &Request<'_>) -> Vec<PlannedFault> {
-    let mut rng = stream_of(kind, request);
     let mut bag = Bag::new(forms);
     let is_of_clients = kind.starts_with("client");
-    phases::mixed(request, kind, &mut rng, |rng, interval_ms| {
+    phases::mixed(request, kind, |rng, interval_ms| {
         let form = bag.draw(rng);
         let (min, max) = match (rng.random_range(0..10), is_of_clients) {
             (0..4, false) => (0.2, 0.8),
@@ -415,10 +400,7 @@ fn from_forms(forms: &[Form], kind: &str, request: &Request<'_>) -> Vec<PlannedF
 /// Constant, mild packet faults on all links under all other faults. They vary the order in which
 /// nodes receive messages.
 fn background_noise(request: &Request<'_>, forms: &[Form]) -> Vec<PlannedFault> {
-    let weighted: Vec<&Form> = forms
-        .iter()
-        .flat_map(|form| std::iter::repeat_n(form, packet::noise_weight(form)))
-        .collect();
+    let weighted = weighted(forms, packet::noise_weight);
     if weighted.is_empty() || request.nodes.len() < 2 || request.interval.is_distribution() {
         return Vec::new();
     }
@@ -429,6 +411,12 @@ fn background_noise(request: &Request<'_>, forms: &[Form]) -> Vec<PlannedFault> 
         let fault = packet::draw_noise(form, request.nodes, rng);
         (lasts_ms.max(SHORTEST_MS), fault)
     })
+}
+
+/// Each form as many times as its weight says.
+fn weighted<F: Copy>(forms: &[F], weight: impl Fn(&F) -> usize) -> Vec<F> {
+    let copies = |form: &F| std::iter::repeat_n(*form, weight(form));
+    forms.iter().flat_map(copies).collect()
 }
 
 fn draw_weighted<'a>(forms: &'a [ProcessForm], rng: &mut impl Rng) -> &'a ProcessForm {

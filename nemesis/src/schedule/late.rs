@@ -24,7 +24,7 @@
 use super::phases::{self, PhaseKind};
 use super::{PlannedFault, Request, Trigger};
 use crate::Package;
-use crate::package::packet;
+use crate::package::packet::{self, on_links};
 use crate::random::{log_uniform, stream};
 use crate::role::{OTHERS, PRIMARY};
 use cluster::network::CLIENT;
@@ -146,7 +146,7 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
         PlannedFault {
             about: "messages to the primary are on their way".to_owned(),
             // Packets that are delayed when this ends are kept, too.
-            ..PlannedFault::new(start_ms, paused_ms, packets(vec![to_primary.clone()], slow))
+            ..PlannedFault::new(start_ms, paused_ms, on_links(vec![to_primary.clone()], slow))
         },
         PlannedFault {
             about: "they arrive when another node leads".to_owned(),
@@ -154,7 +154,7 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
             ..PlannedFault::new(
                 kept_ms,
                 back_ms + asked_ms,
-                packets(
+                on_links(
                     vec![to_primary, link(PRIMARY, OTHERS)],
                     PacketEffect::Late { apart_ms },
                 ),
@@ -166,7 +166,7 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
         faults.push(PlannedFault {
             about: "the primary has no requests when it is paused".to_owned(),
             until: until(works_ms),
-            ..PlannedFault::new(reset_ms, back_ms, packets(vec![link(CLIENT, PRIMARY)], reset))
+            ..PlannedFault::new(reset_ms, back_ms, on_links(vec![link(CLIENT, PRIMARY)], reset))
         });
         let nodes = vec![PRIMARY.to_owned()];
         faults.push(PlannedFault {
@@ -180,14 +180,6 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
 
 fn link(from: &str, to: &str) -> Link {
     (from.to_owned(), to.to_owned())
-}
-
-fn packets(links: Vec<Link>, effect: PacketEffect) -> Fault {
-    Fault::Packet {
-        links,
-        effect,
-        matching: None,
-    }
 }
 
 #[cfg(test)]

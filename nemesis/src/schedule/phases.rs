@@ -7,7 +7,9 @@
 //! `generator` decides what the faults are; `rotation` has the faults of quorum rotations, and
 //! `failovers` the phases of systems with a primary.
 
+use super::generator::stream_of;
 use super::{PlannedFault, Request, failovers, rotation};
+use crate::Package;
 use crate::random::{scaled, stream};
 use history::Fault;
 use history::fault::KINDS;
@@ -46,7 +48,6 @@ const FAULT_EVERY_S: u64 = 6;
 pub fn mixed(
     request: &Request<'_>,
     kind: &str,
-    rng: &mut ChaCha8Rng,
     draw: impl FnMut(&mut ChaCha8Rng, u64) -> (u64, Fault),
 ) -> Vec<PlannedFault> {
     let gap = match kind {
@@ -54,7 +55,7 @@ pub fn mixed(
         "member" => GAP_MEMBER,
         _ => GAP,
     };
-    let planned = sequence(request, kind, gap, rng, draw);
+    let planned = sequence(request, kind, gap, &mut stream_of(kind, request), draw);
     if request.interval.is_distribution() {
         return planned;
     }
@@ -150,20 +151,14 @@ struct Window {
 impl Windows {
     fn new(kind: &str, request: &Request<'_>) -> Windows {
         let limit_ms = request.time_limit.as_millis() as u64;
-        let index = KINDS
-            .iter()
-            .position(|known| *known == kind)
-            .unwrap_or(KINDS.len());
+        let index = KINDS.iter().take_while(|known| **known != kind).count();
         let mut lengths = stream(request.seed, STREAM_WINDOWS);
         let mut states = stream(request.seed, STREAM_WINDOWS + 1 + index as u64);
         let mut windows = Vec::new();
         let mut end_ms = 0;
         // Upgrades go on beside all other faults, and leave them as they are.
-        let others = request
-            .packages
-            .iter()
-            .filter(|package| package.kind() != "upgrade");
-        let has_several = others.count() > 1;
+        let is_other = |package: &&Package| package.kind() != "upgrade";
+        let has_several = request.packages.iter().filter(is_other).count() > 1;
         while has_several && end_ms <= limit_ms {
             end_ms += lengths.random_range(WINDOW_MS.0..WINDOW_MS.1);
             let is_off = states.random_bool(OFF);
@@ -181,15 +176,12 @@ impl Windows {
 /// A phase that is reserved for certain faults. The time between these phases is mixed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Phase {
-    /// Start in milliseconds.
     pub start_ms: u64,
-    /// End in milliseconds.
     pub end_ms: u64,
     kind: PhaseKind,
 }
 
 impl Phase {
-    /// A phase with its times in milliseconds.
     pub fn new(start_ms: u64, end_ms: u64, kind: PhaseKind) -> Phase {
         Phase {
             start_ms,
@@ -246,10 +238,8 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
     }
     let mut rng = stream(request.seed, STREAM_PHASES);
     let limit_ms = request.time_limit.as_millis() as u64;
-    // Steady faults have times of their own.
-    let packages = || request.packages.iter().filter(|package| !package.is_steady());
-    let kills = packages().any(|package| package.kind() == "kill");
-    let partitions = packages().any(|package| package.kind() == "partition");
+    let has = |kind: &str| request.phased_packages().any(|package| package.kind() == kind);
+    let (kills, partitions) = (has("kill"), has("partition"));
     let is_dense = request.interval.mean().as_millis() as u64 <= INTERVAL_MS_MAX;
     // An isolated fault shows how the other nodes work.
     if request.is_single_node() || !is_dense || request.interval.is_distribution() || !(kills || partitions) {
@@ -285,11 +275,6 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
     }
 }
 
-/// The quorum rotations of a run.
-pub fn rotations(request: &Request<'_>) -> Vec<Phase> {
-    reserved(request, PhaseKind::QuorumRotation)
-}
-
 /// The reserved phases of this kind.
 pub fn reserved(request: &Request<'_>, kind: PhaseKind) -> Vec<Phase> {
     let mut phases = phases(request);
@@ -315,11 +300,9 @@ pub fn isolated(
     mut draw: impl FnMut() -> Fault,
 ) -> Vec<PlannedFault> {
     let mut planned = Vec::new();
-    for phase in phases(request) {
-        if phase.kind == kind {
-            let (start_ms, end_ms) = (phase.start_ms + SHORTEST_MS, phase.end_ms - SHORTEST_MS);
-            planned.push(PlannedFault::new(start_ms, end_ms, draw()));
-        }
+    for phase in reserved(request, kind) {
+        let (start_ms, end_ms) = (phase.start_ms + SHORTEST_MS, phase.end_ms - SHORTEST_MS);
+        planned.push(PlannedFault::new(start_ms, end_ms, draw()));
     }
     planned
 }

@@ -5,7 +5,7 @@
 //! larger intersections another node nearly always remembers.
 
 use super::generator::{DOWN_MS, directory_change};
-use super::phases::{self, Phase};
+use super::phases::{self, Phase, PhaseKind};
 use super::{PlannedFault, Request};
 use crate::package::shape::{both_ways, partition};
 use crate::random::{log_uniform, stream};
@@ -30,7 +30,7 @@ enum Pattern {
 
 /// The patterns that the requested faults allow.
 fn patterns(request: &Request<'_>) -> Vec<Pattern> {
-    let packages = || request.packages.iter().filter(|package| !package.is_steady());
+    let packages = || request.phased_packages();
     let partitions = |wanted: Shape| {
         packages().any(|package| matches!(package, Package::Partition(shapes) if shapes.contains(&wanted)))
     };
@@ -67,7 +67,7 @@ pub fn faults(request: &Request<'_>) -> Vec<PlannedFault> {
     let mut rng = stream(request.seed, STREAM);
     let patterns = patterns(request);
     let mut faults = Vec::new();
-    for phase in phases::rotations(request) {
+    for phase in phases::reserved(request, PhaseKind::QuorumRotation) {
         if let Some(pattern) = patterns.choose(&mut rng) {
             faults.extend(rotation(*pattern, &phase, request, &mut rng));
         }
@@ -134,12 +134,7 @@ impl Rotation<'_> {
     fn kill(&self, nodes: &[String], flap: Option<Flap>) -> Fault {
         let mut nodes = nodes.to_vec();
         nodes.sort();
-        Fault::Kill {
-            nodes,
-            power: self.request.kills_are_power_failures(),
-            flap,
-            slow_start: None,
-        }
+        self.request.kill(nodes, flap)
     }
 
     /// A partition of one side from the other nodes.
@@ -274,7 +269,7 @@ mod tests {
             for seed in 0..40 {
                 with_request(nemesis, count, seed, |request| {
                     let all = faults(request);
-                    let phases = phases::rotations(request);
+                    let phases = phases::reserved(request, PhaseKind::QuorumRotation);
                     assert!(
                         phases.len() >= 5,
                         "seed {seed}: {} rotations in a minute",
@@ -311,7 +306,7 @@ mod tests {
             with_request("partition,kill,pause,packet", 5, seed, |request| {
                 let own = faults(request);
                 let all = crate::Schedule::generate(request).unwrap().faults;
-                let phases = phases::rotations(request);
+                let phases = phases::reserved(request, PhaseKind::QuorumRotation);
                 let is_own = |planned: &PlannedFault| {
                     own.iter()
                         .any(|own| (own.start_ms, &own.fault) == (planned.start_ms, &planned.fault))
@@ -341,7 +336,7 @@ mod tests {
         ] {
             with_request(nemesis, count, 1, |request| {
                 assert_eq!(faults(request), [], "{nemesis} of {count}");
-                assert_eq!(phases::rotations(request), []);
+                assert_eq!(phases::reserved(request, PhaseKind::QuorumRotation), []);
             });
         }
     }
