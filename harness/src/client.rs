@@ -7,11 +7,12 @@
 //!
 //! Read next: `http`, `resp`, `sql`, `messages` and `program` for the protocols; `lock` and `job` for
 //! clients that hold locks; `recorded` for results in the history, and `steps` for those of transactions;
-//! `subscription` for streams of events; `usage` for connections with more answers than requests; `switch` for faults of clients;
-//! `update_gate` for faults that wait for updates; `backlog` for messages on their way; `exchange` for
-//! recording what went over the wire.
+//! `subscription` for streams of events; `deadline` for time limits; `usage` for connections with more
+//! answers than requests; `switch` for faults of clients; `update_gate` for faults that wait for updates;
+//! `backlog` for messages on their way; `exchange` for recording what went over the wire.
 
 mod backlog;
+mod deadline;
 mod earlier_runs;
 mod exchange;
 mod http;
@@ -32,10 +33,10 @@ pub use backlog::Backlog;
 pub use earlier_runs::KeyShift;
 pub use exchange::Exchange;
 pub use job::Resources;
-pub use subscription::{Ended, SubscriberProgram, Subscription, SubscriptionSource};
+pub use sql::sql_script;
+pub use subscription::{Ended, Subscription, SubscriptionSource};
 pub use switch::ClientSwitches;
 
-use crate::child;
 use crate::recorder::Recorder;
 use crate::workload::{Argument, PlannedOperation, is_update};
 use anyhow::{Context, Result};
@@ -46,10 +47,10 @@ use exchange::Tap;
 use futures_util::FutureExt;
 use history::EventType;
 use http::HttpConnection;
-use job::Job;
 use lock::HeldLock;
 use messages::MessageConnection;
-use program::{ClientProgramSpec, ProgramConnection};
+pub use program::ClientProgram;
+use program::ProgramConnection;
 use resp::RespConnection;
 use serde_json::{Value, json};
 use sql::SqlConnection;
@@ -69,14 +70,12 @@ static LAST_REQUEST: AtomicU64 = AtomicU64::new(0);
 
 /// A client of one node.
 pub struct Client {
+    spec: ClientSpec,
     node: String,
     ip: String,
     process: u64,
-    clients: u64,
     connection: Connection,
     tap: Tap,
-    operations: Arc<Operations>,
-    recorder: Arc<Recorder>,
     /// The last value that this client saw of each key, for compare-and-set.
     last_values: HashMap<u64, Value>,
     /// The lock that this client holds, or may hold.
@@ -88,12 +87,8 @@ pub struct Client {
     switch: Arc<ClientSwitch>,
     /// How often the client had lost everything when it began its last operation.
     ends: u64,
-    backlog: Arc<Backlog>,
-    resources: Option<Arc<Resources>>,
-    model: Option<Model>,
-    keys: KeyShift,
-    /// The job that it does, or the last one.
-    job: Job,
+    /// Whether its job, or the last one, has added its one. This remains known if the client is killed.
+    has_job_written: bool,
 }
 
 /// A planned operation with its actual function, key and argument.
@@ -155,11 +150,20 @@ impl Outcome {
         }
     }
 
-    fn error(kind: EventType, reason: String) -> Outcome {
+    /// The operation has certainly had no effect.
+    fn failed(reason: impl ToString) -> Outcome {
         Outcome {
-            kind,
-            error: Some(reason),
+            kind: EventType::Fail,
+            error: Some(reason.to_string()),
             ..Outcome::done(None)
+        }
+    }
+
+    /// The operation may have had an effect, or may still have one.
+    fn unknown(reason: impl ToString) -> Outcome {
+        Outcome {
+            kind: EventType::Info,
+            ..Outcome::failed(reason)
         }
     }
 }
@@ -189,6 +193,7 @@ impl From<Completion> for Outcome {
 }
 
 /// Options that all clients of a run share.
+#[derive(Clone)]
 pub struct ClientSpec {
     /// The workload's functions in the system's protocol.
     pub operations: Arc<Operations>,
@@ -232,34 +237,17 @@ impl Client {
             Operations::Resp(_) => Connection::Resp(RespConnection::new(spec.timeout)),
             Operations::Sql(..) => Connection::Sql(SqlConnection::new(spec.timeout)),
             Operations::Program(command) => {
-                let harness = child::program()?;
-                let mut argv = command.argv(&spec.descriptor_dir, &harness.display().to_string());
-                // The program runs in another directory, so a relative path has to become absolute.
-                if argv[0].contains('/') {
-                    argv[0] = std::path::absolute(&argv[0])?.display().to_string();
-                }
-                let program = ClientProgramSpec {
-                    argv,
-                    dir: spec.dir.clone(),
-                    epoch: spec.recorder.epoch(),
-                    number,
-                    node: node.to_owned(),
-                    ip: ip.to_owned(),
-                    workload: spec.workload.clone(),
-                    deadline: spec.timeout,
-                };
-                Connection::Program(Box::new(ProgramConnection::new(program, Arc::clone(&switch))))
+                let program = ClientProgram::new(command, spec)?;
+                Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&switch))))
             }
         };
         Ok(Client {
+            spec: spec.clone(),
             node: node.to_owned(),
             ip: ip.to_owned(),
             process: number,
-            clients: spec.clients,
             connection,
             tap: Tap::new(spec.keeps_exchanges),
-            operations: Arc::clone(&spec.operations),
-            recorder: Arc::clone(&spec.recorder),
             last_values: HashMap::new(),
             held_lock: None,
             owners: 0,
@@ -267,11 +255,7 @@ impl Client {
             last_was_update: false,
             switch,
             ends: 0,
-            backlog: Arc::clone(&spec.backlog),
-            resources: spec.resources.clone(),
-            model: spec.model,
-            keys: spec.keys,
-            job: Job::default(),
+            has_job_written: false,
         })
     }
 
@@ -326,14 +310,14 @@ impl Client {
     /// Records that answers since some time may belong to earlier requests.
     fn note_wrong_answers(&mut self) {
         let since = match &mut self.connection {
-            Connection::Http(connection) => connection.take_wrong_since(),
-            Connection::Resp(connection) => connection.take_wrong_since(),
-            Connection::Sql(connection) => connection.take_wrong_since(),
+            Connection::Http(connection) => connection.wrong_since.take(),
+            Connection::Resp(connection) => connection.wrong_since.take(),
+            Connection::Sql(connection) => connection.wrong_since.take(),
             // Their answers name the request.
             Connection::Program(_) | Connection::Messages(_) => None,
         };
         if let Some(since) = since {
-            self.recorder.note_wrong_answers(self.number(), since);
+            self.spec.recorder.note_wrong_answers(self.number(), since);
         }
     }
 
@@ -342,13 +326,9 @@ impl Client {
         let Connection::Program(program) = &mut self.connection else {
             return Ok(());
         };
-        program.open().await.with_context(|| {
-            format!(
-                "cannot start the client program of client {} for {}",
-                self.process % self.clients,
-                self.node
-            )
-        })
+        let (number, node) = (self.switch.number, &self.node);
+        let context = || format!("cannot start the client program of client {number} for {node}");
+        program.open().await.with_context(context)
     }
 
     /// Whether the last operation succeeded with an empty result.
@@ -385,7 +365,7 @@ impl Client {
             self.ends = ends;
             self.held_lock = None;
             self.last_values.clear();
-            self.process += self.clients;
+            self.process += self.spec.clients;
         }
         opened
     }
@@ -394,21 +374,19 @@ impl Client {
         self.last_was_update = request.is_update();
         let Request { f, key, ref argument } = request;
         self.begin_lock(&request);
-        self.backlog.begin(f, key, argument);
-        let mut pending = self.recorder.invoke(self.process, f, key, argument, &self.node);
+        self.spec.backlog.begin(f, key, argument);
+        let recorder = &self.spec.recorder;
+        let mut pending = recorder.invoke(self.process, f, key, argument, &self.node);
         let outcome = match opened {
             Ok(()) => self.send_unless_killed(f, key, argument).await,
             // Nothing was sent.
-            Err(error) => Outcome::error(
-                EventType::Fail,
-                results::text::visible(&format!("{error:#}"), 300),
-            ),
+            Err(error) => Outcome::failed(results::text::visible(&format!("{error:#}"), 300)),
         };
         let outcome = match f {
             "txn" => steps::checked(argument, outcome),
             _ => outcome,
         };
-        let outcome = recorded::recorded(self.model, f, argument, outcome);
+        let outcome = recorded::recorded(self.spec.model, f, argument, outcome);
         self.complete_lock(f, &outcome);
         pending.is_redelivery = outcome.is_redelivery;
         pending.revision = outcome.revision;
@@ -418,13 +396,13 @@ impl Client {
         let value = value.unwrap_or_default();
         self.last_result_is_empty = kind == EventType::Ok && is_empty_result(&value);
         let message = if f == "enqueue" { argument } else { &value };
-        self.backlog.complete(f, key, kind, message);
-        if kind == EventType::Ok && self.operations.has("cas") {
+        self.spec.backlog.complete(f, key, kind, message);
+        if kind == EventType::Ok && self.spec.operations.has("cas") {
             self.remember_value(f, key, &value);
         }
-        self.recorder.complete(pending, kind, value, error);
+        self.spec.recorder.complete(pending, kind, value, error);
         if kind == EventType::Info {
-            self.process += self.clients;
+            self.process += self.spec.clients;
         }
         kind
     }
@@ -433,7 +411,7 @@ impl Client {
     /// on; one that is killed never does.
     async fn send_unless_killed(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
         let (switch, ends) = (Arc::clone(&self.switch), self.ends);
-        let resources = self.resources.clone();
+        let resources = self.spec.resources.clone();
         let answered = async {
             let outcome = match &resources {
                 Some(resources) => self.work(resources, f, key).await,
@@ -448,23 +426,25 @@ impl Client {
         };
         match outcome {
             Some(outcome) => outcome,
-            None if resources.is_some() => self.job.after_kill(),
-            None => Outcome::error(EventType::Info, "the client was killed".to_owned()),
+            None if resources.is_some() => self.killed_job(),
+            None => Outcome::unknown("the client was killed"),
         }
     }
 
     async fn send(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
-        let (key, argument) = (self.keys.key(key), &*self.keys.argument(argument));
+        let keys = self.spec.keys;
+        let (key, argument) = (keys.key(key), &*keys.argument(argument));
         let variables = RequestVariables {
             node: &self.node,
             ip: &self.ip,
             key: &key.to_string(),
             value: argument,
             client: self.process,
-            request: self.keys.key(LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1),
+            request: keys.key(LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1),
         };
         let tap = &mut self.tap;
-        let mut outcome = match (&mut self.connection, &*self.operations) {
+        // An error is the outcome of a request without an answer.
+        let answered = match (&mut self.connection, &*self.spec.operations) {
             (Connection::Http(connection), Operations::Http(operations)) => {
                 connection.send(&operations[f], &variables, tap).await
             }
@@ -475,18 +455,19 @@ impl Client {
                 connection.send(database, &operations[f], &variables, tap).await
             }
             (Connection::Messages(connection), Operations::Maelstrom(workload)) => {
-                connection.send(*workload, f, &variables).await
+                Ok(connection.send(*workload, f, &variables).await)
             }
             (Connection::Program(connection), _) => {
-                let phase = self.recorder.phase();
-                connection.send(phase, (f, key, argument), tap).await
+                let phase = self.spec.recorder.phase();
+                Ok(connection.send(phase, (f, key, argument), tap).await)
             }
             (Connection::Http(_) | Connection::Resp(_) | Connection::Sql(_) | Connection::Messages(_), _) => {
                 unreachable!("the connection was created for these operations")
             }
         };
         self.note_wrong_answers();
-        outcome.value = outcome.value.map(|value| self.keys.result(value));
+        let (Ok(mut outcome) | Err(mut outcome)) = answered;
+        outcome.value = outcome.value.map(|value| keys.result(value));
         outcome
     }
 
@@ -499,7 +480,7 @@ impl Client {
             Argument::Fixed(value) => request(f, value.clone()),
             Argument::Replace(new) => Request::replace(f, key, new, self.last_values.get(&key)),
             Argument::Revision { is_deletion } => {
-                request(f, self.recorder.latest_revision(*is_deletion).into())
+                request(f, self.spec.recorder.latest_revision(*is_deletion).into())
             }
             Argument::Owner => match &self.held_lock {
                 Some(lock) => lock.release(),

@@ -50,33 +50,17 @@ impl Tap {
         self.exchange.as_ref()
     }
 
-    pub fn set_address(&mut self, address: impl FnOnce() -> Option<String>) {
+    /// Fills in a part of the exchange, if it is recorded.
+    pub fn record(&mut self, fill: impl FnOnce(&mut Exchange)) {
         if let Some(exchange) = &mut self.exchange {
-            exchange.address = address();
-        }
-    }
-
-    pub fn set_sent(&mut self, bytes: impl FnOnce() -> Vec<u8>) {
-        if let Some(exchange) = &mut self.exchange {
-            exchange.sent = bytes();
-        }
-    }
-
-    pub fn add_received(&mut self, bytes: impl FnOnce() -> Vec<u8>) {
-        if let Some(exchange) = &mut self.exchange {
-            exchange.received.extend(bytes());
+            fill(exchange);
         }
     }
 
     /// Adds the bytes that inspectors have seen to the response.
     pub fn add_inspected(&mut self) {
-        let inspected = Arc::clone(&self.inspected);
-        self.add_received(|| std::mem::take(&mut *lock(&inspected)));
-    }
-
-    pub fn set_rule(&mut self, rule: impl FnOnce() -> Option<String>) {
         if let Some(exchange) = &mut self.exchange {
-            exchange.rule = rule();
+            exchange.received.append(&mut lock(&self.inspected));
         }
     }
 

@@ -4,10 +4,10 @@
 //! client has one connection for each address, and looks at what is left of it at its end.
 
 use super::Outcome;
+use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{self, Tap};
 use super::usage::Usage;
 use cluster::system::{HttpOperation, HttpRequest, RequestVariables};
-use history::EventType;
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
@@ -32,7 +32,8 @@ pub(super) struct HttpConnection {
     timeout: Duration,
     /// Connections that can be used again, by host and port. Functions may have different ports.
     idle: HashMap<String, OpenConnection>,
-    wrong_since: Option<std::time::Instant>,
+    /// Time since which answers may belong to earlier requests, because there was an extra one.
+    pub wrong_since: Option<std::time::Instant>,
 }
 
 pub(super) struct OpenConnection {
@@ -51,15 +52,9 @@ impl HttpConnection {
         }
     }
 
-    /// Time since which answers may belong to earlier requests, because there was an extra one.
-    pub fn take_wrong_since(&mut self) -> Option<std::time::Instant> {
-        self.wrong_since.take()
-    }
-
     /// Closes all connections, after waiting this long for extra answers.
     pub async fn close(&mut self, wait: Duration) {
-        let idle: Vec<OpenConnection> = self.idle.drain().map(|(_, open)| open).collect();
-        for open in idle {
+        for open in std::mem::take(&mut self.idle).into_values() {
             self.end(open, wait).await;
         }
     }
@@ -69,27 +64,20 @@ impl HttpConnection {
         operation: &HttpOperation,
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
-    ) -> Outcome {
-        match self.exchange(&operation.request(variables), tap).await {
-            Ok((status, body)) => {
-                tap.set_rule(|| operation.matching_rule(status, &body));
-                operation
-                    .judge_with_argument(status, &body, variables.value)
-                    .into()
-            }
-            Err(outcome) => outcome,
-        }
+    ) -> Result<Outcome, Outcome> {
+        let (status, body) = self.exchange(&operation.request(variables), tap).await?;
+        tap.record(|it| it.rule = operation.matching_rule(status, &body));
+        Ok(operation
+            .judge_with_argument(status, &body, variables.value)
+            .into())
     }
 
     /// Returns the status and the body of the response, or the outcome if there is none.
     async fn exchange(&mut self, request: &HttpRequest, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
-        let deadline = Instant::now() + self.timeout;
-        // The connection must open in half of the time. This separates a failed connection (no
-        // effect) from a lost request (outcome unknown).
-        let connect_deadline = deadline - self.timeout / 2;
+        let (connect_deadline, deadline) = deadlines(self.timeout);
         let address = exchange::address(request).unwrap_or_default();
-        tap.set_address(|| Some(address.clone()));
-        tap.set_sent(|| exchange::format_request(request));
+        tap.record(|it| it.address = Some(address.clone()));
+        tap.record(|it| it.sent = exchange::format_request(request));
         let request = build(request).map_err(|error| unknown(&error))?;
         let mut open = match self.reuse(&address, connect_deadline).await {
             Some(open) => open,
@@ -113,8 +101,7 @@ impl HttpConnection {
             };
             read(response, tap).await
         };
-        let answer = timeout_at(deadline, exchange).await;
-        let answer = answer.map_err(|_| Outcome::error(EventType::Info, "timed out".to_owned()))??;
+        let answer = answered_by(deadline, exchange).await??;
         self.idle.insert(address, open);
         Ok(answer)
     }
@@ -156,12 +143,7 @@ pub(super) async fn connect(address: &str, deadline: Instant) -> Result<OpenConn
             .await
             .map_err(io::Error::other)
     };
-    // Without a connection, no byte of the request has left, so it cannot have had an effect.
-    let failed = |reason: String| Outcome::error(EventType::Fail, reason);
-    let (requests, mut connection) = timeout_at(deadline, connecting)
-        .await
-        .map_err(|_| failed("timed out while connecting".to_owned()))?
-        .map_err(|error| failed(error.to_string()))?;
+    let (requests, mut connection) = connected_by(deadline, connecting).await?;
     let exchange = tokio::spawn(async move {
         // The client sees the same error, in its request or as a closed connection.
         let _ = poll_fn(|context| connection.poll_without_shutdown(context)).await;
@@ -199,7 +181,7 @@ pub(super) fn build(request: &HttpRequest) -> Result<Request<Full<Bytes>>, hyper
 }
 
 async fn read(response: Response<Incoming>, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
-    tap.add_received(|| exchange::format_head(&response));
+    tap.record(|it| it.received.extend(exchange::format_head(&response)));
     let (head, mut rest) = response.into_parts();
     let mut body = Vec::new();
     while let Some(frame) = rest.frame().await {
@@ -207,10 +189,10 @@ async fn read(response: Response<Incoming>, tap: &mut Tap) -> Result<(u16, Vec<u
         let Ok(chunk) = frame.into_data() else { continue };
         if body.len() + chunk.len() > BODY_BYTES_MAX {
             let reason = format!("the response is longer than {BODY_BYTES_MAX} bytes");
-            return Err(Outcome::error(EventType::Info, reason));
+            return Err(Outcome::unknown(reason));
         }
         body.extend_from_slice(&chunk);
-        tap.add_received(|| chunk.to_vec());
+        tap.record(|it| it.received.extend_from_slice(&chunk));
     }
     Ok((head.status.as_u16(), body))
 }
@@ -229,12 +211,13 @@ fn unknown(error: &dyn std::error::Error) -> Outcome {
     while let Some(inner) = cause.source() {
         cause = inner;
     }
-    Outcome::error(EventType::Info, cause.to_string())
+    Outcome::unknown(cause)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use history::EventType;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
@@ -275,7 +258,7 @@ mod tests {
                 Ok((_, body)) => String::from_utf8(body).unwrap(),
                 Err(outcome) => outcome.error.unwrap(),
             };
-            bodies.push((body, client.take_wrong_since().is_some()));
+            bodies.push((body, client.wrong_since.take().is_some()));
         }
         server.abort();
         bodies

@@ -60,34 +60,22 @@ impl Resources {
     }
 }
 
-/// The progress of a job, which remains known if the client is killed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct Job {
-    /// Whether the job has added its one.
-    pub has_written: bool,
-}
-
-impl Job {
+impl Client {
     /// The outcome of a job whose client was killed. It is known, because the harness has the
     /// number.
-    pub fn after_kill(self) -> Outcome {
-        match self.has_written {
+    pub(super) fn killed_job(&self) -> Outcome {
+        match self.has_job_written {
             true => Outcome::done(None),
-            false => Outcome::error(
-                EventType::Fail,
-                "the client was killed before it wrote".to_owned(),
-            ),
+            false => Outcome::failed("the client was killed before it wrote"),
         }
     }
-}
 
-impl Client {
     /// Reads a shared number, or does a job.
     pub(super) async fn work(&mut self, resources: &Resources, f: &str, key: u64) -> Outcome {
-        self.job = Job::default();
+        self.has_job_written = false;
         if f == "read" {
             let number = resources.access(key, None, None);
-            return number.map_or_else(refused, |number| Outcome::done(Some(json!(number))));
+            return number.map_or_else(Outcome::failed, |number| Outcome::done(Some(json!(number))));
         }
         let owner = self.new_owner();
         let acquired = self.send("acquire", key, &owner).await;
@@ -97,14 +85,14 @@ impl Client {
             EventType::Info | EventType::Invoke => {
                 self.give_back(key, &owner).await;
                 let reason = acquired.error.unwrap_or_default();
-                return refused(format!("nothing written, acquire has no known outcome: {reason}"));
+                return Outcome::failed(format!("nothing written, acquire has no known outcome: {reason}"));
             }
         }
         self.switch.hold(self.process);
         let result = self.add_one(resources, key, acquired.value.as_ref()).await;
         self.switch.release();
         self.give_back(key, &owner).await;
-        result.map_or_else(refused, |()| Outcome::done(None))
+        result.map_or_else(Outcome::failed, |()| Outcome::done(None))
     }
 
     /// Reads a number, works for a while, and writes the number one higher.
@@ -123,7 +111,7 @@ impl Client {
         let number = resources.access(key, token, None)?;
         self.switch.sleep(resources.work).await;
         resources.access(key, token, Some(number + 1))?;
-        self.job.has_written = true;
+        self.has_job_written = true;
         Ok(())
     }
 
@@ -139,10 +127,6 @@ impl Client {
             }
         }
     }
-}
-
-fn refused(reason: String) -> Outcome {
-    Outcome::error(EventType::Fail, reason)
 }
 
 #[cfg(test)]

@@ -55,8 +55,7 @@ impl Client {
     /// An owner name that was not used before.
     pub(super) fn new_owner(&mut self) -> Value {
         self.owners += 1;
-        let client = self.process % self.clients;
-        json!(format!("{client}-{}", self.owners))
+        json!(format!("{}-{}", self.number(), self.owners))
     }
 
     pub(super) fn begin_lock(&mut self, request: &Request) {

@@ -57,8 +57,8 @@ impl MessageConnection {
             let response = self.exchange(variables.node, body).await?;
             let kind = response.get("type").and_then(Value::as_str);
             if kind != Some("commit_offsets_ok") {
-                let reason = "the response to commit_offsets is not commit_offsets_ok".to_owned();
-                return Err(Outcome::error(EventType::Info, reason));
+                let reason = "the response to commit_offsets is not commit_offsets_ok";
+                return Err(Outcome::unknown(reason));
             }
         }
         Ok(completion.into())
@@ -67,6 +67,6 @@ impl MessageConnection {
     async fn exchange(&self, node: &str, body: Map<String, Value>) -> Result<Map<String, Value>, Outcome> {
         let response = self.asking.ask(node, body, self.timeout).await;
         // The request may still arrive after the timeout.
-        response.map_err(|_| Outcome::error(EventType::Info, "timed out".to_owned()))
+        response.map_err(|_| Outcome::unknown("timed out"))
     }
 }

@@ -5,21 +5,22 @@
 //! JSON, a wrong id, a line that is too long, an exit) the outcome is unknown. The program is then
 //! killed, and started again before the next operation.
 
-use super::Outcome;
 use super::exchange::Tap;
 use super::switch::ClientSwitch;
+use super::{ClientSpec, Outcome};
+use crate::child;
 use anyhow::{Result, anyhow, bail};
 use cluster::json;
 use cluster::process::{LineError, OutputState, Program, ProgramSpec, describe_status};
-use cluster::system::{Completion, CompletionKind};
-use history::{EventType, Phase};
+use cluster::system::{ClientCommand, Completion, CompletionKind};
+use history::Phase;
 use results::text::visible;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use serde_json::{Value, json};
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 const PROTOCOL: u32 = 1;
 /// Time limit from the start of a program to its first line. Interpreters are slow on a busy
@@ -34,28 +35,47 @@ const ID_MAX: u64 = 1 << 53;
 /// Length limit of a program's output in messages, in characters.
 const EXCERPT_CHARS_MAX: usize = 200;
 
-/// What a client program needs to start.
-#[derive(Debug, Clone)]
-pub(super) struct ClientProgramSpec {
-    pub argv: Vec<String>,
-    /// Working directory, which also has the log.
-    pub dir: PathBuf,
-    /// Zero of the run's clock.
-    pub epoch: Instant,
-    /// Number of the client, from 0.
-    pub number: u64,
-    pub node: String,
-    /// Address of its node.
-    pub ip: String,
-    /// Name of the workload in the descriptor.
-    pub workload: String,
-    /// Time limit of an operation.
-    pub deadline: Duration,
+/// A client program, ready to be started by any client of a run.
+#[derive(Clone)]
+pub struct ClientProgram {
+    pub command: ClientCommand,
+    argv: Vec<String>,
+    pub(super) spec: ClientSpec,
+}
+
+impl ClientProgram {
+    /// Fills in the variables of a command.
+    pub fn new(command: &ClientCommand, spec: &ClientSpec) -> Result<ClientProgram> {
+        let harness = child::program()?;
+        let mut argv = command.argv(&spec.descriptor_dir, &harness.display().to_string());
+        // The program runs in another directory, so a relative path has to become absolute.
+        if argv[0].contains('/') {
+            argv[0] = std::path::absolute(&argv[0])?.display().to_string();
+        }
+        Ok(ClientProgram {
+            command: command.clone(),
+            argv,
+            spec: spec.clone(),
+        })
+    }
+
+    /// The connection of the client with this switch to a node. It does not start the program yet.
+    pub(super) fn connection(self, node: &str, ip: &str, switch: Arc<ClientSwitch>) -> ProgramConnection {
+        ProgramConnection {
+            program: self,
+            node: node.to_owned(),
+            ip: ip.to_owned(),
+            running: None,
+            switch,
+        }
+    }
 }
 
 pub(super) struct ProgramConnection {
-    spec: ClientProgramSpec,
-    running: Option<Program>,
+    program: ClientProgram,
+    node: String,
+    ip: String,
+    pub running: Option<Program>,
     /// Faults of clients hit the program through this. Its time limits leave out pauses.
     switch: Arc<ClientSwitch>,
 }
@@ -99,14 +119,6 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Box<RawV
 }
 
 impl ProgramConnection {
-    pub fn new(spec: ClientProgramSpec, switch: Arc<ClientSwitch>) -> ProgramConnection {
-        ProgramConnection {
-            spec,
-            running: None,
-            switch,
-        }
-    }
-
     /// Starts the program unless it is running and ready for an operation.
     pub async fn open(&mut self) -> Result<()> {
         if let Some(program) = &mut self.running
@@ -119,14 +131,15 @@ impl ProgramConnection {
             self.switch.program_ended();
         }
         self.close().await;
+        let ClientProgram { argv, spec, .. } = &self.program;
         let mut program = Program::start(&ProgramSpec {
-            argv: self.spec.argv.clone(),
-            dir: &self.spec.dir,
+            argv: argv.clone(),
+            dir: &spec.dir,
             log: &self.log(),
-            epoch: self.spec.epoch,
-            name: &format!("client-{}", self.spec.number),
+            epoch: spec.recorder.epoch(),
+            name: &format!("client-{}", self.switch.number),
         })
-        .map_err(|error| anyhow!("{}: {error}", self.spec.argv[0]))?;
+        .map_err(|error| anyhow!("{}: {error}", argv[0]))?;
         self.switch.attach(&program);
         if let Err(reason) = self.handshake(&mut program).await {
             let exit = program.end().await;
@@ -146,11 +159,11 @@ impl ProgramConnection {
     async fn handshake(&self, program: &mut Program) -> Result<(), String> {
         let greeting = Greeting {
             protocol: PROTOCOL,
-            node: &self.spec.node,
-            ip: &self.spec.ip,
-            client: self.spec.number,
-            workload: &self.spec.workload,
-            deadline_ms: u64::try_from(self.spec.deadline.as_millis()).unwrap_or(u64::MAX),
+            node: &self.node,
+            ip: &self.ip,
+            client: self.switch.number,
+            workload: &self.program.spec.workload,
+            deadline_ms: u64::try_from(self.program.spec.timeout.as_millis()).unwrap_or(u64::MAX),
         };
         let line = serde_json::to_string(&greeting).expect("a greeting is plain JSON");
         let exchange = async {
@@ -187,13 +200,8 @@ impl ProgramConnection {
         }
     }
 
-    /// The running program, for a use of its own.
-    pub fn into_program(self) -> Option<Program> {
-        self.running
-    }
-
     fn log(&self) -> PathBuf {
-        self.spec.dir.join(format!("{}.log", self.spec.number))
+        self.program.spec.dir.join(format!("{}.log", self.switch.number))
     }
 
     /// Sends an operation to the running program, once.
@@ -204,20 +212,20 @@ impl ProgramConnection {
         tap: &mut Tap,
     ) -> Outcome {
         let Some(program) = &mut self.running else {
-            return Outcome::error(EventType::Fail, "the client program is not running".to_owned());
+            return Outcome::failed("the client program is not running");
         };
         let id = rand::random_range(1..=ID_MAX);
         let line = json!({"id": id, "f": f, "key": key, "value": argument, "phase": phase}).to_string();
-        tap.set_sent(|| line.clone().into_bytes());
+        tap.record(|it| it.sent = line.clone().into_bytes());
         let exchange = async {
             program.write_line(&line).await.map_err(LineError::Io)?;
             let line = program.read_line().await?;
-            tap.add_received(|| line.clone());
+            tap.record(|it| it.received.extend(&line));
             Ok::<_, LineError>(line)
         };
         let answer = tokio::select! {
             answer = exchange => Some(answer),
-            () = self.switch.sleep(self.spec.deadline + GRACE) => None,
+            () = self.switch.sleep(self.program.spec.timeout + GRACE) => None,
         };
         let result = match answer {
             Some(Ok(line)) => parse_answer(&line, id, argument),
@@ -230,7 +238,7 @@ impl ProgramConnection {
             Err(reason) => {
                 self.switch.detach();
                 self.close().await;
-                Outcome::error(EventType::Info, reason)
+                Outcome::unknown(reason)
             }
         }
     }

@@ -34,7 +34,7 @@ pub(super) fn recorded(model: Option<Model>, f: &str, argument: &Value, outcome:
         Some(problem) => {
             let value = visible(&value.to_string(), RESULT_CHARS_MAX);
             let reason = format!("the result {value} does not fit the workload: {problem}");
-            Outcome::error(EventType::Info, reason)
+            Outcome::unknown(reason)
         }
     }
 }
@@ -71,6 +71,6 @@ mod tests {
         let add = |outcome| recorded(Some(Model::Set), "add", &json!(7), outcome).value;
         assert_eq!(add(Outcome::done(None)), Some(json!(7)));
         assert_eq!(add(Outcome::done(Some(json!(true)))), Some(json!([7, true])));
-        assert_eq!(add(Outcome::error(EventType::Fail, "no".to_owned())), None);
+        assert_eq!(add(Outcome::failed("no")), None);
     }
 }

@@ -1,23 +1,23 @@
 //! Client connection over RESP, the protocol of Redis.
 
 use super::Outcome;
+use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{Inspector, Tap};
 use super::usage::Usage;
 use cluster::resp;
 use cluster::system::{RequestVariables, RespOperation};
 use cluster::unasked;
-use history::EventType;
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
-use tokio::time::{Instant, timeout_at};
 use tokio_util::io::InspectReader;
 
 /// At most one connection, which is opened on demand and closed after any error.
 pub(super) struct RespConnection {
     timeout: Duration,
     open: Option<OpenConnection>,
-    wrong_since: Option<std::time::Instant>,
+    /// Time since which replies may belong to earlier commands, because there was an extra one.
+    pub wrong_since: Option<std::time::Instant>,
 }
 
 struct OpenConnection {
@@ -33,11 +33,6 @@ impl RespConnection {
             open: None,
             wrong_since: None,
         }
-    }
-
-    /// Time since which replies may belong to earlier commands, because there was an extra one.
-    pub fn take_wrong_since(&mut self) -> Option<std::time::Instant> {
-        self.wrong_since.take()
     }
 
     /// Closes the connection, after waiting this long for extra replies. The next operation opens
@@ -66,38 +61,24 @@ impl RespConnection {
         operation: &RespOperation,
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
-    ) -> Outcome {
-        let deadline = Instant::now() + self.timeout;
-        // The connection must open in half of the time. This separates a failed connection (no
-        // effect) from a lost command (outcome unknown).
-        let connect_deadline = deadline - self.timeout / 2;
+    ) -> Result<Outcome, Outcome> {
+        let (connect_deadline, deadline) = deadlines(self.timeout);
         let command = operation.command(variables);
-        tap.set_address(|| Some(format!("{}:{}", variables.ip, operation.port)));
-        tap.set_sent(|| command.clone());
+        tap.record(|it| it.address = Some(format!("{}:{}", variables.ip, operation.port)));
+        tap.record(|it| it.sent.clone_from(&command));
         let connecting = self.connect(variables.ip, operation.port, tap);
-        let mut open = match timeout_at(connect_deadline, connecting).await {
-            Ok(Ok(open)) => open,
-            // Without a connection, no byte of the command has left, so it cannot have had an
-            // effect.
-            Ok(Err(error)) => return Outcome::error(EventType::Fail, error.to_string()),
-            Err(_) => return Outcome::error(EventType::Fail, "timed out while connecting".to_owned()),
-        };
+        let mut open = connected_by(connect_deadline, connecting).await?;
         open.usage.begin_request();
         let exchange = async {
             open.stream.get_mut().write_all(&command).await?;
             resp::read_reply(&mut open.stream).await
         };
-        let reply = timeout_at(deadline, exchange).await;
+        let reply = answered_by(deadline, exchange).await;
         tap.add_inspected();
-        match reply {
-            Ok(Ok(reply)) => {
-                tap.set_rule(|| operation.matching_rule(&reply));
-                self.open = Some(open);
-                operation.judge(&reply, variables.value).into()
-            }
-            Ok(Err(error)) => Outcome::error(EventType::Info, error.to_string()),
-            Err(_) => Outcome::error(EventType::Info, "timed out".to_owned()),
-        }
+        let reply = reply?.map_err(Outcome::unknown)?;
+        tap.record(|it| it.rule = operation.matching_rule(&reply));
+        self.open = Some(open);
+        Ok(operation.judge(&reply, variables.value).into())
     }
 
     /// Reuses the open connection if possible, else opens a new one.
@@ -136,7 +117,7 @@ mod tests {
             node.write_all(extra).await.unwrap();
             drop(node);
             client.close(Duration::from_secs(10)).await;
-            assert_eq!(client.take_wrong_since().is_some(), is_wrong);
+            assert_eq!(client.wrong_since.take().is_some(), is_wrong);
         }
     }
 }

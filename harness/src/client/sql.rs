@@ -1,20 +1,20 @@
 //! Client connection to an SQL server.
 
 use super::Outcome;
+use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::Tap;
 use super::usage::{LAST_ANSWER_MAX, Usage};
 use cluster::sql::{Connection, Request, ServerError, SqlError, StatementResult};
 use cluster::system::{Database, RequestVariables, SqlOperation};
 use cluster::unasked::Unasked;
-use history::EventType;
 use std::time::Duration;
-use tokio::time::{Instant, timeout_at};
 
 /// At most one connection, which is opened on demand and closed when its state is unknown.
 pub(super) struct SqlConnection {
     timeout: Duration,
     open: Option<(Connection, Usage)>,
-    wrong_since: Option<std::time::Instant>,
+    /// Time since which answers may belong to earlier statements, because there was an extra one.
+    pub wrong_since: Option<std::time::Instant>,
 }
 
 impl SqlConnection {
@@ -24,11 +24,6 @@ impl SqlConnection {
             open: None,
             wrong_since: None,
         }
-    }
-
-    /// Time since which answers may belong to earlier statements, because there was an extra one.
-    pub fn take_wrong_since(&mut self) -> Option<std::time::Instant> {
-        self.wrong_since.take()
     }
 
     /// Closes the connection, after waiting this long for extra answers. The next operation opens
@@ -54,60 +49,49 @@ impl SqlConnection {
         operation: &SqlOperation,
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
-    ) -> Outcome {
-        let deadline = Instant::now() + self.timeout;
-        // The connection must open in half of the time. This separates a failed connection (no
-        // effect) from a lost statement (outcome unknown).
-        let connect_deadline = deadline - self.timeout / 2;
+    ) -> Result<Outcome, Outcome> {
+        let (connect_deadline, deadline) = deadlines(self.timeout);
         let request = operation.request(variables);
         let url = database.url(variables.node, variables.ip);
-        tap.set_address(|| Some(cluster::sql::address(&url)));
-        tap.set_sent(|| format_request(&request));
+        tap.record(|it| it.address = Some(cluster::sql::address(&url)));
+        tap.record(|it| it.sent = sql_script(&request).into_bytes());
         let (mut open, mut usage) = match self.take_usable(Duration::ZERO).await {
             Some(open) => open,
-            None => match timeout_at(connect_deadline, Connection::open(&url)).await {
-                Ok(Ok(open)) => (open, Usage::default()),
-                // Without a connection, no statement was sent.
-                Ok(Err(error)) => return Outcome::error(EventType::Fail, error.to_string()),
-                Err(_) => return Outcome::error(EventType::Fail, "timed out while connecting".to_owned()),
-            },
+            None => {
+                let open = connected_by(connect_deadline, Connection::open(&url)).await?;
+                (open, Usage::default())
+            }
         };
         // Each statement has an answer, which may already be wrong within this request.
         for _ in request.begin.iter().chain(&[""]).take(2) {
             usage.begin_request();
         }
-        let answer = match timeout_at(deadline, open.execute(&request)).await {
-            Ok(Ok(results)) => Ok(results),
-            Ok(Err(SqlError::Server(error))) => Err(error),
-            Ok(Err(error)) => {
+        let answer = match answered_by(deadline, open.execute(&request)).await? {
+            Ok(results) => Ok(results),
+            Err(SqlError::Server(error)) => Err(error),
+            Err(error) => {
                 if let SqlError::Mismatch(_) = error {
                     self.open = Some((open, usage));
                     self.close(LAST_ANSWER_MAX).await;
                 }
-                return Outcome::error(EventType::Info, error.to_string());
+                return Err(Outcome::unknown(error));
             }
-            Err(_) => return Outcome::error(EventType::Info, "timed out".to_owned()),
         };
-        tap.add_received(|| format_answer(operation, &answer));
-        tap.set_rule(|| operation.matching_rule(&answer));
+        tap.record(|it| it.received.extend(format_answer(operation, &answer)));
+        tap.record(|it| it.rule = operation.matching_rule(&answer));
         if !answer.as_ref().is_err_and(|error| error.is_fatal) {
             self.open = Some((open, usage));
         }
-        operation.judge(&answer, variables.value).into()
+        Ok(operation.judge(&answer, variables.value).into())
     }
 }
 
-fn format_request(request: &Request) -> Vec<u8> {
-    let commit = request.begin.first().map(|_| "COMMIT");
-    let statements = request.statements.iter().map(String::as_str);
-    let all: Vec<&str> = request
-        .begin
-        .iter()
-        .copied()
-        .chain(statements)
-        .chain(commit)
-        .collect();
-    all.join(";\n").into_bytes()
+/// The statements of a request, each on a line, with those that begin and commit its transaction.
+pub fn sql_script(request: &Request) -> String {
+    let mut all = request.begin.to_vec();
+    all.extend(request.statements.iter().map(String::as_str));
+    all.extend(request.begin.first().map(|_| "COMMIT"));
+    all.join(";\n")
 }
 
 /// Formats an answer like one over HTTP: a line with the number of rows, an empty line, and the

@@ -19,7 +19,7 @@ pub(super) fn checked(argument: &Value, outcome: Outcome) -> Outcome {
         None if has_reads(argument) => "the answer lacks the values that the transaction has read",
         _ => return outcome,
     };
-    Outcome::error(EventType::Info, problem.to_owned())
+    Outcome::unknown(problem)
 }
 
 fn is_read(step: &Value) -> bool {
@@ -74,7 +74,7 @@ mod tests {
         assert_eq!(kind(None), EventType::Info, "the reads have no values");
         let write = json!([["w", 1, 5]]);
         assert_eq!(checked(&write, Outcome::done(None)).kind, EventType::Ok);
-        let failed = Outcome::error(EventType::Fail, "conflict".to_owned());
+        let failed = Outcome::failed("conflict");
         assert_eq!(checked(&argument, failed).kind, EventType::Fail);
     }
 }

@@ -7,7 +7,8 @@ mod connection;
 mod http;
 mod program;
 
-use super::Outcome;
+use super::{ClientProgram, Outcome};
+use cluster::process::Program;
 use cluster::system::{
     Database, Received, ReceivedEvent, RequestVariables, SubscriptionRecipe, SubscriptionRequest, WATCH,
     WATCH_ALL,
@@ -15,11 +16,12 @@ use cluster::system::{
 use connection::ConnectionStream;
 use history::EventType;
 use http::HttpStream;
-pub use program::SubscriberProgram;
-use program::{ProgramStream, StartedProgram};
+use program::ProgramStream;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::task::JoinHandle;
 
 /// How the clients of a run subscribe.
 #[derive(Clone)]
@@ -27,7 +29,7 @@ pub enum SubscriptionSource {
     /// As the descriptor says, by function. Over SQL, with this database.
     Recipes(BTreeMap<String, Arc<SubscriptionRecipe>>, Option<Database>),
     /// With a client program for each subscription.
-    Program(Arc<SubscriberProgram>),
+    Program(Arc<ClientProgram>),
 }
 
 /// Why there is no subscription, or no more.
@@ -39,11 +41,12 @@ pub struct Ended {
 }
 
 impl Ended {
-    fn broken(reason: String) -> Ended {
-        Ended {
-            kind: EventType::Info,
-            reason,
-        }
+    fn refused(reason: impl ToString) -> Ended {
+        Outcome::failed(reason).into()
+    }
+
+    fn broken(reason: impl ToString) -> Ended {
+        Outcome::unknown(reason).into()
     }
 }
 
@@ -56,14 +59,43 @@ impl From<Outcome> for Ended {
     }
 }
 
+/// Number of messages that wait for a slow subscriber. Further ones fill the buffers of the connection.
+const MESSAGES_MAX: usize = 64;
+
+/// A task that reads messages, so that a wait for one can be interrupted without losing a part of it. The
+/// task owns the connection or the program, which ends when this is dropped.
+struct Reader<T> {
+    messages: mpsc::Receiver<Result<T, String>>,
+    task: JoinHandle<()>,
+}
+
+impl<T> Reader<T> {
+    fn spawn<F: Future<Output = ()> + Send + 'static>(read: impl FnOnce(Sender<T>) -> F) -> Reader<T> {
+        let (sender, messages) = mpsc::channel(MESSAGES_MAX);
+        let task = tokio::spawn(read(sender));
+        Reader { messages, task }
+    }
+}
+
+impl<T> Drop for Reader<T> {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+type Sender<T> = mpsc::Sender<Result<T, String>>;
+
+/// Passes a message on to its [`Reader`]. Returns whether more can follow.
+async fn pass_on<T>(messages: &Sender<T>, message: Result<T, String>) -> bool {
+    let is_last = message.is_err();
+    messages.send(message).await.is_ok() && !is_last
+}
+
 /// The events of a message, or the end of the subscription.
 fn events(message: Result<Received, String>) -> Result<Vec<ReceivedEvent>, Ended> {
     match message {
         Ok(Received::Events(events)) => Ok(events),
-        Ok(Received::End(reason)) => Err(Ended {
-            kind: EventType::Fail,
-            reason,
-        }),
+        Ok(Received::End(reason)) => Err(Ended::refused(reason)),
         Err(problem) => Err(Ended::broken(problem)),
     }
 }
@@ -72,7 +104,7 @@ fn events(message: Result<Received, String>) -> Result<Vec<ReceivedEvent>, Ended
 pub enum Prepared {
     /// The recipe, and the URL of the database that it may need.
     Recipe(Arc<SubscriptionRecipe>, String),
-    Program(Box<StartedProgram>),
+    Program(Box<Program>),
 }
 
 impl SubscriptionSource {
@@ -122,7 +154,7 @@ impl SubscriptionSource {
                 ))
             }
             SubscriptionSource::Program(program) => {
-                let started = program.start(number, node, ip).await?;
+                let started = program::start(program, number, node, ip).await?;
                 Ok(Prepared::Program(Box::new(started)))
             }
         }
@@ -161,7 +193,7 @@ impl Subscription {
                 }
             },
             Prepared::Program(program) => {
-                let stream = program.subscribe(key, variables.value).await?;
+                let stream = ProgramStream::open(*program, key, variables.value).await?;
                 Ok(Subscription::Program(stream))
             }
         }

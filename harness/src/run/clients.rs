@@ -4,7 +4,7 @@
 //! the final operations.
 
 use super::plan::Plan;
-use crate::client::{Backlog, Client, ClientSpec, KeyShift};
+use crate::client::{Client, ClientSpec, KeyShift};
 use crate::recorder::Recorder;
 use crate::workload::{Argument, PlannedOperation, Workload};
 use anyhow::{Context, Result};
@@ -12,7 +12,7 @@ use cluster::Cluster;
 use cluster::system::{Operations, ServedBy};
 use history::EventType;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
@@ -24,40 +24,37 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Pause between two probes of a node that is recovering.
 const PROBE_PAUSE: Duration = Duration::from_millis(20);
 
-/// Creates the clients of a run. `dir` is for client programs; `backlog` receives the messages that
-/// queues confirm.
-pub fn create(
-    plan: &Plan,
-    cluster: &Cluster,
-    recorder: &Arc<Recorder>,
-    backlog: &Arc<Backlog>,
-    dir: &Path,
-) -> Result<Vec<Client>> {
-    if let Operations::Program(_) = &*plan.operations {
-        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
-    }
-    let spec = ClientSpec {
+/// What the clients of a run share. `dir` is for client programs.
+pub fn spec(plan: &Plan, recorder: &Arc<Recorder>, dir: PathBuf) -> ClientSpec {
+    ClientSpec {
         operations: Arc::clone(&plan.operations),
         recorder: Arc::clone(recorder),
         clients: plan.all_clients(),
         timeout: plan.config.client_timeout,
-        dir: dir.to_owned(),
+        dir,
         descriptor_dir: plan.system.dir.clone(),
         workload: plan.section.clone(),
         keeps_exchanges: false,
-        backlog: Arc::clone(backlog),
+        backlog: Arc::default(),
         resources: plan.resources().map(Arc::new),
         model: Some(plan.kind.model),
         keys: match plan.has_service() {
             true => KeyShift::unused(plan.kind.has_isolation()),
             false => KeyShift::default(),
         },
-    };
+    }
+}
+
+pub fn create(plan: &Plan, cluster: &Cluster, spec: &ClientSpec) -> Result<Vec<Client>> {
+    if let Operations::Program(_) = &*plan.operations {
+        let dir = &spec.dir;
+        std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
+    }
     let client = |number: usize| {
         let node = &plan.nodes[number % plan.nodes.len()];
         // Client 0 of a network of messages is the harness itself.
         let asking = cluster.network().asking(number as u64 + 1);
-        Client::new(number as u64, node, &cluster.ip(node).to_string(), asking, &spec)
+        Client::new(number as u64, node, &cluster.ip(node).to_string(), asking, spec)
     };
     (0..plan.clients).map(client).collect()
 }

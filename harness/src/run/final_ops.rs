@@ -7,8 +7,7 @@
 //! did not acknowledge it, but not at once.
 
 use super::plan::Plan;
-use crate::client::{Backlog, Client};
-use crate::recorder::Recorder;
+use crate::client::{Backlog, Client, ClientSpec};
 use crate::workload::{FinalOps, PlannedOperation, Repeat};
 use cluster::system::ServedBy;
 use history::EventType;
@@ -45,15 +44,6 @@ pub fn drain_time_max(redelivered_within: Duration) -> Duration {
     TIMEOUT.max(redelivered_within) + MORE_TIME * MORE_TIMES_MAX
 }
 
-/// What a run still expects of its queues.
-#[derive(Clone)]
-pub struct Expected {
-    /// The messages that were confirmed and not received.
-    pub backlog: Arc<Backlog>,
-    /// How long after the start of the final operations a broker may still deliver them.
-    pub redelivered_within: Duration,
-}
-
 /// Performs the final operations on all keys that the first `operations` operations have used. Clients
 /// of crashed nodes do nothing.
 ///
@@ -64,21 +54,20 @@ pub async fn run(
     plan: &Plan,
     operations: u64,
     crashed: &BTreeSet<String>,
-    expected: &Expected,
-    recorder: &Recorder,
+    spec: &ClientSpec,
 ) {
-    let redelivery_end = Instant::now() + expected.redelivered_within;
+    let redelivery_end = Instant::now() + plan.redelivered_within();
     let (node_count, client_count) = (plan.nodes.len(), clients.len());
     let keys = plan.workload.keys(operations);
     let served_by = plan.served_by();
     let mut tasks = JoinSet::new();
     let is_served = |(index, _): &(usize, Client)| !crashed.contains(&plan.nodes[index % node_count]);
     for (index, mut client) in clients.into_iter().enumerate().filter(is_served) {
-        let (workload, keys, failed) = (Arc::clone(&plan.workload), keys.clone(), recorder.failed());
+        let (workload, keys) = (Arc::clone(&plan.workload), keys.clone());
         // Client `i` belongs to node `i % node_count`. The clients of a node share its keys.
         let (node, share) = (index % node_count, index / node_count);
         let shares = (client_count - node).div_ceil(node_count);
-        let backlog = Arc::clone(&expected.backlog);
+        let (backlog, failed) = (Arc::clone(&spec.backlog), spec.recorder.failed());
         tasks.spawn(async move {
             // Each pass assigns the keys to the nodes in another way.
             let pass = |pass: usize| {
@@ -119,18 +108,18 @@ pub async fn run(
     let total = keys.count() * (node_count - crashed.len());
     tokio::select! {
         () = async { while tasks.join_next().await.is_some() {} } => {}
-        () = time_out(expected) => {
+        () = time_out(&spec.backlog, plan.redelivered_within()) => {
             tracing::warn!("not all of the {total} final reads completed in time");
         }
     }
 }
 
 /// Waits for the time limit, and longer while the number of missing messages goes down.
-async fn time_out(expected: &Expected) {
-    let mut before = expected.backlog.count();
-    tokio::time::sleep(TIMEOUT.max(expected.redelivered_within)).await;
+async fn time_out(backlog: &Backlog, redelivered_within: Duration) {
+    let mut before = backlog.count();
+    tokio::time::sleep(TIMEOUT.max(redelivered_within)).await;
     for _ in 0..MORE_TIMES_MAX {
-        let missing = expected.backlog.count();
+        let missing = backlog.count();
         if !(1..before).contains(&missing) {
             break;
         }

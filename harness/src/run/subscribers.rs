@@ -9,16 +9,14 @@
 mod habits;
 
 use super::plan::Plan;
-use crate::child;
-use crate::client::{Ended, SubscriberProgram, Subscription, SubscriptionSource};
-use crate::recorder::{PendingSubscription, Recorder};
+use crate::client::{ClientProgram, ClientSpec, Ended, Subscription, SubscriptionSource};
+use crate::recorder::PendingSubscription;
 use anyhow::Result;
 use cluster::Cluster;
 use cluster::system::{Operations, RequestVariables};
 use habits::{Habits, Session};
 use history::EventType;
 use serde_json::json;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -57,19 +55,16 @@ impl Subscribers {
     ///
     /// # Errors
     /// If the path of a client program cannot be found.
-    pub fn start(
-        plan: &Plan,
-        cluster: &Cluster,
-        recorder: &Arc<Recorder>,
-        dir: &Path,
-    ) -> Result<Subscribers> {
-        let source = source(plan, recorder, dir)?;
+    pub fn start(plan: &Plan, cluster: &Cluster, spec: &ClientSpec) -> Result<Subscribers> {
+        let source = match &*plan.operations {
+            Operations::Program(command) => {
+                SubscriptionSource::Program(Arc::new(ClientProgram::new(command, spec)?))
+            }
+            _ => SubscriptionSource::Recipes(plan.subscriptions.clone(), plan.system.node.database.clone()),
+        };
         let stage = watch::Sender::new(Stage::Working);
-        let lengths_ms = plan
-            .schedule
-            .faults
-            .iter()
-            .map(|fault| fault.end_ms.saturating_sub(fault.start_ms));
+        let faults = plan.schedule.faults.iter();
+        let lengths_ms = faults.map(|fault| fault.end_ms.saturating_sub(fault.start_ms));
         let catch_up = CATCH_UP + 2 * Duration::from_millis(lengths_ms.max().unwrap_or(0));
         let mut tasks = JoinSet::new();
         let nodes = plan.nodes.iter();
@@ -82,12 +77,10 @@ impl Subscribers {
                 nodes: Arc::clone(&nodes),
                 source: source.clone(),
                 habits: Habits::new(plan.seed, index, nodes.len()),
-                recorder: Arc::clone(recorder),
-                timeout: plan.config.client_timeout,
+                spec: spec.clone(),
                 catch_up,
                 number,
                 process: number,
-                clients: (plan.clients + plan.subscribers) as u64,
                 stage: stage.subscribe(),
                 reads_everything: index < nodes.len(),
             };
@@ -110,40 +103,16 @@ impl Subscribers {
     }
 }
 
-/// How to subscribe. `dir` is for client programs.
-fn source(plan: &Plan, recorder: &Arc<Recorder>, dir: &Path) -> Result<SubscriptionSource> {
-    let Operations::Program(command) = &*plan.operations else {
-        let database = plan.system.node.database.clone();
-        return Ok(SubscriptionSource::Recipes(plan.subscriptions.clone(), database));
-    };
-    let harness = child::program()?;
-    let mut argv = command.argv(&plan.system.dir, &harness.display().to_string());
-    // The program runs in another directory, so a relative path has to become absolute.
-    if argv[0].contains('/') {
-        argv[0] = std::path::absolute(&argv[0])?.display().to_string();
-    }
-    Ok(SubscriptionSource::Program(Arc::new(SubscriberProgram {
-        command: command.clone(),
-        argv,
-        dir: dir.to_owned(),
-        workload: plan.section.clone(),
-        deadline: plan.config.client_timeout,
-        recorder: Arc::clone(recorder),
-    })))
-}
-
 struct Subscriber {
     /// Names and addresses.
     nodes: Arc<[(String, String)]>,
     source: SubscriptionSource,
     habits: Habits,
-    recorder: Arc<Recorder>,
-    timeout: Duration,
+    spec: ClientSpec,
     catch_up: Duration,
     /// Its number among all clients.
     number: u64,
     process: u64,
-    clients: u64,
     stage: watch::Receiver<Stage>,
     /// Whether it reads all changes in the end.
     reads_everything: bool,
@@ -153,7 +122,7 @@ impl Subscriber {
     async fn run(mut self) {
         loop {
             let (has_all, has_key) = (self.source.has_all(), self.source.has_key());
-            let revisions = self.recorder.revisions();
+            let revisions = self.spec.recorder.revisions();
             if let Some(mut session) = self.habits.next_session(&revisions, has_all, has_key) {
                 if !self.source.has_from() {
                     session.from = 0;
@@ -182,10 +151,9 @@ impl Subscriber {
             .source
             .prepare(session.key.is_none(), self.number, node, ip)
             .await;
-        let known = self.recorder.latest_change(session.key);
-        let pending = self
-            .recorder
-            .subscribe(self.process, session.key, session.from, node);
+        let known = self.spec.recorder.latest_change(session.key);
+        let recorder = Arc::clone(&self.spec.recorder);
+        let pending = recorder.subscribe(self.process, session.key, session.from, node);
         let key = session.key.map_or_else(String::new, |key| key.to_string());
         let variables = RequestVariables {
             node,
@@ -196,7 +164,7 @@ impl Subscriber {
             request: 0,
         };
         let opened = match prepared {
-            Ok(prepared) => Subscription::open(prepared, session.key, &variables, self.timeout).await,
+            Ok(prepared) => Subscription::open(prepared, session.key, &variables, self.spec.timeout).await,
             Err(ended) => Err(ended),
         };
         let ended = match opened {
@@ -207,12 +175,12 @@ impl Subscriber {
             Ok(()) => (EventType::Ok, None),
             Err(Ended { kind, reason }) => (kind, Some(reason)),
         };
-        self.recorder.unsubscribe(pending, kind, error);
+        recorder.unsubscribe(pending, kind, error);
         if kind == EventType::Fail {
             self.habits.was_refused();
         }
         if kind == EventType::Info {
-            self.process += self.clients;
+            self.process += self.spec.clients;
         }
     }
 
@@ -234,7 +202,7 @@ impl Subscriber {
         loop {
             let is_working = *self.stage.borrow() == Stage::Working;
             if !is_working {
-                let latest = self.recorder.latest_change(session.key);
+                let latest = self.spec.recorder.latest_change(session.key);
                 let give_up = *give_up.get_or_insert(Instant::now() + self.catch_up);
                 if seen >= latest || Instant::now() >= give_up {
                     return Ok(());
@@ -248,7 +216,7 @@ impl Subscriber {
             };
             let revisions = events.iter().filter(|event| event.kind.is_change());
             let last = revisions.filter_map(|event| event.revision).max();
-            self.recorder.received(pending, events);
+            self.spec.recorder.received(pending, events);
             if let Some(last) = last {
                 seen = seen.max(last);
                 self.habits.has_seen(session.key, last);

@@ -5,7 +5,6 @@
 //! for `--fail-fast`.
 
 use super::fail_fast::ViolationWatcher;
-use super::final_ops::Expected;
 use super::key_handler::KeyHandler;
 use super::load::{self, Load, LoadSignals, Pacer, PrimaryView, Rereads};
 use super::plan::Plan;
@@ -13,7 +12,7 @@ use super::subscribers::Subscribers;
 use super::{clients, final_ops, primary_watch, stderr_tail};
 use crate::child;
 use crate::cli::TestOptions;
-use crate::client::{Backlog, Client, ClientSwitches};
+use crate::client::{Client, ClientSpec, ClientSwitches};
 use crate::events::Events;
 use crate::hosts;
 use crate::interrupt::Interrupt;
@@ -39,8 +38,7 @@ pub struct Testbed {
     cluster: Arc<Cluster>,
     recorder: Arc<Recorder>,
     clients: Vec<Client>,
-    /// The messages that queues have confirmed and nobody has received.
-    backlog: Arc<Backlog>,
+    client_spec: ClientSpec,
     history: PathBuf,
     controls: Controls,
     /// Whether `--fail-fast` has seen a violation. The nodes are not used any more then.
@@ -125,13 +123,13 @@ impl Testbed {
             true => Some(start_capture(&cluster, directory, recorder.epoch())?),
             false => None,
         };
-        let backlog = Arc::default();
-        let clients = clients::create(plan, &cluster, &recorder, &backlog, &directory.join("clients"))?;
+        let client_spec = clients::spec(plan, &recorder, directory.join("clients"));
+        let clients = clients::create(plan, &cluster, &client_spec)?;
         let mut testbed = Testbed {
             cluster,
             recorder,
             clients,
-            backlog,
+            client_spec,
             history,
             controls,
             violation_seen: Arc::default(),
@@ -181,8 +179,7 @@ impl Testbed {
     pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Schedule {
         self.enter(Phase::Run, Some(plan.config.time_limit));
         let start = tokio::time::Instant::now();
-        let dir = self.history.with_file_name("clients");
-        match Subscribers::start(plan, &self.cluster, &self.recorder, &dir) {
+        match Subscribers::start(plan, &self.cluster, &self.client_spec) {
             Ok(subscribers) => self.subscribers = Some(subscribers),
             Err(error) => tracing::error!("nobody subscribes: {error:#}"),
         }
@@ -320,19 +317,7 @@ impl Testbed {
         }
         self.enter(Phase::Final, None);
         let clients = std::mem::take(&mut self.clients);
-        let expected = Expected {
-            backlog: Arc::clone(&self.backlog),
-            redelivered_within: plan.redelivered_within(),
-        };
-        final_ops::run(
-            clients,
-            plan,
-            self.operations,
-            &crashed,
-            &expected,
-            &self.recorder,
-        )
-        .await;
+        final_ops::run(clients, plan, self.operations, &crashed, &self.client_spec).await;
         if let Some(mut subscribers) = self.subscribers.take() {
             subscribers.catch_up().await;
         }

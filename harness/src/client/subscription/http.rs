@@ -4,7 +4,6 @@ use super::Ended;
 use crate::client::exchange;
 use crate::client::http::{OpenConnection, build, connect};
 use cluster::system::{Frames, HttpRequest, Received, ReceivedEvent, SubscriptionRecipe};
-use history::EventType;
 use http_body_util::BodyExt;
 use hyper::body::Incoming;
 use results::text::visible;
@@ -31,18 +30,15 @@ impl HttpStream {
     ) -> Result<HttpStream, Ended> {
         let deadline = Instant::now() + timeout;
         let address = exchange::address(request).unwrap_or_default();
-        let request = build(request).map_err(|error| Ended::broken(error.to_string()))?;
+        let request = build(request).map_err(Ended::broken)?;
         let mut connection = connect(&address, deadline).await?;
         let response = timeout_at(deadline, connection.requests.send_request(request)).await;
         let response = response
-            .map_err(|_| Ended::broken("timed out".to_owned()))?
-            .map_err(|error| Ended::broken(error.to_string()))?;
+            .map_err(|_| Ended::broken("timed out"))?
+            .map_err(Ended::broken)?;
         let status = response.status();
         if !status.is_success() {
-            return Err(Ended {
-                kind: EventType::Fail,
-                reason: format!("status {}", status.as_u16()),
-            });
+            return Err(Ended::refused(format!("status {}", status.as_u16())));
         }
         Ok(HttpStream {
             frames: recipe.frames(),
@@ -61,7 +57,7 @@ impl HttpStream {
             let frame = match self.body.frame().await {
                 Some(Ok(frame)) => frame,
                 Some(Err(error)) => return Err(Ended::broken(visible(&error.to_string(), 200))),
-                None => return Err(Ended::broken("the node ended the stream".to_owned())),
+                None => return Err(Ended::broken("the node ended the stream")),
             };
             let Ok(bytes) = frame.into_data() else { continue };
             if let Err(problem) = self.frames.feed(&bytes) {

@@ -1,105 +1,32 @@
 //! Events from a client program, one per line. Each subscription has a program of its own, which is killed
 //! at the end: so a program need not read and write at the same time.
 
-use super::Ended;
-use crate::client::program::{ClientProgramSpec, ProgramConnection, excerpt};
+use super::{Ended, Reader, pass_on};
+use crate::client::program::{ClientProgram, excerpt};
 use crate::client::switch::ClientSwitch;
-use crate::recorder::Recorder;
-use cluster::process::{LineError, Program};
-use cluster::system::{ClientCommand, ReceivedEvent};
-use history::{EventType, WatchEventKind};
+use cluster::process::Program;
+use cluster::system::ReceivedEvent;
+use history::WatchEventKind;
 use results::text::visible;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use std::path::PathBuf;
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::mpsc;
-use tokio::task::JoinHandle;
 
-/// Number of lines that wait for a slow subscriber. Further ones fill the buffers of the program.
-const LINES_MAX: usize = 64;
-
-/// The program with which clients subscribe.
-pub struct SubscriberProgram {
-    pub command: ClientCommand,
-    pub argv: Vec<String>,
-    /// Working directory, which also has the logs.
-    pub dir: PathBuf,
-    pub workload: String,
-    pub deadline: Duration,
-    pub recorder: Arc<Recorder>,
-}
-
-/// A program that is ready to subscribe.
-pub struct StartedProgram {
-    program: Program,
-}
-
-impl SubscriberProgram {
-    pub async fn start(&self, number: u64, node: &str, ip: &str) -> Result<StartedProgram, Ended> {
-        let spec = ClientProgramSpec {
-            argv: self.argv.clone(),
-            dir: self.dir.clone(),
-            epoch: self.recorder.epoch(),
-            number,
-            node: node.to_owned(),
-            ip: ip.to_owned(),
-            workload: self.workload.clone(),
-            deadline: self.deadline,
-        };
-        let switch = ClientSwitch::new(number, Arc::clone(&self.recorder));
-        let mut connection = ProgramConnection::new(spec, switch);
-        let opened = connection.open().await;
-        // Nothing was sent to the node.
-        let refused = |reason: String| Ended {
-            kind: EventType::Fail,
-            reason: visible(&reason, 300),
-        };
-        opened.map_err(|error| refused(format!("{error:#}")))?;
-        let program = connection.into_program();
-        let program = program.ok_or_else(|| refused("the client program is not running".to_owned()))?;
-        Ok(StartedProgram { program })
-    }
-}
-
-impl StartedProgram {
-    /// Asks for the events of a key, or of all.
-    pub async fn subscribe(mut self, key: Option<u64>, argument: &Value) -> Result<ProgramStream, Ended> {
-        let line = json!({"id": 1, "f": "watch", "key": key, "value": argument, "phase": "run"});
-        let written = self.program.write_line(&line.to_string()).await;
-        written.map_err(|error| Ended::broken(error.to_string()))?;
-        let (sender, lines) = mpsc::channel(LINES_MAX);
-        let mut program = self.program;
-        let reader = tokio::spawn(async move {
-            loop {
-                let line = program.read_line().await;
-                let is_over = line.is_err();
-                if sender.send(line).await.is_err() || is_over {
-                    break;
-                }
-            }
-        });
-        Ok(ProgramStream {
-            lines,
-            together: Vec::new(),
-            reader,
-        })
-    }
+/// Starts the program of client `number`.
+pub async fn start(program: &ClientProgram, number: u64, node: &str, ip: &str) -> Result<Program, Ended> {
+    let switch = ClientSwitch::new(number, Arc::clone(&program.spec.recorder));
+    let mut connection = program.clone().connection(node, ip, switch);
+    let opened = connection.open().await;
+    // Nothing was sent to the node.
+    opened.map_err(|error| Ended::refused(visible(&format!("{error:#}"), 300)))?;
+    let running = connection.running;
+    running.ok_or_else(|| Ended::refused("the client program is not running"))
 }
 
 pub struct ProgramStream {
-    lines: mpsc::Receiver<Result<Vec<u8>, LineError>>,
+    lines: Reader<Vec<u8>>,
     /// Events of a message whose last one has not come.
     together: Vec<ReceivedEvent>,
-    /// Owns the program, which ends with it.
-    reader: JoinHandle<()>,
-}
-
-impl Drop for ProgramStream {
-    fn drop(&mut self) {
-        self.reader.abort();
-    }
 }
 
 /// A line of the program: an event, or the end of the subscription.
@@ -130,12 +57,33 @@ enum LineType {
 }
 
 impl ProgramStream {
+    /// Asks a program that has started for the events of a key, or of all.
+    pub async fn open(
+        mut program: Program,
+        key: Option<u64>,
+        argument: &Value,
+    ) -> Result<ProgramStream, Ended> {
+        let line = json!({"id": 1, "f": "watch", "key": key, "value": argument, "phase": "run"});
+        let written = program.write_line(&line.to_string()).await;
+        written.map_err(Ended::broken)?;
+        let lines = Reader::spawn(|lines| async move {
+            loop {
+                let line = program.read_line().await.map_err(|error| error.to_string());
+                if !pass_on(&lines, line).await {
+                    break;
+                }
+            }
+        });
+        let together = Vec::new();
+        Ok(ProgramStream { lines, together })
+    }
+
     pub async fn next(&mut self) -> Result<Vec<ReceivedEvent>, Ended> {
         loop {
-            let line = match self.lines.recv().await {
+            let line = match self.lines.messages.recv().await {
                 Some(Ok(line)) => line,
                 Some(Err(error)) => return Err(Ended::broken(format!("client program: {error}"))),
-                None => return Err(Ended::broken("the client program ended".to_owned())),
+                None => return Err(Ended::broken("the client program ended")),
             };
             let (event, has_more) = parse(&line)?;
             self.together.push(event);
@@ -156,14 +104,11 @@ fn parse(line: &[u8]) -> Result<(ReceivedEvent, bool), Ended> {
         ))
     };
     let line: Line = serde_json::from_slice(line).map_err(|error| invalid(error.to_string()))?;
-    let kind = match line.r#type {
-        LineType::Event => EventType::Ok,
-        LineType::Fail => EventType::Fail,
-        LineType::Info => EventType::Info,
-    };
-    if kind != EventType::Ok {
-        let reason = visible(&line.error.unwrap_or_default(), 200);
-        return Err(Ended { kind, reason });
+    let reason = || visible(line.error.as_deref().unwrap_or_default(), 200);
+    match line.r#type {
+        LineType::Event => {}
+        LineType::Fail => return Err(Ended::refused(reason())),
+        LineType::Info => return Err(Ended::broken(reason())),
     }
     let name = line.f.unwrap_or_default();
     let kind = WatchEventKind::from_name(&name).ok_or_else(|| {
@@ -186,6 +131,7 @@ fn parse(line: &[u8]) -> Result<(ReceivedEvent, bool), Ended> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use history::EventType;
 
     #[test]
     fn a_line_is_an_event_or_the_end() {

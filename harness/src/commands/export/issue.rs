@@ -2,6 +2,7 @@
 //!
 //! If `harness shrink` has found smaller faults for the run, the report is about these.
 
+use crate::client::sql_script;
 use crate::replay::{self, Part};
 use crate::systems::{self, DESCRIPTOR};
 use crate::workload;
@@ -192,11 +193,8 @@ fn typed(operations: &Operations, member: &CoreRow, key: &str) -> Option<String>
         }
         Operations::Sql(database, operations) => {
             let request = operations.get(&member.f)?.request(&variables);
-            let begin = request.begin.iter().map(|statement| (*statement).to_owned());
-            let commit = request.begin.first().map(|_| "COMMIT".to_owned());
-            let statements: Vec<String> = begin.chain(request.statements).chain(commit).collect();
             let address = cluster::sql::address(&database.url(node, node));
-            return Some(format!("# at {address}\n{};", statements.join(";\n")));
+            return Some(format!("# at {address}\n{};", sql_script(&request)));
         }
         Operations::Program(_) | Operations::Maelstrom(_) => return None,
     };
