@@ -11,6 +11,7 @@ mod follow;
 
 use crate::cli::Format;
 use crate::heartbeat::with_heartbeat;
+use crate::mutex::lock;
 use checker::Watch;
 use follow::Follower;
 use history::{FaultStep, StopReason};
@@ -252,8 +253,7 @@ impl Events {
     }
 
     fn stream(&self) -> Option<MutexGuard<'_, Stream>> {
-        let stream = self.stream.as_ref()?;
-        Some(stream.lock().expect("no code panics while it holds this lock"))
+        self.stream.as_deref().map(lock)
     }
 
     fn put(&self, t_ns: u64, event: Event) {

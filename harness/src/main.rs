@@ -22,6 +22,7 @@ mod heartbeat;
 mod hosts;
 mod interrupt;
 mod log;
+mod mutex;
 mod network;
 mod parent_death;
 mod progress;

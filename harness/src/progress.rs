@@ -14,6 +14,7 @@ pub use keys::{HELP, Key};
 pub use screen::check_line;
 
 use crate::cli::ProgressKind;
+use crate::mutex::lock;
 use crate::recorder::Recorder;
 use crate::redaction;
 use crate::terminal;
@@ -109,11 +110,7 @@ impl Progress {
 
     /// Starts a phase, with its planned duration if there is one.
     pub fn phase(&self, name: &'static str, duration: Option<Duration>) {
-        let mut phase = self
-            .phase
-            .lock()
-            .expect("no code panics while it holds this lock");
-        *phase = CurrentPhase {
+        *lock(&self.phase) = CurrentPhase {
             name,
             started: Instant::now(),
             duration,

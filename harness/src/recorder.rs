@@ -11,12 +11,13 @@
 
 mod subscriptions;
 
+use crate::mutex::lock;
 use history::timeline::FaultSpan;
 use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Writer};
 use std::fs::File;
 use std::io;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 pub use subscriptions::{PendingSubscription, Revisions};
 use tokio::sync::{mpsc, watch};
@@ -140,7 +141,7 @@ impl Recorder {
             node: Some(node.to_owned()),
             error: None,
         };
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         event.time = self.now_ns();
         state.tally.invoked += 1;
         self.write(&mut state, |writer| writer.event(&mut event));
@@ -162,7 +163,7 @@ impl Recorder {
         let mut event = operation.invocation;
         let start_ns = event.time;
         (event.kind, event.value, event.error) = (kind, value, error);
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         event.time = self.now_ns();
         match kind {
             EventType::Ok => {
@@ -194,18 +195,18 @@ impl Recorder {
     }
 
     pub fn enter(&self, phase: Phase) {
-        self.lock().phase = phase;
+        lock(&self.state).phase = phase;
         nemesis::Journal::note(self, Note::Phase(phase));
     }
 
     /// The current phase; the main phase if none was entered.
     pub fn phase(&self) -> Phase {
-        self.lock().phase
+        lock(&self.state).phase
     }
 
     /// The disk faults so far, in the order in which they were requested.
     pub fn disk_faults(&self) -> Vec<FaultSpan> {
-        let notes = self.lock().disk_faults.clone();
+        let notes = lock(&self.state).disk_faults.clone();
         history::timeline::faults(&History {
             notes,
             ..History::default()
@@ -214,7 +215,7 @@ impl Recorder {
 
     /// Returns the counters and clears their latencies.
     pub fn take_tally(&self) -> Tally {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let latencies = std::mem::take(&mut state.tally.latencies);
         Tally {
             latencies,
@@ -224,7 +225,7 @@ impl Recorder {
 
     /// Returns the current time in nanoseconds, and the counters at that time without latencies.
     pub fn snapshot(&self) -> (u64, Tally) {
-        let state = self.lock();
+        let state = lock(&self.state);
         let now_ns = self.now_ns();
         let tally = Tally {
             latencies: Vec::new(),
@@ -239,7 +240,7 @@ impl Recorder {
     /// # Errors
     /// The first failed write, or a failed sync.
     pub fn finish(&self) -> io::Result<()> {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         state.is_finished = true;
         match state.failure.take() {
             Some(failure) => Err(failure),
@@ -260,25 +261,19 @@ impl Recorder {
             self.failed.send_replace(true);
         }
     }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.state
-            .lock()
-            .expect("no code panics while it holds this lock")
-    }
 }
 
 impl nemesis::Journal for Recorder {
     fn operations(&self) -> u64 {
-        self.lock().tally.invoked
+        lock(&self.state).tally.invoked
     }
 
     fn primary(&self) -> Option<String> {
-        self.lock().primary.clone()
+        lock(&self.state).primary.clone()
     }
 
     fn note(&self, note: Note) {
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let time_ns = self.now_ns();
         if let Note::Fault(fault) = &note {
             match fault.step {

@@ -10,14 +10,15 @@
 //! (SIGTTOU). Process 1 of a sandbox cannot be stopped and would retry forever, so the signal is
 //! blocked.
 
+use crate::mutex::lock;
 use cluster::sandbox;
 use nix::errno::Errno;
 use nix::sys::signal::{SigSet, Signal, killpg};
 use nix::sys::termios::{LocalFlags, SetArg, SpecialCharacterIndices, Termios, tcgetattr, tcsetattr};
 use nix::unistd::{Pid, getpgrp, tcgetpgrp, tcsetpgrp};
 use std::io::{IsTerminal, stderr, stdin};
+use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard};
 
 #[derive(Debug)]
 struct SavedState {
@@ -28,15 +29,11 @@ struct SavedState {
 static SAVED: Mutex<Option<SavedState>> = Mutex::new(None);
 static IS_CAPTURED: AtomicBool = AtomicBool::new(false);
 
-fn saved() -> MutexGuard<'static, Option<SavedState>> {
-    SAVED.lock().expect("no code panics while it holds this lock")
-}
-
 /// Saves the state of the terminal if this process is in its foreground. Must be called before the
 /// sandbox, while there is one thread: later threads inherit its blocked signals.
 pub fn save() {
     allow_background();
-    *saved() = read_state();
+    *lock(&SAVED) = read_state();
 }
 
 /// Lets this thread, and all threads and processes that it starts, write to the terminal and
@@ -59,7 +56,7 @@ fn read_state() -> Option<SavedState> {
 /// Delivers single key presses to this process, without echo. Returns false without a terminal in
 /// whose foreground the run started.
 pub fn capture_keys() -> bool {
-    let Some(mut modes) = saved().as_ref().map(|state| state.modes.clone()) else {
+    let Some(mut modes) = lock(&SAVED).as_ref().map(|state| state.modes.clone()) else {
         return false;
     };
     modes.local_flags.remove(LocalFlags::ICANON | LocalFlags::ECHO);
@@ -73,7 +70,7 @@ pub fn capture_keys() -> bool {
 
 /// Restores the saved state. Does nothing without one, or if another job now uses the terminal.
 pub fn restore() {
-    let saved = saved();
+    let saved = lock(&SAVED);
     let Some(saved) = saved.as_ref() else { return };
     let is_ours = match sandbox::is_inside() {
         // Only the process outside can restore the foreground group, whose number differs in here.

@@ -1,10 +1,11 @@
 //! The messages that queues have confirmed and nobody has received: what is still to come at the end
 //! of a run.
 
+use crate::mutex::lock;
 use history::EventType;
 use serde_json::Value;
 use std::collections::{BTreeMap, HashSet};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 
 /// Messages by key. Messages are numbers, each of which is sent once.
 #[derive(Debug, Default)]
@@ -15,7 +16,7 @@ impl Backlog {
     /// confirmed.
     pub(super) fn begin(&self, f: &str, key: u64, argument: &Value) {
         if let ("enqueue", Some(message)) = (f, argument.as_u64()) {
-            self.lock().entry(key).or_default().insert(message);
+            lock(&self.0).entry(key).or_default().insert(message);
         }
     }
 
@@ -29,7 +30,7 @@ impl Backlog {
         let Some(message) = value.as_u64().filter(|_| is_gone) else {
             return;
         };
-        let mut messages = self.lock();
+        let mut messages = lock(&self.0);
         if let Some(queue) = messages.get_mut(&key) {
             queue.remove(&message);
             if queue.is_empty() {
@@ -40,21 +41,17 @@ impl Backlog {
 
     /// Keys of the queues with such messages.
     pub fn keys(&self) -> Vec<u64> {
-        self.lock().keys().copied().collect()
+        lock(&self.0).keys().copied().collect()
     }
 
     /// Number of such messages in one queue.
     pub fn count_of(&self, key: u64) -> usize {
-        self.lock().get(&key).map_or(0, HashSet::len)
+        lock(&self.0).get(&key).map_or(0, HashSet::len)
     }
 
     /// Number of all such messages.
     pub fn count(&self) -> usize {
-        self.lock().values().map(HashSet::len).sum()
-    }
-
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<u64, HashSet<u64>>> {
-        self.0.lock().expect("no code panics while it holds this lock")
+        lock(&self.0).values().map(HashSet::len).sum()
     }
 }
 

@@ -2,8 +2,9 @@
 //!
 //! The bytes are recorded unchanged. Whoever prints them has to escape them.
 
+use crate::mutex::lock;
 use cluster::system::HttpRequest;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 /// One request and its response.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -73,10 +74,6 @@ impl Tap {
             }
         }
     }
-}
-
-fn lock(bytes: &Mutex<Vec<u8>>) -> MutexGuard<'_, Vec<u8>> {
-    bytes.lock().expect("no code panics while it holds this lock")
 }
 
 /// Formats a request in the style of HTTP, with its whole URL and plain line ends. Headers that the

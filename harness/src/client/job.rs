@@ -6,6 +6,7 @@
 //! whoever comes with an older token than it has seen.
 
 use super::{Client, Outcome};
+use crate::mutex::lock;
 use history::EventType;
 use serde_json::{Value, json};
 use std::collections::HashMap;
@@ -42,10 +43,7 @@ impl Resources {
     /// # Errors
     /// If the token is older than the newest one.
     fn access(&self, key: u64, token: Option<i64>, write: Option<u64>) -> Result<u64, String> {
-        let mut numbers = self
-            .numbers
-            .lock()
-            .expect("no code panics while it holds this lock");
+        let mut numbers = lock(&self.numbers);
         let resource = numbers.entry(key).or_default();
         if let (Some(token), Some(newest)) = (token, resource.newest_token)
             && token < newest

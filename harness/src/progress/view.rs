@@ -2,6 +2,7 @@
 
 use super::CurrentPhase;
 use super::screen::{OperationStats, Snapshot};
+use crate::mutex::lock;
 use crate::recorder::{Recorder, Tally};
 use checker::Watch;
 use cluster::{Cluster, NodeState};
@@ -34,11 +35,7 @@ pub struct View {
 impl View {
     /// Returns the data to display now.
     pub fn snapshot(&mut self) -> Snapshot {
-        let phase = self
-            .phase
-            .lock()
-            .expect("no code panics while it holds this lock")
-            .clone();
+        let phase = lock(&self.phase).clone();
         let mut snapshot = Snapshot {
             phase: phase.name,
             elapsed: phase.started.elapsed(),

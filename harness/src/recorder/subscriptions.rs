@@ -3,6 +3,7 @@
 //! Subscriptions do not count as operations on the display: they last for many of them.
 
 use super::Recorder;
+use crate::mutex::lock;
 use cluster::system::ReceivedEvent;
 use history::{Event, EventType, WatchLine};
 use serde_json::{Value, json};
@@ -80,17 +81,17 @@ pub struct PendingSubscription {
 impl Recorder {
     /// The latest revisions that any client has seen.
     pub fn revisions(&self) -> Revisions {
-        self.lock().revisions.clone()
+        lock(&self.state).revisions.clone()
     }
 
     /// The latest change of a key, or of any; 0 before the first one.
     pub fn latest_change(&self, key: Option<u64>) -> u64 {
-        self.lock().revisions.of(key)
+        lock(&self.state).revisions.of(key)
     }
 
     /// The latest revision that any client has seen, or that of the latest deletion; 0 before the first one.
     pub fn latest_revision(&self, is_deletion: bool) -> u64 {
-        let revisions = &self.lock().revisions;
+        let revisions = &lock(&self.state).revisions;
         match is_deletion {
             true => revisions.deleted,
             false => revisions.latest,
@@ -111,7 +112,7 @@ impl Recorder {
             node: Some(node.to_owned()),
             error: None,
         };
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         event.time = self.now_ns();
         self.write(&mut state, |writer| writer.event(&mut event));
         PendingSubscription { invocation: event }
@@ -120,7 +121,7 @@ impl Recorder {
     /// Records events that came in one message.
     pub fn received(&self, subscription: &PendingSubscription, events: Vec<ReceivedEvent>) {
         let Event { process, ref key, .. } = subscription.invocation;
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         let time = self.now_ns();
         let count = events.len();
         for (index, event) in events.into_iter().enumerate() {
@@ -152,7 +153,7 @@ impl Recorder {
     pub fn unsubscribe(&self, subscription: PendingSubscription, kind: EventType, error: Option<String>) {
         let mut event = subscription.invocation;
         (event.kind, event.value, event.error) = (kind, Value::Null, error);
-        let mut state = self.lock();
+        let mut state = lock(&self.state);
         event.time = self.now_ns();
         self.write(&mut state, |writer| writer.event(&mut event));
     }

@@ -1,5 +1,6 @@
 //! Load average of the machine during a run.
 
+use crate::mutex::lock;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::task::JoinHandle;
@@ -31,15 +32,12 @@ impl LoadMonitor {
     pub fn stop(self) -> Option<f64> {
         self.samples.abort();
         add_sample(&self.highest, load_average());
-        *self
-            .highest
-            .lock()
-            .expect("no code panics while it holds this lock")
+        *lock(&self.highest)
     }
 }
 
 fn add_sample(highest: &Mutex<Option<f64>>, sample: Option<f64>) {
-    let mut highest = highest.lock().expect("no code panics while it holds this lock");
+    let mut highest = lock(highest);
     *highest = highest.into_iter().chain(sample).reduce(f64::max);
 }
 

@@ -4,11 +4,12 @@
 //! There an operation that did not succeed returns its key, and a later one uses it. Otherwise many
 //! keys would never have an acknowledged update.
 
+use crate::mutex::lock;
 use crate::workload::{PlannedOperation, Workload};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::VecDeque;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
 
@@ -102,7 +103,7 @@ impl Pacer {
 
     /// Makes operations that do not succeed return their keys.
     pub fn with_returned_keys(self) -> Pacer {
-        self.lock().keys = Some(KeyQueue::default());
+        lock(&self.next).keys = Some(KeyQueue::default());
         self
     }
 
@@ -112,7 +113,7 @@ impl Pacer {
 
     /// Returns the slot of the next operation of the workload.
     pub fn next_slot(&self) -> Slot {
-        let mut next = self.lock();
+        let mut next = lock(&self.next);
         let start = match self.next_start(&next) {
             Ok(start) => start,
             Err(end) => return end,
@@ -145,7 +146,7 @@ impl Pacer {
     /// Returns the slot of an operation that is not part of the workload. It counts towards the rate
     /// and the limit.
     pub fn extra_slot(&self) -> Slot {
-        let mut next = self.lock();
+        let mut next = lock(&self.next);
         match self.next_start(&next) {
             Ok(start) => {
                 next.extras += 1;
@@ -158,7 +159,7 @@ impl Pacer {
 
     /// Postpones the next operation, because a client performs another one out of turn.
     pub fn make_room(&self) {
-        self.lock().start += self.mean_gap;
+        lock(&self.next).start += self.mean_gap;
     }
 
     /// The next start time, or the reason to stop.
@@ -186,19 +187,15 @@ impl Pacer {
 
     /// Takes back the key of an operation that did not succeed, if it is to be used again.
     pub fn return_key(&self, key: u64) {
-        if let Some(keys) = &mut self.lock().keys {
+        if let Some(keys) = &mut lock(&self.next).keys {
             keys.returned.push_back(key);
         }
     }
 
     /// Number of operations so far whose keys have been used.
     pub fn operations(&self) -> u64 {
-        let next = self.lock();
+        let next = lock(&self.next);
         next.keys.as_ref().map_or(next.number, |keys| keys.taken)
-    }
-
-    fn lock(&self) -> MutexGuard<'_, NextOperation> {
-        self.next.lock().expect("no code panics while it holds this lock")
     }
 }
 

@@ -5,8 +5,9 @@
 //! all others. The final reads cover every key.
 
 use super::updates::RecentUpdates;
+use crate::mutex::lock;
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 use tokio::sync::watch;
 
 /// Number of attempts for a key that a node does not answer.
@@ -55,7 +56,7 @@ impl Rereads {
         if upgrades == 0 {
             return None;
         }
-        let mut due = self.lock();
+        let mut due = lock(&self.due);
         if due.upgrades != upgrades {
             *due = Due {
                 upgrades,
@@ -83,18 +84,11 @@ impl Rereads {
     /// Takes back a key that the node did not return.
     pub fn failed(&self, node: &str, reread: Reread) {
         let attempts = reread.attempts + 1;
-        if let Some(node) = self
-            .lock()
-            .nodes
-            .get_mut(node)
-            .filter(|_| attempts < ATTEMPTS_MAX)
+        if attempts < ATTEMPTS_MAX
+            && let Some(node) = lock(&self.due).nodes.get_mut(node)
         {
             node.again.push_back(Reread { attempts, ..reread });
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Due> {
-        self.due.lock().expect("no code panics while it holds this lock")
     }
 }
 
