@@ -137,7 +137,7 @@ pub enum Event {
 }
 
 /// Number of operations by outcome.
-#[derive(Clone, Copy, Debug, Serialize, JsonSchema)]
+#[derive(Clone, Copy, Debug, Default, Serialize, JsonSchema)]
 pub struct OperationCount {
     /// Invoked operations.
     pub invoked: u64,
@@ -213,17 +213,12 @@ impl Events {
 
     /// Sends the violations of the whole history, and the end of the check.
     pub fn emit_check_results(&self, results: &Results) {
-        for violation in &results.violations {
+        let violations = results.violations.iter().map(|it| (&it.code, &it.sentence));
+        let bugs = results.crashes.iter().filter(|crash| crash.is_bug());
+        for (code, sentence) in violations.chain(bugs.map(|it| (&it.code, &it.sentence))) {
             self.emit(Event::Violation {
-                code: violation.code.clone(),
-                sentence: violation.sentence.clone(),
-                whole: true,
-            });
-        }
-        for crash in results.crashes.iter().filter(|crash| crash.is_bug()) {
-            self.emit(Event::Violation {
-                code: crash.code.clone(),
-                sentence: crash.sentence.clone(),
+                code: code.clone(),
+                sentence: sentence.clone(),
                 whole: true,
             });
         }

@@ -13,7 +13,7 @@ mod view;
 pub use keys::{HELP, Key};
 pub use screen::check_line;
 
-use crate::cli::ProgressKind;
+use crate::cli::{ProgressKind, TestOptions};
 use crate::mutex::lock;
 use crate::recorder::Recorder;
 use crate::redaction;
@@ -41,10 +41,11 @@ const MESSAGE_CHARS_MAX: usize = 200;
 
 /// The display of one run.
 pub struct Progress {
-    style: Style,
+    console: Console,
+    /// Whether to print a line for each fault without a terminal.
     is_verbose: bool,
+    /// In a series, the number of this run and the results so far.
     series: Option<String>,
-    lines: MultiProgress,
     updates: Option<JoinHandle<()>>,
     phase: Arc<Mutex<CurrentPhase>>,
     check: Arc<Watch>,
@@ -64,19 +65,10 @@ pub struct CurrentPhase {
     duration: Option<Duration>,
 }
 
-pub struct ProgressOptions {
-    /// The requested style.
-    pub kind: ProgressKind,
-    /// Whether to print a line for each fault without a terminal.
-    pub is_verbose: bool,
-    /// In a series, the number of this run and the results so far.
-    pub series: Option<String>,
-}
-
 impl Progress {
-    pub fn new(options: ProgressOptions, title: &str, seed: u64) -> Progress {
+    pub fn new(options: &TestOptions, title: &str, seed: u64) -> Progress {
         let is_terminal = std::io::stderr().is_terminal();
-        let style = match options.kind {
+        let style = match options.progress {
             ProgressKind::Bar => Style::Bar,
             ProgressKind::Lines => Style::Lines,
             ProgressKind::None => Style::None,
@@ -88,7 +80,7 @@ impl Progress {
             let title_width = DEFAULT_WIDTH.saturating_sub(seed.len() + 4);
             eprintln!("  {title:title_width$}  {seed}\n");
         }
-        if let (Style::Lines, Some(series)) = (style, &options.series) {
+        if let (Style::Lines, Some(series)) = (style, &options.one_of) {
             eprintln!("{series}");
         }
         let phase = CurrentPhase {
@@ -96,12 +88,12 @@ impl Progress {
             started: Instant::now(),
             duration: None,
         };
+        // Draws nothing until it has a line.
+        let lines = MultiProgress::with_draw_target(ProgressDrawTarget::stderr_with_hz(10));
         Progress {
-            style,
-            is_verbose: options.is_verbose,
-            series: options.series,
-            // Draws nothing until it has a line.
-            lines: MultiProgress::with_draw_target(ProgressDrawTarget::stderr_with_hz(10)),
+            console: Console { style, lines },
+            is_verbose: options.verbose > 0,
+            series: options.one_of.clone(),
             updates: None,
             phase: Arc::new(Mutex::new(phase)),
             check: Arc::default(),
@@ -115,7 +107,7 @@ impl Progress {
             started: Instant::now(),
             duration,
         };
-        if self.style == Style::Lines {
+        if self.console.style == Style::Lines {
             match duration {
                 Some(duration) => eprintln!("{name}, {} s", duration.as_secs_f64()),
                 None => eprintln!("{name}"),
@@ -141,8 +133,9 @@ impl Progress {
             outage: Outage::default(),
             check: Arc::clone(&self.check),
         };
-        self.updates = match self.style {
-            Style::Bar => Some(tokio::spawn(draw_live_lines(view, notes, self.lines.clone()))),
+        let Console { style, lines } = self.console();
+        self.updates = match style {
+            Style::Bar => Some(tokio::spawn(draw_live_lines(view, notes, lines))),
             Style::Lines => Some(tokio::spawn(print_lines(view, notes, self.is_verbose))),
             Style::None => None,
         };
@@ -155,16 +148,13 @@ impl Progress {
 
     /// Key presses of the user. `None` without live lines, or if the run is in the background.
     pub fn keys(&self) -> Option<mpsc::UnboundedReceiver<Key>> {
-        let has_keys = self.style == Style::Bar && terminal::capture_keys();
+        let has_keys = self.console.style == Style::Bar && terminal::capture_keys();
         has_keys.then(keys::read_keys)
     }
 
     /// A console that prints permanent lines above the live ones.
     pub fn console(&self) -> Console {
-        Console {
-            style: self.style,
-            lines: self.lines.clone(),
-        }
+        self.console.clone()
     }
 
     /// Removes the live lines.
@@ -175,7 +165,7 @@ impl Progress {
             let _ = updates.await;
         }
         // A terminal that has closed needs no clearing.
-        let _ = self.lines.clear();
+        let _ = self.console.lines.clear();
     }
 }
 
@@ -230,19 +220,13 @@ async fn draw_live_lines(
     let style = ProgressStyle::with_template("{msg}").expect("the template is valid");
     let mut bars: Vec<ProgressBar> = Vec::new();
     let mut redraw = tokio::time::interval(REDRAW_INTERVAL);
-    let mut are_notes_open = true;
     loop {
         tokio::select! {
             _ = redraw.tick() => {}
-            note = notes.recv(), if are_notes_open => {
-                match note {
-                    Some((time_ns, note)) => {
-                        if let Some(text) = format_note(time_ns, &note) {
-                            // The terminal may have closed.
-                            let _ = lines.println(text);
-                        }
-                    }
-                    None => are_notes_open = false,
+            Some((time_ns, note)) = notes.recv() => {
+                if let Some(text) = format_note(time_ns, &note) {
+                    // The terminal may have closed.
+                    let _ = lines.println(text);
                 }
                 continue;
             }
@@ -269,7 +253,6 @@ fn terminal_width() -> usize {
 
 async fn print_lines(mut view: View, mut notes: mpsc::UnboundedReceiver<(u64, Note)>, is_verbose: bool) {
     let mut interval = tokio::time::interval_at(tokio::time::Instant::now() + LINE_INTERVAL, LINE_INTERVAL);
-    let mut are_notes_open = true;
     loop {
         tokio::select! {
             _ = interval.tick() => {
@@ -281,13 +264,10 @@ async fn print_lines(mut view: View, mut notes: mpsc::UnboundedReceiver<(u64, No
                 };
                 line.iter().for_each(|line| eprintln!("{line}"));
             }
-            note = notes.recv(), if are_notes_open => match note {
-                Some((time_ns, note)) => {
-                    let line = format_note(time_ns, &note).filter(|_| is_verbose);
-                    line.iter().for_each(|line| eprintln!("{line}"));
-                }
-                None => are_notes_open = false,
-            },
+            Some((time_ns, note)) = notes.recv() => {
+                let line = format_note(time_ns, &note).filter(|_| is_verbose);
+                line.iter().for_each(|line| eprintln!("{line}"));
+            }
         }
     }
 }

@@ -11,9 +11,11 @@
 
 mod subscriptions;
 
+use crate::events::OperationCount;
 use crate::mutex::lock;
 use history::timeline::FaultSpan;
 use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Writer};
+use serde_json::Value;
 use std::fs::File;
 use std::io;
 use std::path::Path;
@@ -53,13 +55,7 @@ struct State {
 /// Counters for the live display. The report counts the events of the file instead.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
-    pub invoked: u64,
-    /// Operations that took effect.
-    pub ok: u64,
-    /// Operations that had no effect.
-    pub failed: u64,
-    /// Operations with an unknown outcome.
-    pub unknown: u64,
+    pub operations: OperationCount,
     /// Latencies of successful operations since the last [`Recorder::take_tally`].
     pub latencies: Vec<Duration>,
     /// Active faults: id in the schedule, fault, and start in nanoseconds on the run's clock.
@@ -122,29 +118,11 @@ impl Recorder {
     }
 
     /// Records an invocation. Must be called before the first byte of the request leaves.
-    pub fn invoke(
-        &self,
-        process: u64,
-        f: &str,
-        key: u64,
-        value: &serde_json::Value,
-        node: &str,
-    ) -> PendingOperation {
-        let mut event = Event {
-            index: 0,
-            time: 0,
-            process,
-            kind: EventType::Invoke,
-            f: f.to_owned(),
-            key: Some(key.into()),
-            value: value.clone(),
-            node: Some(node.to_owned()),
-            error: None,
-        };
+    pub fn invoke(&self, process: u64, f: &str, key: u64, value: &Value, node: &str) -> PendingOperation {
+        let mut event = invocation(process, f, Some(key), value.clone(), node);
         let mut state = lock(&self.state);
-        event.time = self.now_ns();
-        state.tally.invoked += 1;
-        self.write(&mut state, |writer| writer.event(&mut event));
+        state.tally.operations.invoked += 1;
+        self.write_now(&mut state, &mut event);
         PendingOperation {
             invocation: event,
             is_redelivery: false,
@@ -157,7 +135,7 @@ impl Recorder {
         &self,
         operation: PendingOperation,
         kind: EventType,
-        value: serde_json::Value,
+        value: Value,
         error: Option<String>,
     ) {
         let mut event = operation.invocation;
@@ -168,11 +146,11 @@ impl Recorder {
         match kind {
             EventType::Ok => {
                 let latency = Duration::from_nanos(event.time - start_ns);
-                state.tally.ok += 1;
+                state.tally.operations.ok += 1;
                 state.tally.latencies.push(latency);
             }
-            EventType::Fail => state.tally.failed += 1,
-            EventType::Info | EventType::Invoke => state.tally.unknown += 1,
+            EventType::Fail => state.tally.operations.fail += 1,
+            EventType::Info | EventType::Invoke => state.tally.operations.info += 1,
         }
         let is_redelivery = operation.is_redelivery && kind == EventType::Ok;
         let revision = operation.revision.filter(|_| kind == EventType::Ok);
@@ -252,6 +230,11 @@ impl Recorder {
         u64::try_from(self.epoch.elapsed().as_nanos()).expect("a run is shorter than 500 years")
     }
 
+    fn write_now(&self, state: &mut State, event: &mut Event) {
+        event.time = self.now_ns();
+        self.write(state, |writer| writer.event(event));
+    }
+
     fn write(&self, state: &mut State, write: impl FnOnce(&mut Writer<File>) -> io::Result<()>) {
         if state.failure.is_some() || state.is_finished {
             return;
@@ -263,9 +246,24 @@ impl Recorder {
     }
 }
 
+/// An invocation that has neither its index nor its time yet.
+fn invocation(process: u64, f: &str, key: Option<u64>, value: Value, node: &str) -> Event {
+    Event {
+        index: 0,
+        time: 0,
+        process,
+        kind: EventType::Invoke,
+        f: f.to_owned(),
+        key: key.map(Value::from),
+        value,
+        node: Some(node.to_owned()),
+        error: None,
+    }
+}
+
 impl nemesis::Journal for Recorder {
     fn operations(&self) -> u64 {
-        lock(&self.state).tally.invoked
+        lock(&self.state).tally.operations.invoked
     }
 
     fn primary(&self) -> Option<String> {

@@ -1,6 +1,6 @@
 //! Events during a run: the notes of its history, and its state every second.
 
-use super::{Event, Events, OperationCount};
+use super::{Event, Events};
 use crate::recorder::{Recorder, Tally};
 use crate::redaction;
 use cluster::Cluster;
@@ -133,16 +133,11 @@ impl Run {
     }
 
     fn progress(&mut self, tally: &Tally) -> Event {
-        let invoked = tally.invoked - self.invoked;
-        self.invoked = tally.invoked;
+        let invoked = tally.operations.invoked - self.invoked;
+        self.invoked = tally.operations.invoked;
         let nodes = self.cluster.nodes().iter();
         Event::Progress {
-            ops: OperationCount {
-                invoked: tally.invoked,
-                ok: tally.ok,
-                fail: tally.failed,
-                info: tally.unknown,
-            },
+            ops: tally.operations,
             rate_per_s: invoked as f64 / PROGRESS_INTERVAL.as_secs_f64(),
             nodes: nodes
                 .map(|node| (node.clone(), self.cluster.state(node).to_string()))

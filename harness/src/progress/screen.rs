@@ -2,8 +2,10 @@
 //!
 //! A line that is too wide for the terminal loses whole columns from the right.
 
+use crate::events::OperationCount;
 use checker::Progress;
 use cluster::NodeState;
+use results::text::count;
 use std::time::Duration;
 
 const BAR_WIDTH: usize = 48;
@@ -36,15 +38,9 @@ pub struct Snapshot {
 
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OperationStats {
-    pub invoked: u64,
+    pub total: OperationCount,
     /// Invocations per second, over the last second.
     pub per_second: f64,
-    /// Operations that took effect.
-    pub ok: u64,
-    /// Operations that had no effect.
-    pub failed: u64,
-    /// Operations with an unknown outcome.
-    pub unknown: u64,
     /// Median and 99th percentile of the latency, over the last second.
     pub latency: Option<(Duration, Duration)>,
 }
@@ -79,10 +75,10 @@ pub fn plain_line(snapshot: &Snapshot) -> String {
     format!(
         "[{}] ops {} (ok {}, failed {}, unknown {}) {:.0}/s · nodes {up}/{} · fault {} · quorum {quorum}",
         minutes(snapshot.elapsed),
-        count(operations.invoked),
-        count(operations.ok),
-        count(operations.failed),
-        count(operations.unknown),
+        count(operations.total.invoked),
+        count(operations.total.ok),
+        count(operations.total.fail),
+        count(operations.total.info),
         operations.per_second,
         snapshot.nodes.len(),
         if faults.is_empty() {
@@ -131,11 +127,11 @@ fn check_columns(check: &Progress) -> Vec<String> {
     }
     let objects = format!(
         "{} of {}",
-        count(check.objects_done as u64),
+        count(check.objects_done),
         results::text::counted(check.objects, "object")
     );
     let mut columns = vec![objects];
-    let mib = |bytes: usize| count(bytes.div_ceil(1 << 20) as u64);
+    let mib = |bytes: usize| count(bytes.div_ceil(1 << 20));
     if check.held_bytes > 0 {
         columns.push(match check.memory_max_bytes {
             Some(limit) => format!("{} of {} MiB", mib(check.held_bytes), mib(limit)),
@@ -163,11 +159,11 @@ fn bar(share: f64, width: usize) -> String {
 
 fn operation_columns(operations: &OperationStats) -> Vec<String> {
     let mut columns = vec![
-        format!("{:<8}", count(operations.invoked)),
+        format!("{:<8}", count(operations.total.invoked)),
         format!("{:.0}/s", operations.per_second),
-        format!("ok {}", count(operations.ok)),
-        format!("failed {}", count(operations.failed)),
-        format!("unknown {}", count(operations.unknown)),
+        format!("ok {}", count(operations.total.ok)),
+        format!("failed {}", count(operations.total.fail)),
+        format!("unknown {}", count(operations.total.info)),
     ];
     if let Some((median, p99)) = operations.latency {
         columns.push(format!("p50 {}  p99 {}", milliseconds(median), milliseconds(p99)));
@@ -207,13 +203,12 @@ fn fault_columns(snapshot: &Snapshot) -> Vec<String> {
 }
 
 fn labelled(label: &str, columns: &[String], width: usize) -> String {
-    let mut columns = columns.iter().filter(|column| !column.is_empty());
-    let first = match columns.next() {
-        Some(column) => format!("{label:LABEL_WIDTH$} {column}"),
-        None => format!("{label:LABEL_WIDTH$}"),
-    };
-    let all: Vec<String> = std::iter::once(first).chain(columns.cloned()).collect();
-    join_columns(&all, width)
+    let mut columns: Vec<String> = columns.iter().filter(|it| !it.is_empty()).cloned().collect();
+    match columns.first_mut() {
+        Some(first) => *first = format!("{label:LABEL_WIDTH$} {first}"),
+        None => columns.push(format!("{label:LABEL_WIDTH$}")),
+    }
+    join_columns(&columns, width)
 }
 
 /// Joins as many columns as fit into the width. The first one is cut if necessary.
@@ -229,10 +224,6 @@ fn join_columns(columns: &[String], width: usize) -> String {
     }
     // Some terminals wrap the line if its last cell is used.
     line.chars().take(width.saturating_sub(1)).collect()
-}
-
-fn count(number: u64) -> String {
-    results::text::count(number)
 }
 
 /// Formats minutes and seconds: `1:05`.
@@ -258,11 +249,13 @@ mod tests {
             elapsed: Duration::from_millis(32_160),
             duration: Some(Duration::from_secs(60)),
             operations: Some(OperationStats {
-                invoked: 12_071,
+                total: OperationCount {
+                    invoked: 12_071,
+                    ok: 11_790,
+                    fail: 214,
+                    info: 67,
+                },
                 per_second: 352.4,
-                ok: 11_790,
-                failed: 214,
-                unknown: 67,
                 latency: Some((Duration::from_millis(6), Duration::from_millis(48))),
             }),
             nodes: vec![

@@ -51,11 +51,8 @@ impl View {
         let tally = recorder.take_tally();
         self.rate.update(&tally, phase.started);
         snapshot.operations = Some(OperationStats {
-            invoked: tally.invoked,
+            total: tally.operations,
             per_second: self.rate.per_second,
-            ok: tally.ok,
-            failed: tally.failed,
-            unknown: tally.unknown,
             latency: self.rate.latency,
         });
         let nodes = cluster.nodes();
@@ -86,12 +83,8 @@ fn available_quorum(tally: &Tally, states: &[(String, NodeState)]) -> Option<Vec
     let absent = Fault::Pause {
         nodes: not_up.map(|(name, _)| name.clone()).collect(),
     };
-    let active: Vec<&Fault> = tally
-        .faults
-        .iter()
-        .map(|(_, fault, _)| fault)
-        .chain([&absent])
-        .collect();
+    let mut active: Vec<&Fault> = tally.faults.iter().map(|(_, fault, _)| fault).collect();
+    active.push(&absent);
     let members = quorum::members(&names, &active).unwrap_or_default();
     Some(members.into_iter().cloned().collect())
 }
@@ -152,8 +145,8 @@ impl Rate {
         if elapsed < RATE_INTERVAL {
             return;
         }
-        self.per_second = (tally.invoked - self.invoked) as f64 / elapsed.as_secs_f64();
-        self.invoked = tally.invoked;
+        self.per_second = (tally.operations.invoked - self.invoked) as f64 / elapsed.as_secs_f64();
+        self.invoked = tally.operations.invoked;
         self.since = Instant::now();
         self.latencies.sort_unstable();
         let percentile = |percent: usize| {
@@ -178,10 +171,8 @@ mod tests {
             since: start,
             ..Rate::new()
         };
-        let tally = Tally {
-            invoked: 1000,
-            ..Tally::default()
-        };
+        let mut tally = Tally::default();
+        tally.operations.invoked = 1000;
         rate.update(&tally, start + Duration::from_secs(18));
         // With the twenty seconds it would be 50.
         assert!(rate.per_second > 50.0, "{}", rate.per_second);

@@ -2,7 +2,7 @@
 //!
 //! Subscriptions do not count as operations on the display: they last for many of them.
 
-use super::Recorder;
+use super::{Recorder, invocation};
 use crate::mutex::lock;
 use cluster::system::ReceivedEvent;
 use history::{Event, EventType, WatchLine};
@@ -101,20 +101,8 @@ impl Recorder {
     /// Records the beginning of a subscription. Must be called before the first byte of the request
     /// leaves. `key` is `None` for all keys, and `from` is 0 for changes from now on.
     pub fn subscribe(&self, process: u64, key: Option<u64>, from: u64, node: &str) -> PendingSubscription {
-        let mut event = Event {
-            index: 0,
-            time: 0,
-            process,
-            kind: EventType::Invoke,
-            f: WATCH.to_owned(),
-            key: key.map(Value::from),
-            value: json!({ "from": from }),
-            node: Some(node.to_owned()),
-            error: None,
-        };
-        let mut state = lock(&self.state);
-        event.time = self.now_ns();
-        self.write(&mut state, |writer| writer.event(&mut event));
+        let mut event = invocation(process, WATCH, key, json!({ "from": from }), node);
+        self.write_now(&mut lock(&self.state), &mut event);
         PendingSubscription { invocation: event }
     }
 
@@ -153,8 +141,6 @@ impl Recorder {
     pub fn unsubscribe(&self, subscription: PendingSubscription, kind: EventType, error: Option<String>) {
         let mut event = subscription.invocation;
         (event.kind, event.value, event.error) = (kind, Value::Null, error);
-        let mut state = lock(&self.state);
-        event.time = self.now_ns();
-        self.write(&mut state, |writer| writer.event(&mut event));
+        self.write_now(&mut lock(&self.state), &mut event);
     }
 }

@@ -11,6 +11,7 @@ use anyhow::{Context, Result};
 use cluster::Cluster;
 use cluster::system::{Operations, ServedBy};
 use history::EventType;
+use nemesis::Journal;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -111,7 +112,7 @@ pub async fn wait_for_recovery(
     let is_one_enough = plan.served_by() == ServedBy::Primary;
     let is_any_served = Arc::new(AtomicBool::new(false));
     // Every client may have taken a number for an operation that it did not begin.
-    let unused = recorder.snapshot().1.invoked + plan.clients as u64;
+    let unused = recorder.operations() + plan.clients as u64;
     // Eventually consistent nodes accept updates even alone.
     let needs_updates = !plan.kind.model.needs_final_reads();
     let updates = Arc::new(UpdateProbes::new(&plan.workload, unused, needs_updates));

@@ -17,7 +17,7 @@ use crate::events::Events;
 use crate::hosts;
 use crate::interrupt::Interrupt;
 use crate::log;
-use crate::progress::{Progress, ProgressOptions};
+use crate::progress::Progress;
 use crate::recorder::Recorder;
 use anyhow::{Context, Result, bail};
 use cluster::network::Capture;
@@ -398,12 +398,7 @@ fn start_display(options: &TestOptions, plan: &Plan, header: &Header) -> Progres
         None => plan.config.nemesis.text.clone(),
     };
     let title = format!("{} · {} · {faults}", plan.system.name, header.workload);
-    let display = ProgressOptions {
-        kind: options.progress,
-        is_verbose: options.verbose > 0,
-        series: options.one_of.clone(),
-    };
-    Progress::new(display, &title, plan.seed)
+    Progress::new(options, &title, plan.seed)
 }
 
 fn create_cluster(plan: &Plan, directory: &Path, epoch: Instant) -> Result<Cluster> {
