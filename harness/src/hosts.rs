@@ -4,10 +4,10 @@
 //! The machines themselves are in `cluster::hosts`. Read next: `commands/heal.rs` and
 //! `commands/doctor/hosts.rs` for the commands about hosts alone.
 
-use crate::child;
 use crate::cli::{Nemesis, read_text};
 use crate::run::{self, Plan};
-use anyhow::{Context, Result, anyhow, bail};
+use crate::{child, terminal};
+use anyhow::{Context, Result, anyhow, bail, ensure};
 use cluster::hosts::{Ability, AbilityKind, OwnProgram};
 use cluster::system::NodeRecipe;
 use cluster::{HostList, Hosts};
@@ -15,7 +15,6 @@ use history::Fault;
 use history::fault::PacketEffect;
 use results::text::{counted, listed, visible};
 use std::fs::File;
-use std::io::{self, BufRead, IsTerminal, Write};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -138,18 +137,14 @@ pub fn confirm_repetition(arguments: &[String], is_agreed: bool) -> Result<()> {
 }
 
 fn ask(description: &str) -> Result<()> {
-    if !(io::stdin().is_terminal() && io::stderr().is_terminal()) {
+    if !terminal::is_interactive() {
         bail!("{description}cannot ask for confirmation without a terminal; add --yes if that is right");
     }
-    eprint!("{description}Continue? [y/N] ");
-    // Only the answer matters.
-    let _ = io::stderr().flush();
-    let mut answer = String::new();
-    io::stdin().lock().read_line(&mut answer)?;
-    match answer.trim() {
-        "y" | "Y" | "yes" => Ok(()),
-        _ => bail!("nothing was done"),
-    }
+    ensure!(
+        terminal::agrees_to(&format!("{description}Continue?"))?,
+        "nothing was done"
+    );
+    Ok(())
 }
 
 /// What a run does to its hosts.

@@ -4,43 +4,30 @@
 //! An immediate exit needs no cleanup: every event is already in the history file, and the kernel
 //! removes the nodes, the network and the mounts together with the process.
 
-use crate::stop::HangUp;
+use crate::stop::StopSignals;
 use crate::{exit, log, terminal};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use tokio::signal::unix::{SignalKind, signal};
 use tokio::sync::watch;
 
 /// Whether the user wants the run to stop. Cheap to clone.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct Interrupt {
-    receiver: watch::Receiver<bool>,
-    sender: watch::Sender<bool>,
+    is_requested: watch::Sender<bool>,
     is_run_finished: Arc<AtomicBool>,
 }
 
 impl Interrupt {
     /// Installs the signal handlers. Must be called within a runtime.
     pub fn listen() -> std::io::Result<Interrupt> {
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut hang_up = HangUp::listen()?;
-        let (sender, receiver) = watch::channel(false);
-        let is_run_finished = Arc::new(AtomicBool::new(false));
-        let result = Interrupt {
-            receiver,
-            sender: sender.clone(),
-            is_run_finished: Arc::clone(&is_run_finished),
-        };
+        let mut signals = StopSignals::listen()?;
+        let result = Interrupt::default();
+        let interrupt = result.clone();
         tokio::spawn(async move {
             let mut is_first = true;
             loop {
-                let code = tokio::select! {
-                    _ = interrupt.recv() => exit::INTERRUPTED,
-                    _ = terminate.recv() => exit::TERMINATED,
-                    _ = hang_up.recv() => exit::TERMINATED,
-                };
-                if is_first && is_run_finished.load(Ordering::Acquire) {
+                let code = signals.next_exit_code().await;
+                if is_first && interrupt.is_run_finished.load(Ordering::Acquire) {
                     log::println("Stopping the nodes.");
                 } else if is_first && code == exit::INTERRUPTED {
                     log::println(
@@ -51,8 +38,7 @@ impl Interrupt {
                     exit_now(code);
                 }
                 is_first = false;
-                // After the run, nobody may listen any more.
-                let _ = sender.send(true);
+                interrupt.request();
             }
         });
         Ok(result)
@@ -60,11 +46,11 @@ impl Interrupt {
 
     /// Requests a stop, like the first Ctrl-C.
     pub fn request(&self) {
-        self.sender.send_replace(true);
+        self.is_requested.send_replace(true);
     }
 
     pub fn is_requested(&self) -> bool {
-        *self.receiver.borrow()
+        *self.is_requested.borrow()
     }
 
     /// Marks the run as finished. From now on, the first signal of any kind only stops the nodes
@@ -75,14 +61,8 @@ impl Interrupt {
 
     /// Waits for a stop request, possibly forever.
     pub async fn wait(&mut self) {
-        if self
-            .receiver
-            .wait_for(|is_requested| *is_requested)
-            .await
-            .is_err()
-        {
-            std::future::pending::<()>().await;
-        }
+        // Fails only without a sender, which `self` keeps.
+        let _ = self.is_requested.subscribe().wait_for(|is| *is).await;
     }
 }
 

@@ -14,13 +14,11 @@ pub struct Stop(watch::Receiver<Option<u8>>);
 impl Stop {
     /// Installs the signal handlers. Must be called within a runtime.
     pub fn listen() -> std::io::Result<Stop> {
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        let mut terminate = signal(SignalKind::terminate())?;
-        let mut hang_up = HangUp::listen()?;
+        let mut signals = StopSignals::listen()?;
         let (sender, receiver) = watch::channel(None);
         tokio::spawn(async move {
             loop {
-                let code = next_exit_code(&mut interrupt, &mut terminate, &mut hang_up).await;
+                let code = signals.next_exit_code().await;
                 if sender.borrow().is_some() {
                     std::process::exit(code.into());
                 }
@@ -43,34 +41,35 @@ impl Stop {
     }
 }
 
-async fn next_exit_code(interrupt: &mut Signal, terminate: &mut Signal, hang_up: &mut HangUp) -> u8 {
-    tokio::select! {
-        _ = interrupt.recv() => exit::INTERRUPTED,
-        _ = terminate.recv() => exit::TERMINATED,
-        _ = hang_up.recv() => exit::TERMINATED,
-    }
+/// The handlers of SIGINT, SIGTERM and SIGHUP.
+pub struct StopSignals {
+    interrupt: Signal,
+    terminate: Signal,
+    /// The terminal has closed. `nohup` makes a program ignore this signal, which a handler would undo.
+    hang_up: Option<Signal>,
 }
 
-/// SIGHUP: the terminal has closed. `nohup` makes a program ignore it, which a handler would undo.
-#[derive(Debug)]
-pub struct HangUp(Option<Signal>);
-
-impl HangUp {
-    /// Installs the handler unless this process ignores the signal. Must be called within a
-    /// runtime.
-    pub fn listen() -> std::io::Result<HangUp> {
+impl StopSignals {
+    /// Installs the handlers. Must be called within a runtime.
+    pub fn listen() -> std::io::Result<StopSignals> {
         let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-        match is_ignored(&status, nix::sys::signal::Signal::SIGHUP) {
-            true => Ok(HangUp(None)),
-            false => signal(SignalKind::hangup()).map(|signal| HangUp(Some(signal))),
-        }
+        Ok(StopSignals {
+            interrupt: signal(SignalKind::interrupt())?,
+            terminate: signal(SignalKind::terminate())?,
+            hang_up: match is_ignored(&status, nix::sys::signal::Signal::SIGHUP) {
+                true => None,
+                false => Some(signal(SignalKind::hangup())?),
+            },
+        })
     }
 
-    /// Waits for the next signal; forever if it is ignored.
-    pub async fn recv(&mut self) {
-        match &mut self.0 {
-            Some(signal) => drop(signal.recv().await),
-            None => std::future::pending().await,
+    /// Waits for the next signal, and returns the exit code of a command that it stops.
+    pub async fn next_exit_code(&mut self) -> u8 {
+        let hang_up = async { self.hang_up.as_mut()?.recv().await };
+        tokio::select! {
+            _ = self.interrupt.recv() => exit::INTERRUPTED,
+            _ = self.terminate.recv() => exit::TERMINATED,
+            Some(()) = hang_up => exit::TERMINATED,
         }
     }
 }

@@ -45,10 +45,9 @@ pub fn allow_background() {
 }
 
 fn read_state() -> Option<SavedState> {
-    let is_terminal = stdin().is_terminal() && stderr().is_terminal();
     let foreground = tcgetpgrp(stdin())
         .ok()
-        .filter(|group| is_terminal && *group == getpgrp())?;
+        .filter(|group| is_interactive() && *group == getpgrp())?;
     let modes = tcgetattr(stdin()).ok()?;
     Some(SavedState { foreground, modes })
 }
@@ -86,4 +85,17 @@ pub fn restore() {
 /// Whether the foreground group is this process's, or that of a run in the sandbox that has ended.
 fn is_available() -> bool {
     tcgetpgrp(stdin()).is_ok_and(|group| group == getpgrp() || killpg(group, None) == Err(Errno::ESRCH))
+}
+
+/// Asks a question, and returns whether the user has answered yes.
+pub fn agrees_to(question: &str) -> std::io::Result<bool> {
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    stdin().read_line(&mut answer)?;
+    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+}
+
+/// Whether a user can see questions and answer them.
+pub fn is_interactive() -> bool {
+    stdin().is_terminal() && stderr().is_terminal()
 }

@@ -5,11 +5,12 @@ mod images;
 
 use super::{print, refuse};
 use crate::cli::GcOptions;
-use anyhow::{Result, anyhow};
+use crate::terminal;
+use anyhow::{Result, bail};
 use results::Store;
 use results::store::{DeletionPlan, Retention};
 use results::text::{counted, file_size, visible};
-use std::io::{BufRead, IsTerminal, Write};
+use std::io::IsTerminal;
 use std::process::ExitCode;
 
 /// The maximum number of runs to list.
@@ -50,11 +51,7 @@ fn collect(options: &GcOptions) -> Result<()> {
         false => (store.plan_deletion(&retention), "these runs"),
     };
     print(&describe(&plan, &options.store.display().to_string()));
-    if plan.delete.is_empty() || options.dry_run {
-        return Ok(());
-    }
-    if !options.yes && !is_confirmed(subject)? {
-        print("Nothing deleted.\n");
+    if plan.delete.is_empty() || !may_delete(subject, options)? {
         return Ok(());
     }
     print(&match options.disks {
@@ -82,19 +79,19 @@ fn describe_abandoned(store: &Store) -> String {
     }
 }
 
-/// Asks for confirmation. Without a terminal this is an error, never a yes.
-fn is_confirmed(subject: &str) -> Result<bool> {
-    if !std::io::stdin().is_terminal() {
-        return Err(anyhow!(
-            "cannot ask for confirmation without a terminal; use --yes to delete {subject}, or --dry-run"
-        ));
+/// Asks for confirmation, unless the options decide. Without a terminal this is an error, never a yes.
+fn may_delete(subject: &str, options: &GcOptions) -> Result<bool> {
+    if options.dry_run || options.yes {
+        return Ok(!options.dry_run);
     }
-    eprint!("Delete {subject}? [y/N] ");
-    // Only the answer matters.
-    let _ = std::io::stderr().flush();
-    let mut answer = String::new();
-    std::io::stdin().lock().read_line(&mut answer)?;
-    Ok(matches!(answer.trim(), "y" | "Y" | "yes"))
+    if !std::io::stdin().is_terminal() {
+        bail!("cannot ask for confirmation without a terminal; use --yes to delete {subject}, or --dry-run");
+    }
+    let is_confirmed = terminal::agrees_to(&format!("Delete {subject}?"))?;
+    if !is_confirmed {
+        print("Nothing deleted.\n");
+    }
+    Ok(is_confirmed)
 }
 
 /// Lists the runs, with the total size of what will be deleted, and counts those that are always

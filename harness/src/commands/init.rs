@@ -13,9 +13,10 @@ mod questions;
 
 use super::{fail, print, refuse};
 use crate::cli::InitOptions;
+use crate::terminal;
 use anyhow::{Context, Result, bail};
 use std::fs::File;
-use std::io::{ErrorKind, IsTerminal, Write, stderr, stdin};
+use std::io::{ErrorKind, Write, stderr, stdin};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -24,8 +25,7 @@ pub fn init(options: &InitOptions) -> ExitCode {
         return refuse("--clients-do needs --start or --compose");
     }
     let is_complete = options.lang.is_some() || options.ci.is_some() || options.compose.is_some();
-    let is_interactive = stdin().is_terminal() && stderr().is_terminal();
-    let options = match (is_complete, is_interactive) {
+    let options = match (is_complete, terminal::is_interactive()) {
         (true, _) => Ok(options.clone()),
         (false, true) => questions::ask_missing(options, &mut stdin().lock(), &mut stderr()),
         (false, false) => {

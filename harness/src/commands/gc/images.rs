@@ -1,6 +1,6 @@
 //! `harness gc --images`: deletes container images that no run has used lately.
 
-use super::is_confirmed;
+use super::may_delete;
 use crate::cli::GcOptions;
 use crate::commands::print;
 use anyhow::Result;
@@ -32,11 +32,7 @@ pub fn collect(options: &GcOptions) -> Result<()> {
         0 => "No image to delete.\n".to_owned(),
         count => format!("{}, {}.\n", counted(count, "image"), file_size(bytes)),
     });
-    if old.is_empty() || options.dry_run {
-        return Ok(());
-    }
-    if !options.yes && !is_confirmed("these images")? {
-        print("Nothing deleted.\n");
+    if old.is_empty() || !may_delete("these images", options)? {
         return Ok(());
     }
     let mut deleted = 0;
