@@ -59,7 +59,9 @@ pub use store::{
 };
 pub use test::{TestCommand, TestOptions, UnknownIs};
 pub use text_file::read as read_text;
-pub use values::{Concurrency, JOBS_MAX, Jobs, Nemesis, Seed, parse_isolation, parse_workload};
+pub use values::{
+    Concurrency, JOBS_MAX, Jobs, Nemesis, Seed, parse_bug, parse_isolation, parse_model, parse_workload,
+};
 
 use crate::{exit, run};
 use clap::error::{ContextKind, ContextValue, ErrorKind};

@@ -29,7 +29,9 @@ pub fn typo_of<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 
 /// Error message for an unknown name, with a suggestion and all known names. `what` is the kind of
 /// name: "workload".
-pub fn unknown(what: &str, name: &str, known: &[&str]) -> String {
+pub fn unknown(what: &str, name: &str, known: impl IntoIterator<Item = impl AsRef<str>>) -> String {
+    let names: Vec<_> = known.into_iter().collect();
+    let known: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
     // The similarity of short names suffers most from swapped letters.
     let one_typo = |candidate: &&str| strsim::damerau_levenshtein(name, candidate) == 1;
     let near = nearest(name, known.iter().copied()).or_else(|| known.iter().copied().find(one_typo));
@@ -45,6 +47,20 @@ pub fn unknown(what: &str, name: &str, known: &[&str]) -> String {
     )
 }
 
+/// Finds a value by its name.
+///
+/// # Errors
+/// The message of [`unknown`].
+pub fn find<T: Copy>(
+    what: &str,
+    name: &str,
+    known: &[T],
+    name_of: fn(T) -> &'static str,
+) -> Result<T, String> {
+    let found = known.iter().copied().find(|value| name_of(*value) == name);
+    found.ok_or_else(|| unknown(what, name, known.iter().copied().map(name_of)))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -55,9 +71,9 @@ mod tests {
         assert_eq!(nearest("xyzzy", ["kill", "partition"]), None);
         assert_eq!(typo_of("SORE", ["NODE", "STORE"]), Some("STORE"));
         assert_eq!(typo_of("BUILD_ID", ["BUGS", "STORE"]), None);
-        assert!(unknown("workload", "tnx", &["set", "txn"]).contains("did you mean `txn`?"));
+        assert!(unknown("workload", "tnx", ["set", "txn"]).contains("did you mean `txn`?"));
         assert_eq!(
-            unknown("nemesis", "kil", &["kill", "none"]),
+            unknown("nemesis", "kil", ["kill", "none"]),
             "unknown nemesis `kil`: did you mean `kill`? expected one of kill, none"
         );
     }

@@ -53,11 +53,8 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
             .to_owned();
         return Ok(system);
     }
-    let known: Vec<&str> = BUILT_IN.iter().map(|known| known.name).collect();
-    bail!(
-        "{}, or a descriptor file such as ./{name}.toml",
-        suggest::unknown("system", name, &known)
-    );
+    let unknown = suggest::unknown("system", name, BUILT_IN.iter().map(|known| known.name));
+    bail!("{unknown}, or a descriptor file such as ./{name}.toml");
 }
 
 /// Finds the system that a run tests.

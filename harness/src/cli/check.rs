@@ -211,8 +211,7 @@ impl PromiseOptions {
 }
 
 fn parse_redelivery(text: &str) -> Result<Redelivery, String> {
-    let found = Redelivery::ALL.into_iter().find(|value| value.name() == text);
-    found.ok_or_else(|| suggest::unknown("value", text, &Redelivery::ALL.map(Redelivery::name)))
+    suggest::find("value", text, &Redelivery::ALL, Redelivery::name)
 }
 
 fn parse_yes_or_no(text: &str) -> Result<bool, String> {
@@ -224,8 +223,7 @@ fn parse_yes_or_no(text: &str) -> Result<bool, String> {
 }
 
 fn parse_order(text: &str) -> Result<DeliveryOrder, String> {
-    let found = DeliveryOrder::ALL.into_iter().find(|value| value.name() == text);
-    found.ok_or_else(|| suggest::unknown("order", text, &DeliveryOrder::ALL.map(DeliveryOrder::name)))
+    suggest::find("order", text, &DeliveryOrder::ALL, DeliveryOrder::name)
 }
 
 /// The values of `--algorithm`.

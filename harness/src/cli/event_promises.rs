@@ -21,22 +21,15 @@ impl EventPromises {
         let mut chosen = Vec::new();
         for name in text.split(',').map(str::trim) {
             let set = SETS.into_iter().find(|(known, _)| *known == name);
-            let one = || {
-                EventPromise::ALL
-                    .into_iter()
-                    .find(|promise| promise.name() == name)
-            };
-            match set {
-                Some((_, promises)) => chosen.extend(promises),
-                None => chosen.push(one().ok_or_else(|| {
-                    let sets = SETS.map(|(name, _)| name);
-                    let known: Vec<&str> = EventPromise::ALL
-                        .map(EventPromise::name)
-                        .into_iter()
-                        .chain(sets)
-                        .collect();
-                    suggest::unknown("promise", name, &known)
-                })?),
+            let one = EventPromise::ALL.into_iter().find(|it| it.name() == name);
+            match (set, one) {
+                (Some((_, promises)), _) => chosen.extend(promises),
+                (None, Some(promise)) => chosen.push(promise),
+                (None, None) => {
+                    let names = EventPromise::ALL.map(EventPromise::name).into_iter();
+                    let known = names.chain(SETS.map(|(name, _)| name));
+                    return Err(suggest::unknown("promise", name, known));
+                }
             }
         }
         chosen.sort_unstable();

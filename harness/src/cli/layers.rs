@@ -311,8 +311,8 @@ fn check_entry(base: &Command, commands: &[&Command], entry: &Entry) -> Result<(
     if let Some(table) = table
         && !commands.iter().any(|command| command.get_name() == table)
     {
-        let names: Vec<&str> = commands.iter().map(|command| command.get_name()).collect();
-        return Err(suggest::unknown("command", table, &names));
+        let names = commands.iter().map(|command| command.get_name());
+        return Err(suggest::unknown("command", table, names));
     }
     let mut known: Vec<String> = Vec::new();
     let mut is_known = false;
@@ -334,7 +334,6 @@ fn check_entry(base: &Command, commands: &[&Command], entry: &Entry) -> Result<(
     }
     known.sort();
     known.dedup();
-    let known: Vec<&str> = known.iter().map(String::as_str).collect();
     let kind = table.map_or("key".to_owned(), |table| format!("key of [{table}]"));
     Err(suggest::unknown(&kind, &entry.key, &known))
 }

@@ -132,7 +132,7 @@ pub fn parse_interval(text: &str) -> Result<Interval, String> {
         }
         unknown => {
             let known = nemesis::interval::DISTRIBUTIONS;
-            let error = suggest::unknown("distribution", unknown, &known.map(|(name, _)| name));
+            let error = suggest::unknown("distribution", unknown, known.map(|(name, _)| name));
             Err(format!(
                 "{error}; write 500ms, {}",
                 known.map(|(_, example)| example).join(", ")
@@ -206,10 +206,7 @@ pub fn parse_share(text: &str) -> Result<f64, String> {
 
 pub fn parse_nemesis(text: &str) -> Result<Nemesis, String> {
     let packages = nemesis::parse(text).map_err(|error| match error {
-        PackageError::Unknown { what, name, known } => {
-            let known: Vec<&str> = known.iter().map(String::as_str).collect();
-            suggest::unknown(&what, &name, &known)
-        }
+        PackageError::Unknown { what, name, known } => suggest::unknown(&what, &name, known),
         other => other.to_string(),
     })?;
     Ok(Nemesis {
@@ -236,8 +233,8 @@ impl NamedModel {
 }
 
 pub fn parse_model(text: &str) -> Result<checker::Model, String> {
-    let names: Vec<&str> = checker::Model::ALL.iter().map(|model| model.name()).collect();
-    checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, &names))
+    let names = checker::Model::ALL.map(checker::Model::name);
+    checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, names))
 }
 
 /// Parses an isolation level, or what a product calls it: `postgres:repeatable-read`.
@@ -248,45 +245,34 @@ pub fn parse_isolation(text: &str) -> Result<isolation::Level, String> {
             .map(|(name, _)| name)
             .filter(|name| name.split_once(':').is_some_and(|(known, _)| known == product))
             .collect();
-        let names: Vec<&str> = names.iter().map(String::as_str).collect();
         if !names.is_empty() {
             return suggest::unknown("isolation level", text, &names);
         }
         let levels = isolation::Level::ALL.map(isolation::Level::name);
-        let unknown = suggest::unknown("isolation level", text, &levels);
+        let unknown = suggest::unknown("isolation level", text, levels);
         format!("{unknown}, or the name that a product has for it, such as postgres:repeatable-read")
     })
 }
 
 pub fn parse_workload(text: &str) -> Result<String, String> {
     let known = crate::workload::ALL.map(|kind| kind.name);
-    match known.contains(&text) {
-        true => Ok(text.to_owned()),
-        false => Err(suggest::unknown("workload", text, &known)),
-    }
+    suggest::find("workload", text, &known, |name| name).map(str::to_owned)
 }
 
 pub fn parse_bug(text: &str) -> Result<paxos::Bug, String> {
-    let known: Vec<&str> = paxos::Bug::ALL.iter().map(|bug| bug.name()).collect();
-    paxos::Bug::ALL
-        .into_iter()
-        .find(|bug| bug.name() == text)
-        .ok_or_else(|| suggest::unknown("bug", text, &known))
+    suggest::find("bug", text, &paxos::Bug::ALL, paxos::Bug::name)
 }
 
 pub fn parse_verdict(text: &str) -> Result<results::Outcome, String> {
     let known = ["valid", "invalid", "unknown", "error"];
-    results::Outcome::from_name(text).ok_or_else(|| suggest::unknown("verdict", text, &known))
+    results::Outcome::from_name(text).ok_or_else(|| suggest::unknown("verdict", text, known))
 }
 
 /// Checks the name of a kind of fault, or `none`.
 pub fn parse_kind(text: &str) -> Result<String, String> {
     let mut known: Vec<&str> = nemesis::package::KINDS.iter().map(|kind| kind.name).collect();
     known.push("none");
-    match known.contains(&text) {
-        true => Ok(text.to_owned()),
-        false => Err(suggest::unknown("nemesis", text, &known)),
-    }
+    suggest::find("nemesis", text, &known, |name| name).map(str::to_owned)
 }
 
 pub fn parse_folder_name(text: &str) -> Result<String, String> {

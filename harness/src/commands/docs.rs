@@ -47,26 +47,19 @@ pub fn docs(page: Option<&str>) -> ExitCode {
     match find(page) {
         Some(text) => print_text(text),
         None => {
-            let known: Vec<&str> = PAGES
-                .iter()
-                .map(|(name, _)| name.trim_start_matches("systems/"))
-                .collect();
+            let known = PAGES.iter().map(|(name, _)| name.trim_start_matches("systems/"));
             let name = page.trim_start_matches("docs/").trim_start_matches("systems/");
-            refuse(suggest::unknown("page", name.trim_end_matches(".md"), &known))
+            refuse(suggest::unknown("page", name.trim_end_matches(".md"), known))
         }
     }
 }
 
 /// Lists the pages with their titles.
 fn index() -> String {
-    let title = |text: &str| {
-        text.lines()
-            .next()
-            .unwrap_or_default()
-            .trim_start_matches("# ")
-            .to_owned()
+    let line = |(name, text): &(&str, &str)| {
+        let title = text.lines().next().unwrap_or_default();
+        format!("{name:<22} {}\n", title.trim_start_matches("# "))
     };
-    let line = |(name, text): &(&str, &str)| format!("{name:<22} {}\n", title(text));
     PAGES.iter().map(line).collect()
 }
 

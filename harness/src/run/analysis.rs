@@ -229,10 +229,7 @@ fn check(
 /// history.
 fn model_of_history(history: &History) -> Result<Model> {
     if let Some(header) = &history.header {
-        return Model::from_name(&header.model).with_context(|| {
-            let known: Vec<&str> = Model::ALL.iter().map(|model| model.name()).collect();
-            crate::suggest::unknown("model", &header.model, &known)
-        });
+        return crate::cli::parse_model(&header.model).map_err(anyhow::Error::msg);
     }
     if let Some(model) = model_choice::of_transactions(history) {
         return Ok(model);

@@ -6,7 +6,7 @@
 
 use super::mix::Mix;
 use super::{final_ops, schedule, subscribers};
-use crate::cli::{RunConfig, Seed, parse_consistency_models, parse_isolation};
+use crate::cli::{RunConfig, Seed, parse_bug, parse_consistency_models, parse_isolation};
 use crate::client::Resources;
 use crate::hosts;
 use crate::network::{self, NetworkChoice};
@@ -429,9 +429,6 @@ fn planted_bug(config: &RunConfig) -> Result<Vec<String>> {
             config.system
         );
     }
-    let known: Vec<&str> = paxos::Bug::ALL.iter().map(|bug| bug.name()).collect();
-    if !known.contains(&bug.as_str()) {
-        bail!("{}", crate::suggest::unknown("bug", bug, &known));
-    }
+    parse_bug(bug).map_err(anyhow::Error::msg)?;
     Ok(vec!["--bug".to_owned(), bug.clone()])
 }

@@ -8,7 +8,7 @@ use crate::cli::RunConfig;
 use crate::suggest;
 use anyhow::{Result, anyhow, bail};
 use cluster::System;
-use cluster::system::{NodeRecipe, Version, check_version_name};
+use cluster::system::{NodeRecipe, Version, VersionRecipe, check_version_name};
 use std::path::Path;
 use std::process::{Command, Stdio};
 use std::sync::Arc;
@@ -89,6 +89,15 @@ fn is_declared(system: &System, config: &RunConfig) -> bool {
     !system.node.versions.is_empty() && config.program.is_none() && config.image.is_none()
 }
 
+/// The version of the descriptor with this name.
+fn declared<'a>(system: &'a System, name: &str) -> Option<&'a VersionRecipe> {
+    system.node.versions.iter().find(|version| version.name == name)
+}
+
+fn unknown_version(node: &NodeRecipe, name: &str) -> String {
+    suggest::unknown("version", name, node.versions.iter().map(|version| &version.name))
+}
+
 fn first(system: &System, config: &RunConfig) -> Result<Found> {
     let plain = |name: &str| Found {
         version: Version::new(name, system.node.clone()),
@@ -96,16 +105,10 @@ fn first(system: &System, config: &RunConfig) -> Result<Found> {
         typed: String::new(),
     };
     if is_declared(system, config) {
-        let versions = &system.node.versions;
         let recipe = match &config.from_version {
-            None => &versions[0],
-            Some(name) => versions
-                .iter()
-                .find(|version| version.name == *name)
-                .ok_or_else(|| {
-                    let known: Vec<&str> = versions.iter().map(|version| version.name.as_str()).collect();
-                    anyhow!("--from-version: {}", suggest::unknown("version", name, &known))
-                })?,
+            None => &system.node.versions[0],
+            Some(name) => declared(system, name)
+                .ok_or_else(|| anyhow!("--from-version: {}", unknown_version(&system.node, name)))?,
         };
         return Ok(Found {
             version: system.node.in_version(recipe),
@@ -147,7 +150,7 @@ fn resolve(typed: &str, found: &[Found], system: &System, config: &RunConfig) ->
     if let Some(name) = name {
         check_version_name(name).map_err(|error| anyhow!("--upgrade-to {typed}: {error}"))?;
     }
-    if let Some(recipe) = system.node.versions.iter().find(|version| version.name == source) {
+    if let Some(recipe) = declared(system, source) {
         return Ok(Found {
             version: system.node.in_version(recipe),
             // The user's image, unless the version has its own.
@@ -203,20 +206,10 @@ fn find_program(node: &NodeRecipe, source: &str) -> Result<String> {
     if find_on_path(Path::new(&of_version)).is_some() {
         return Ok(of_version);
     }
-    let known: Vec<&str> = node
-        .versions
-        .iter()
-        .map(|version| version.name.as_str())
-        .collect();
-    match known.is_empty() {
-        true => {
-            bail!("neither {source} nor {of_version} is a program on the PATH; write the path of the program")
-        }
-        false => bail!(
-            "{}, or the path of a program",
-            suggest::unknown("version", source, &known)
-        ),
+    if node.versions.is_empty() {
+        bail!("neither {source} nor {of_version} is a program on the PATH; write the path of the program");
     }
+    bail!("{}, or the path of a program", unknown_version(node, source))
 }
 
 /// The image that a text means beside the current one: a version alone is another tag of that.
@@ -294,11 +287,7 @@ fn short_name(source: &str) -> String {
 /// Refuses steps between versions that the descriptor excludes.
 fn check_steps(system: &System, path: &[String]) -> Result<()> {
     for step in path.windows(2) {
-        let recipe = system
-            .node
-            .versions
-            .iter()
-            .find(|version| version.name == step[1]);
+        let recipe = declared(system, &step[1]);
         let Some(allowed) = recipe.and_then(|recipe| recipe.from.as_ref()) else {
             continue;
         };

@@ -70,12 +70,8 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
         names => format!("{system_name} has {}", names.join(", ")),
     };
     let kind = Kind::find(name).with_context(|| {
-        let all: Vec<&str> = Kind::every().map(|kind| kind.name).collect();
-        format!(
-            "{}; {}",
-            suggest::unknown("workload", name, &all),
-            list_available()
-        )
+        let unknown = suggest::unknown("workload", name, Kind::every().map(|kind| kind.name));
+        format!("{unknown}; {}", list_available())
     })?;
     let section = section(name);
     let operations = system

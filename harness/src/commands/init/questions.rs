@@ -26,13 +26,12 @@ pub fn ask_missing(
         .iter()
         .filter_map(|language| Some(language.to_possible_value()?.get_name().to_owned()))
         .collect();
-    let known: Vec<&str> = languages.iter().map(String::as_str).collect();
     let question = format!(
         "Language of the client program, or http, resp or sql if your nodes need none? {}",
-        known.join(", ")
+        languages.join(", ")
     );
     options.lang = Some(ask(&question, "python", answers, screen, |answer| {
-        Language::from_str(answer, true).map_err(|_| suggest::unknown("language", answer, &known))
+        Language::from_str(answer, true).map_err(|_| suggest::unknown("language", answer, &languages))
     })?);
     let question = "Command that starts a node of your system? {ip} is its address, {data} its data directory,\n  {node} its \
                     name, {first} the address of the first node";

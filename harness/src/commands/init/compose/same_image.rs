@@ -21,10 +21,8 @@ pub fn choose(services: &[&Entry], requested: &[String]) -> Result<String> {
     };
     let names: Vec<&str> = services.iter().map(|(key, _)| key.text.as_str()).collect();
     if let Some(unknown) = requested.iter().find(|name| !names.contains(&name.as_str())) {
-        bail!(
-            "--service {unknown}: {}",
-            suggest::unknown("service", unknown, &names)
-        );
+        let error = suggest::unknown("service", unknown, &names);
+        bail!("--service {unknown}: {error}");
     }
     if let Some(other) = others.iter().find(|other| image(other) != image(first)) {
         bail!("--service: {first} and {other} have different images, but all nodes need the same");
