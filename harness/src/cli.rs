@@ -17,7 +17,6 @@ mod doctor;
 mod event_promises;
 mod export;
 mod global;
-mod hosts;
 mod input;
 mod layers;
 mod maelstrom;
@@ -44,7 +43,6 @@ pub use dashes::with_hyphens;
 pub use doctor::{Device, DoctorOptions};
 pub use export::{CiServer, ExportFormat, ExportOptions, InitOptions, Language, Protocol};
 pub use global::GlobalOptions;
-pub use hosts::HostsOptions;
 pub use input::InputOptions;
 pub use layers::{Origin, Origins, variables_set};
 pub use maelstrom::topology;
@@ -65,7 +63,7 @@ pub use values::{
 
 use crate::{exit, run};
 use clap::error::{ContextKind, ContextValue, ErrorKind};
-use clap::{CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -128,7 +126,11 @@ pub enum Command {
     /// Check which faults this machine supports, or how a system is plugged in
     Doctor(DoctorOptions),
     /// Undo everything that runs with --hosts have left on machines, and end those that still run there
-    Heal(HostsOptions),
+    Heal {
+        /// Machines: a file (see `harness docs hosts`), or names for ssh, separated by commas
+        #[arg(long, value_name = "FILE|LIST", required = true)]
+        hosts: String,
+    },
     /// Convert a stored run or a history file to the format of another tool
     Export(ExportOptions),
     /// Create a descriptor and a client program, or a CI job
@@ -285,6 +287,22 @@ pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
         return Ok(Parsed::Text(text));
     }
     Ok(Parsed::Command(Box::new(cli)))
+}
+
+/// Parses the arguments of a command that the harness has written itself, without the environment and
+/// `harness.toml`.
+pub fn options_of<T: Args>(arguments: &[String]) -> T {
+    let command = T::augment_args(clap::Command::new("harness").no_binary_name(true));
+    let matches = command.try_get_matches_from(arguments);
+    let options = matches.and_then(|matches| T::from_arg_matches(&matches));
+    options.expect("the harness writes valid arguments")
+}
+
+/// The first line of an error of clap, without its prefix.
+pub fn first_line(error: &clap::Error) -> String {
+    let text = error.to_string();
+    let first = text.lines().next().unwrap_or_default();
+    first.strip_prefix("error: ").unwrap_or(first).to_owned()
 }
 
 /// The defaults that depend on the system, the workload or this machine, by option id.

@@ -58,7 +58,7 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Campaign(options) => campaign::campaign(&options),
             Command::Scorecard(options) => scorecard::scorecard(&options),
             Command::Bench(options) => bench::bench(&options),
-            Command::Heal(options) => heal::heal(&options),
+            Command::Heal { hosts } => heal::heal(&hosts),
             Command::Agent { folder, devices } => Ok(agent::run(&folder, devices)),
             Command::Export(options) => export::export(&options),
             Command::Init(options) => Ok(init::init(&options)),

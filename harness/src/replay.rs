@@ -6,7 +6,7 @@
 //!
 //! `commands/replay.rs` starts the replays.
 
-use crate::cli::{Cli, RunConfig};
+use crate::cli::{Cli, RunConfig, first_line};
 use anyhow::{Context, Result, bail};
 use clap::parser::ValueSource;
 use clap::{Arg, Args, CommandFactory};
@@ -116,12 +116,8 @@ pub fn validated(argv: &[String]) -> Result<&[String]> {
     let base = Cli::command();
     let words = std::iter::once("harness").chain(argv.iter().map(String::as_str));
     let matches = base.clone().try_get_matches_from(words).map_err(|error| {
-        let text = error.to_string();
-        let first = text.lines().next().unwrap_or_default();
-        anyhow::anyhow!(
-            "this version does not support it: {}",
-            visible(first.strip_prefix("error: ").unwrap_or(first), 200)
-        )
+        let reason = visible(&first_line(&error), 200);
+        anyhow::anyhow!("this version does not support it: {reason}")
     })?;
     let Some(("test", test)) = matches.subcommand() else {
         bail!("it is not the command line of a test");

@@ -2,10 +2,10 @@
 
 use super::event_promises::EventPromises;
 use super::values::{NamedModel, parse_duration, parse_lease, parse_size};
-use super::{Cli, Command, Evidence, Format, InputOptions, RunConfig, ShrinkOptions};
+use super::{Evidence, Format, InputOptions, RunConfig, ShrinkOptions};
 use crate::suggest;
 use checker::{Limits, Model};
-use clap::{Args, Parser, ValueEnum};
+use clap::{Args, ValueEnum};
 use history::{DeliveryOrder, Promises, Redelivery};
 use serde_json::{Map, Value};
 use std::path::PathBuf;
@@ -103,13 +103,7 @@ pub struct CheckSettings {
 impl Default for CheckSettings {
     /// The settings of a bare `harness check`.
     fn default() -> CheckSettings {
-        match Cli::try_parse_from(["harness", "check"]) {
-            Ok(Cli {
-                command: Command::Check(options),
-                ..
-            }) => options.settings,
-            _ => unreachable!("`harness check` is a complete command"),
-        }
+        super::options_of::<CheckOptions>(&[]).settings
     }
 }
 

@@ -1,7 +1,7 @@
 //! JSON Schema of `harness.toml`, generated from the flags, which are also the keys of the file.
 
 use super::Cli;
-use super::layers::{configurable_args, key};
+use super::layers::{commands, configurable_args, key};
 use clap::{Arg, ArgAction, Command, CommandFactory};
 use serde_json::{Map, Value, json};
 
@@ -10,7 +10,7 @@ pub fn schema() -> Value {
     let base = Cli::command();
     let mut keys = Map::new();
     let mut tables = Map::new();
-    for command in base.get_subcommands().filter(|command| !command.is_hide_set()) {
+    for command in commands(&base) {
         let properties = properties(&base, command);
         keys.extend(properties.clone());
         let about = command.get_about().map(ToString::to_string);

@@ -80,7 +80,17 @@ impl InputOptions {
     /// The corresponding options of the importer.
     pub fn import(&self) -> anyhow::Result<history::Import> {
         let mut import = history::Import::default();
-        import.options = self.read_options();
+        import.options.format = match self.input_format {
+            InputFormat::Auto => None,
+            InputFormat::Jsonl => Some(history::Format::JsonLines),
+            InputFormat::Edn => Some(history::Format::Edn),
+            InputFormat::JepsenLog => Some(history::Format::JepsenLog),
+        };
+        import.options.independent = match self.independent {
+            IndependentKeys::Auto => history::Independent::Auto,
+            IndependentKeys::Yes => history::Independent::Yes,
+            IndependentKeys::No => history::Independent::No,
+        };
         for (theirs, ours) in &self.map {
             import.mapping.add(theirs, ours).map_err(anyhow::Error::msg)?;
         }
@@ -95,21 +105,5 @@ impl InputOptions {
             Some(EventOrder::Time) => history::Order::Time,
         };
         Ok(import)
-    }
-
-    fn read_options(&self) -> history::ReadOptions {
-        history::ReadOptions {
-            format: match self.input_format {
-                InputFormat::Auto => None,
-                InputFormat::Jsonl => Some(history::Format::JsonLines),
-                InputFormat::Edn => Some(history::Format::Edn),
-                InputFormat::JepsenLog => Some(history::Format::JepsenLog),
-            },
-            independent: match self.independent {
-                IndependentKeys::Auto => history::Independent::Auto,
-                IndependentKeys::Yes => history::Independent::Yes,
-                IndependentKeys::No => history::Independent::No,
-            },
-        }
     }
 }

@@ -53,23 +53,13 @@ impl fmt::Display for Origin {
 pub type Origins = BTreeMap<String, Origin>;
 
 /// A command line completed from the other sources.
+#[derive(Default)]
 pub struct Layered {
     /// The values.
     pub matches: ArgMatches,
     pub origins: Origins,
     /// Hints for the user, such as a variable that looks misspelt.
     pub notes: Vec<String>,
-}
-
-impl Layered {
-    /// A command line without other sources.
-    fn command_line_only(matches: ArgMatches) -> Layered {
-        Layered {
-            matches,
-            origins: Origins::new(),
-            notes: Vec::new(),
-        }
-    }
 }
 
 /// Completes a command line, which starts with the program name, from the environment and the
@@ -80,13 +70,14 @@ impl Layered {
 /// file and its line.
 pub fn resolve(base: &Command, typed: &[OsString]) -> Result<Layered, clap::Error> {
     let plain = base.clone().try_get_matches_from(typed)?;
-    let Some((name, matches)) = plain.subcommand() else {
-        return Ok(Layered::command_line_only(plain));
+    let name = plain.subcommand_name();
+    let command = commands(base).find(|command| Some(command.get_name()) == name);
+    let (Some(command), Some((_, matches))) = (command, plain.subcommand()) else {
+        return Ok(Layered {
+            matches: plain,
+            ..Layered::default()
+        });
     };
-    let command = base.find_subcommand(name).expect("clap found it");
-    if command.is_hide_set() {
-        return Ok(Layered::command_line_only(plain));
-    }
     let invalid = |message: String| base.clone().error(ErrorKind::ValueValidation, message);
     let sources = Sources::read(base, command, matches).map_err(invalid)?;
     let (merged, origins) = sources.merge().map_err(invalid)?;
@@ -159,11 +150,7 @@ impl<'a> Sources<'a> {
             };
             origins.insert(arg.get_id().to_string(), origin);
         }
-        if name == "test"
-            && origins
-                .get("maelstrom")
-                .is_some_and(|origin| *origin != Origin::Default)
-        {
+        if name == "test" && origins["maelstrom"] != Origin::Default {
             merged = self.with_defaults(merged, &origins, &maelstrom::DEFAULTS);
         }
         self.check_conflicts(&origins)?;
@@ -175,12 +162,8 @@ impl<'a> Sources<'a> {
         for (id, value) in defaults {
             let arg = self.args.iter().find(|arg| arg.get_id() == id);
             if let Some(arg) = arg.filter(|_| origins[*id] == Origin::Default) {
-                merged = with_default(
-                    merged,
-                    self.command.get_name(),
-                    arg,
-                    value.split(' ').map(str::to_owned).collect(),
-                );
+                let values = value.split(' ').map(str::to_owned).collect();
+                merged = with_default(merged, self.command.get_name(), arg, values);
             }
         }
         merged
@@ -189,21 +172,14 @@ impl<'a> Sources<'a> {
     /// Rejects options from the environment and the file that exclude each other. Where one source
     /// is stronger, [`Sources::merge`] has dropped the weaker option already.
     fn check_conflicts(&self, origins: &Origins) -> Result<(), String> {
-        let is_configured = |arg: &Arg| {
-            !matches!(
-                origins[arg.get_id().as_str()],
-                Origin::Default | Origin::CommandLine
-            )
-        };
-        let describe = |arg: &Arg| format!("{} ({})", key(arg), origins[arg.get_id().as_str()]);
+        let origin = |arg: &Arg| &origins[arg.get_id().as_str()];
+        let is_configured = |arg: &Arg| !matches!(origin(arg), Origin::Default | Origin::CommandLine);
+        let describe = |arg: &Arg| format!("{} ({})", key(arg), origin(arg));
         for &arg in &self.args {
             for &other in &self.args {
                 if is_configured(arg) && is_configured(other) && self.excludes(arg, other) {
-                    return Err(format!(
-                        "{} cannot be used with {}",
-                        describe(arg),
-                        describe(other)
-                    ));
+                    let (one, other) = (describe(arg), describe(other));
+                    return Err(format!("{one} cannot be used with {other}"));
                 }
             }
         }
@@ -251,6 +227,11 @@ impl<'a> Sources<'a> {
     }
 }
 
+/// The commands for users, which have other sources than the command line.
+pub fn commands(base: &Command) -> impl Iterator<Item = &Command> {
+    base.get_subcommands().filter(|command| !command.is_hide_set())
+}
+
 /// The arguments of a command that have a variable and a key, including the global ones.
 pub fn configurable_args<'a>(base: &'a Command, command: &'a Command) -> impl Iterator<Item = &'a Arg> {
     let own = command.get_arguments();
@@ -295,30 +276,23 @@ fn find_entry<'a>(file: &'a ConfigFile, command: &str, arg: &Arg) -> Option<&'a 
 /// Checks the keys and values of all commands, not only of the current one, so that mistakes show
 /// up at once.
 fn check_file(base: &Command, file: &ConfigFile) -> Result<(), String> {
-    let commands: Vec<&Command> = base
-        .get_subcommands()
-        .filter(|command| !command.is_hide_set())
-        .collect();
     for entry in &file.entries {
-        check_entry(base, &commands, entry)
-            .map_err(|error| format!("{}:{}: {error}", file.name, entry.line))?;
+        check_entry(base, entry).map_err(|error| format!("{}:{}: {error}", file.name, entry.line))?;
     }
     Ok(())
 }
 
-fn check_entry(base: &Command, commands: &[&Command], entry: &Entry) -> Result<(), String> {
+fn check_entry(base: &Command, entry: &Entry) -> Result<(), String> {
     let table = entry.table.as_deref();
     if let Some(table) = table
-        && !commands.iter().any(|command| command.get_name() == table)
+        && !commands(base).any(|command| command.get_name() == table)
     {
-        let names = commands.iter().map(|command| command.get_name());
+        let names = commands(base).map(|command| command.get_name());
         return Err(suggest::unknown("command", table, names));
     }
     let mut known: Vec<String> = Vec::new();
     let mut is_known = false;
-    let addressed = commands
-        .iter()
-        .filter(|command| table.is_none_or(|table| command.get_name() == table));
+    let addressed = commands(base).filter(|command| table.is_none_or(|table| command.get_name() == table));
     for command in addressed {
         for arg in configurable_args(base, command) {
             if key(arg) == entry.key {
@@ -366,11 +340,7 @@ fn check_values(base: &Command, command: &str, arg: &Arg, values: &[String]) -> 
     match error.kind() {
         // These depend on the other arguments, not on this value.
         ErrorKind::MissingRequiredArgument | ErrorKind::ArgumentConflict => Ok(()),
-        _ => {
-            let text = error.to_string();
-            let first = text.lines().next().unwrap_or_default();
-            Err(first.strip_prefix("error: ").unwrap_or(first).to_owned())
-        }
+        _ => Err(super::first_line(&error)),
     }
 }
 
@@ -386,13 +356,9 @@ fn with_default(base: Command, command: &str, arg: &Arg, values: Vec<String>) ->
             .collect(),
         None => values,
     };
-    let set_default = |arg: Arg| {
-        let arg = if is_switch(&arg) {
-            arg
-        } else {
-            arg.hide_default_value(false)
-        };
-        arg.default_values(values)
+    let set_default = |arg: Arg| match is_switch(&arg) {
+        true => arg.default_values(values),
+        false => arg.hide_default_value(false).default_values(values),
     };
     match arg.is_global_set() {
         true => base.mut_arg(id, set_default),
@@ -404,7 +370,7 @@ fn with_default(base: Command, command: &str, arg: &Arg, values: Vec<String>) ->
 /// prefix too, so only names that are close to a known one count.
 fn misspelt_variables(base: &Command) -> Vec<String> {
     let mut known: Vec<String> = vec![format!("{PREFIX}CONFIG")];
-    for command in base.get_subcommands().filter(|command| !command.is_hide_set()) {
+    for command in commands(base) {
         known.extend(configurable_args(base, command).map(variable));
     }
     let names = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok());

@@ -25,15 +25,11 @@ pub const DEFAULTS: [(&str, &str); 5] = [
 pub const UNSUPPORTED_FLAGS: [(&str, &str); 4] = [
     ("--log-net-send", NET),
     ("--log-net-recv", NET),
-    (
-        "--ssh-private-key",
-        "nodes run as local processes, without ssh; omit the flag",
-    ),
-    (
-        "--no-ssh",
-        "nodes run as local processes, without ssh; omit the flag",
-    ),
+    ("--ssh-private-key", SSH),
+    ("--no-ssh", SSH),
 ];
+
+const SSH: &str = "nodes run as local processes, without ssh; omit the flag";
 
 const NET: &str = "use --capture to write every message to capture.pcapng, for Wireshark; nodes/n1/stdout.log has the messages that \
                    a node sent";

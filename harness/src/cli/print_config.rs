@@ -33,14 +33,10 @@ pub fn render(base: &Command, layered: &Layered, defaults: &[(&str, String)]) ->
             (ArgAction::SetTrue, _) => Some(sub.get_flag(id).to_string()),
             (ArgAction::Count, _) => Some(sub.get_count(id).to_string()),
             (_, []) => None,
-            (ArgAction::Append, values) => Some(format!(
-                "[{}]",
-                values
-                    .iter()
-                    .map(|value| quoted(value))
-                    .collect::<Vec<_>>()
-                    .join(", ")
-            )),
+            (ArgAction::Append, values) => {
+                let values: Vec<String> = values.iter().map(|value| quoted(value)).collect();
+                Some(format!("[{}]", values.join(", ")))
+            }
             (_, values) => Some(literal(&values.join(","))),
         };
         text += &match value {

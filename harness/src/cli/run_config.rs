@@ -15,10 +15,10 @@ use super::values::{
     Concurrency, Nemesis, Seed, parse_concurrency, parse_duration, parse_folder_name, parse_interval,
     parse_isolation, parse_nemesis, parse_rate, parse_readers, parse_seed, parse_share, parse_size,
 };
-use super::{Cli, Command, Origin, Origins, nodes};
+use super::{Origin, Origins, nodes};
 use crate::network::NetworkChoice;
 use crate::systems::scenarios;
-use clap::{Args, Parser, ValueEnum};
+use clap::{Args, ValueEnum};
 use cluster::Backend;
 use evidence::Strictness;
 use nemesis::Package;
@@ -332,13 +332,7 @@ impl Evidence {
 impl Default for RunConfig {
     /// The configuration of a bare `harness test`.
     fn default() -> RunConfig {
-        match Cli::try_parse_from(["harness", "test"]) {
-            Ok(Cli {
-                command: Command::Test(options),
-                ..
-            }) => options.config,
-            _ => unreachable!("`harness test` is a complete command"),
-        }
+        super::options_of(&[])
     }
 }
 
@@ -346,12 +340,8 @@ impl RunConfig {
     /// The nodes' names: the given ones, else n1 to nN; with --maelstrom and --node-count n0 to
     /// nN-1, as Maelstrom names them.
     pub fn node_names(&self) -> Result<Vec<String>, String> {
-        let names = nodes::names(
-            &self.node,
-            &self.nodes,
-            self.nodes_file.as_deref(),
-            self.node_count,
-        )?;
+        let file = self.nodes_file.as_deref();
+        let names = nodes::names(&self.node, &self.nodes, file, self.node_count)?;
         let is_listed = ["node", "nodes", "nodes_file"]
             .into_iter()
             .any(|id| self.is_set(id));
@@ -364,11 +354,8 @@ impl RunConfig {
     /// Takes the names of the nodes from the descriptor, unless the user or a scenario has named or counted
     /// them.
     pub fn set_default_nodes(&mut self, names: &[String]) {
-        let scenario = self
-            .schedule
-            .as_deref()
-            .and_then(scenarios::name)
-            .and_then(scenarios::find);
+        let scenario = self.schedule.as_deref().and_then(scenarios::name);
+        let scenario = scenario.and_then(scenarios::find);
         let is_counted = scenario.is_some_and(|it| it.options.iter().any(|(id, _)| *id == "node_count"));
         if !names.is_empty() && !self.has_set_nodes() && !is_counted {
             self.nodes = names.to_vec();
@@ -391,12 +378,9 @@ impl RunConfig {
             (true, false) => {
                 let named = self.node_names()?;
                 let missing = named.iter().find(|node| !hosts.contains(&node.as_str()));
-                return missing.map_or(Ok(()), |node| {
-                    Err(format!(
-                        "--hosts has no node {node}; its nodes are {}",
-                        hosts.join(", ")
-                    ))
-                });
+                let all = hosts.join(", ");
+                let error = |node| Err(format!("--hosts has no node {node}; its nodes are {all}"));
+                return missing.map_or(Ok(()), error);
             }
         };
         self.nodes = names.iter().map(|name| (*name).to_owned()).collect();
@@ -418,7 +402,10 @@ impl RunConfig {
 
     /// The seed, if it is known by now.
     pub fn seed_number(&self) -> Option<u64> {
-        self.seed.and_then(Seed::number)
+        match self.seed? {
+            Seed::Number(number) => Some(number),
+            Seed::Last => None,
+        }
     }
 
     /// Removes partitions from the default faults if there is only one node.

@@ -39,16 +39,6 @@ pub enum Seed {
     Last,
 }
 
-impl Seed {
-    /// The seed, unless it has to be looked up first.
-    pub fn number(self) -> Option<u64> {
-        match self {
-            Seed::Number(number) => Some(number),
-            Seed::Last => None,
-        }
-    }
-}
-
 pub fn parse_seed(text: &str) -> Result<Seed, String> {
     match text {
         "last" => Ok(Seed::Last),

@@ -1,7 +1,6 @@
 //! `harness heal`: removes from other machines what runs have left there, and proves it.
 
 use super::print;
-use crate::cli::HostsOptions;
 use crate::{exit, hosts};
 use anyhow::Result;
 use results::text::visible;
@@ -10,8 +9,8 @@ use std::process::ExitCode;
 /// Maximum length of what a host says.
 const CHARS_MAX: usize = 400;
 
-pub fn heal(options: &HostsOptions) -> Result<ExitCode> {
-    let list = hosts::load(&options.hosts)?;
+pub fn heal(option: &str) -> Result<ExitCode> {
+    let list = hosts::load(option)?;
     let nodes: Vec<String> = list.hosts.iter().map(|host| host.node.clone()).collect();
     cluster::reaper::start()?;
     let connected = hosts::connect(&list, &nodes, &[], false)?;

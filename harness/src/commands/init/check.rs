@@ -2,10 +2,9 @@
 
 use super::super::{doctor, fail, print};
 use super::lang;
-use crate::cli::{Cli, Command, DoctorOptions, InitOptions, Language};
+use crate::cli::{InitOptions, Language, options_of};
 use crate::systems;
 use anyhow::{Context, Result, bail};
-use clap::Parser;
 use results::text::{command, visible};
 use std::path::Path;
 use std::process::ExitCode;
@@ -23,7 +22,7 @@ pub fn check(language: Language, options: &InitOptions) -> ExitCode {
         Err(error) => return fail(&error),
     }
     print(&format!("\nChecking the descriptor: harness {shown}\n\n"));
-    doctor::doctor(&parse(&arguments)).unwrap_or_else(|error| fail(&error))
+    doctor::doctor(&options_of(&arguments[1..])).unwrap_or_else(|error| fail(&error))
 }
 
 /// Returns the arguments of `harness` for the check. The example server runs on a single node.
@@ -34,16 +33,6 @@ fn doctor_arguments(options: &InitOptions) -> Vec<String> {
         arguments.extend(["--node-count", "1"].map(str::to_owned));
     }
     arguments
-}
-
-fn parse(arguments: &[String]) -> DoctorOptions {
-    match Cli::try_parse_from([&["harness".to_owned()], arguments].concat()) {
-        Ok(Cli {
-            command: Command::Doctor(options),
-            ..
-        }) => options,
-        _ => unreachable!("doctor accepts a path that begins with a dot or a slash"),
-    }
 }
 
 /// Builds the client program if necessary. Returns a description of the first missing program, if
