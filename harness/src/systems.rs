@@ -15,9 +15,10 @@ use crate::suggest;
 use anyhow::{Context, Result, anyhow, bail};
 pub use built_in::BUILT_IN;
 use cluster::System;
-use cluster::maelstrom::{self, Topology};
+use cluster::maelstrom;
 use cluster::system::Settings;
 pub use snapshot::{DESCRIPTOR, changed_since, save_copy};
+use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
@@ -65,14 +66,7 @@ pub fn for_run(config: &RunConfig) -> Result<System> {
     let Some(program) = &config.maelstrom else {
         return find_configured(&config.system, config.program.as_deref(), &config.set);
     };
-    let maelstrom = Maelstrom {
-        program,
-        arguments: &config.node_args,
-        workload: config.workload.as_deref(),
-        isolation: config.consistency_models.as_deref(),
-        topology: crate::cli::topology(&config.topology),
-    };
-    maelstrom.system()
+    maelstrom_system(program, config)
 }
 
 /// Finds a system as [`find`] does, with these values of its settings, and replaces the program of
@@ -112,85 +106,71 @@ fn absolute_program(program: &str) -> Result<String> {
     Ok(path.display().to_string())
 }
 
-/// Options for testing a program that speaks Maelstrom's protocol.
-pub struct Maelstrom<'a> {
-    /// The program.
-    pub program: &'a Path,
-    /// Its arguments. Names of existing files become absolute, because each node runs in its own
-    /// directory.
-    pub arguments: &'a [String],
-    /// `--workload`.
-    pub workload: Option<&'a str>,
-    /// `--consistency-models`.
-    pub isolation: Option<&'a str>,
-    /// `--topology`.
-    pub topology: Topology,
+/// The system of a program that speaks Maelstrom's protocol.
+fn maelstrom_system(program: &Path, config: &RunConfig) -> Result<System> {
+    let workload = maelstrom_workload(config)?;
+    let shown = results::text::visible(&program.display().to_string(), 200);
+    let to_text = |path: &Path| match path.to_str() {
+        Some(text) => Ok(text.to_owned()),
+        None => bail!("--maelstrom {shown}: the path must be UTF-8"),
+    };
+    let file = find_executable(program).with_context(|| format!("--maelstrom {shown}"))?;
+    let mut command = vec![to_text(&file)?];
+    // Names of existing files become absolute, because each node runs in its own directory.
+    for argument in &config.node_args {
+        let path = Path::new(argument);
+        command.push(match path.is_file() {
+            true => to_text(&std::path::absolute(path)?)?,
+            false => argument.clone(),
+        });
+    }
+    // The system is named after the program, or after the script of an interpreter: `python3
+    // node.py`. The name is also that of a directory.
+    let script = config.node_args.iter().map(Path::new).find(|path| path.is_file());
+    let stem = script.unwrap_or(program).file_stem().unwrap_or_default();
+    Ok(System {
+        topology: crate::cli::topology(&config.topology),
+        ..System::maelstrom(&plain_name(stem, "maelstrom"), &command, workload)
+    })
 }
 
-impl Maelstrom<'_> {
-    /// Creates the system.
-    ///
-    /// # Errors
-    /// When the program, the workload or the consistency model is not supported.
-    pub fn system(&self) -> Result<System> {
-        let workload = self.workload()?;
-        let shown = results::text::visible(&self.program.display().to_string(), 200);
-        let to_text = |path: &Path| match path.to_str() {
-            Some(text) => Ok(text.to_owned()),
-            None => bail!("--maelstrom {shown}: the path must be UTF-8"),
-        };
-        let program = find_executable(self.program).with_context(|| format!("--maelstrom {shown}"))?;
-        let mut command = vec![to_text(&program)?];
-        for argument in self.arguments {
-            let path = Path::new(argument);
-            command.push(match path.is_file() {
-                true => to_text(&std::path::absolute(path)?)?,
-                false => argument.clone(),
-            });
-        }
-        // The system is named after the program, or after the script of an interpreter: `python3
-        // node.py`. The name is also that of a directory.
-        let script = self.arguments.iter().map(Path::new).find(|path| path.is_file());
-        let stem = script.unwrap_or(self.program).file_stem().unwrap_or_default();
-        let is_plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
-        let name: String = stem.to_string_lossy().chars().filter(is_plain).take(60).collect();
-        let name = if name.is_empty() { "maelstrom" } else { &name };
-        Ok(System {
-            topology: self.topology,
-            ..System::maelstrom(name, &command, workload)
-        })
-    }
+/// A name for a system from that of a file, without special characters; `default` if nothing remains.
+pub fn plain_name(file: &OsStr, default: &str) -> String {
+    let is_plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
+    let name: String = file.to_string_lossy().chars().filter(is_plain).take(60).collect();
+    if name.is_empty() { default.to_owned() } else { name }
+}
 
-    fn workload(&self) -> Result<maelstrom::Workload> {
-        let known = || maelstrom::Workload::ALL.map(maelstrom::Workload::name).join(", ");
-        let Some(name) = self.workload else {
-            bail!("--maelstrom needs --workload, one of {}", known());
-        };
-        let workload: maelstrom::Workload = name
-            .parse()
-            .map_err(|error| anyhow!("--workload {}: {error}", results::text::visible(name, 60)))?;
-        let is_transactional = matches!(
-            workload,
-            maelstrom::Workload::TxnRwRegister(_) | maelstrom::Workload::TxnListAppend
+fn maelstrom_workload(config: &RunConfig) -> Result<maelstrom::Workload> {
+    let known = || maelstrom::Workload::ALL.map(maelstrom::Workload::name).join(", ");
+    let Some(name) = &config.workload else {
+        bail!("--maelstrom needs --workload, one of {}", known());
+    };
+    let workload: maelstrom::Workload = name
+        .parse()
+        .map_err(|error| anyhow!("--workload {}: {error}", results::text::visible(name, 60)))?;
+    let is_transactional = matches!(
+        workload,
+        maelstrom::Workload::TxnRwRegister(_) | maelstrom::Workload::TxnListAppend
+    );
+    if config.consistency_models.is_some() && !is_transactional {
+        bail!(
+            "--consistency-models is for --workload txn-rw-register and txn-list-append; `harness docs maelstrom` \
+             describes the model of {name}"
         );
-        if self.isolation.is_some() && !is_transactional {
-            bail!(
-                "--consistency-models is for --workload txn-rw-register and txn-list-append; `harness docs maelstrom` \
-                 describes the model of {name}"
-            );
-        }
-        let level = self.isolation.map(parse_consistency_models).transpose();
-        let requested = level.map_err(|error| anyhow!("--consistency-models: {error}"))?;
-        Ok(match workload {
-            maelstrom::Workload::TxnRwRegister(_) => {
-                let mut levels = maelstrom::Isolation::ALL.into_iter();
-                let level = levels.find(|(name, _)| requested.is_some_and(|level| level.name() == *name));
-                let level = level.map_or(maelstrom::Isolation::Other, |(_, level)| level);
-                maelstrom::Workload::TxnRwRegister(level)
-            }
-            other => other,
-        })
     }
+    let models = config.consistency_models.as_deref();
+    let level = models.map(parse_consistency_models).transpose();
+    let requested = level.map_err(|error| anyhow!("--consistency-models: {error}"))?;
+    Ok(match workload {
+        maelstrom::Workload::TxnRwRegister(_) => {
+            let mut levels = maelstrom::Isolation::ALL.into_iter();
+            let level = levels.find(|(name, _)| requested.is_some_and(|level| level.name() == *name));
+            let level = level.map_or(maelstrom::Isolation::Other, |(_, level)| level);
+            maelstrom::Workload::TxnRwRegister(level)
+        }
+        other => other,
+    })
 }
 
 /// Finds the file of a program. A bare name is looked up on the PATH, then in this directory: for
@@ -219,9 +199,13 @@ fn find_executable(program: &Path) -> Result<PathBuf> {
 }
 
 /// Finds the file of a program on the PATH.
-fn find_on_path(program: &Path) -> Option<PathBuf> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    let mut files = std::env::split_paths(&path).map(|folder| folder.join(program));
+pub fn find_on_path(program: &Path) -> Option<PathBuf> {
+    find_in_folders(program, &std::env::var_os("PATH").unwrap_or_default())
+}
+
+/// Finds the file of a program in a list of folders such as the PATH.
+pub fn find_in_folders(program: &Path, folders: &OsStr) -> Option<PathBuf> {
+    let mut files = std::env::split_paths(folders).map(|folder| folder.join(program));
     files.find(|file| file.is_file())
 }
 

@@ -83,9 +83,7 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
             Some(path) => OsString::from(path),
             None => std::env::var_os("PATH")?,
         };
-        std::env::split_paths(&path)
-            .map(|folder| folder.join(program))
-            .find(|file| file.is_file())?
+        crate::systems::find_in_folders(program, &path)?
     } else {
         return None;
     };

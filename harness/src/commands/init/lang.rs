@@ -279,13 +279,7 @@ fn port(url: &str) -> Option<u16> {
 /// Returns a name for the system: that of its directory, without special characters.
 pub fn system_name(directory: &Path) -> String {
     let absolute = std::path::absolute(directory).unwrap_or_default();
-    let directory = absolute.file_name().unwrap_or_default().to_string_lossy();
-    let is_plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
-    let name: String = directory.chars().filter(is_plain).take(60).collect();
-    match name.is_empty() {
-        true => "mydb".to_owned(),
-        false => name,
-    }
+    crate::systems::plain_name(absolute.file_name().unwrap_or_default(), "mydb")
 }
 
 /// Describes the new files, and the commands to run next.
