@@ -60,10 +60,7 @@ impl Decision {
     /// Chooses the switch if this machine has everything that it requires, otherwise the proxy.
     pub fn from_capabilities(capabilities: &[Capability]) -> Decision {
         let mut required = capabilities.iter().filter(|capability| capability.required);
-        let fallback = required.find_map(|capability| match &capability.ok {
-            Ok(_) => None,
-            Err(missing) => Some(missing.clone()),
-        });
+        let fallback = required.find_map(|capability| capability.ok.as_ref().err().cloned());
         let backend = match fallback {
             Some(_) => Backend::Proxy,
             None => Backend::Switch,

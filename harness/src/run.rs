@@ -41,11 +41,10 @@ use evidence::Writer;
 use load_average::LoadMonitor;
 pub use plan::{Plan, chosen_defaults, draw_seed};
 pub use program::digest;
-use results::{ProgramFile, RunDir, RunInfo, Store, StoreError};
+use results::{RunDir, RunInfo, Store, StoreError};
 use std::sync::Arc;
 use std::time::Duration;
 use testbed::Testbed;
-use tokio::task::JoinHandle;
 
 /// A run with a verdict.
 pub struct FinishedRun {
@@ -90,7 +89,10 @@ pub async fn run(
 
     let recording = record(&plan, options, &info, &directory, interrupt, events).await;
     events.end_run().await;
-    complete_info(&mut info, recording.as_ref().ok(), load, program).await;
+    // The rest is known only after the experiment.
+    info.environment.load_max = load.stop();
+    info.program_file = program.await.ok().flatten();
+    info.server_messages = recording.as_ref().ok().and_then(|it| it.server_messages);
     info.environment.clock_error_ms = plan
         .agents
         .as_ref()
@@ -234,18 +236,6 @@ fn prepare_directory(plan: &mut Plan, directory: &RunDir) -> Result<()> {
     systems::unpack(&mut plan.system, directory.path())?;
     systems::save_copy(&plan.system, directory.path())?;
     log::open(directory).context("cannot write harness.log")
-}
-
-/// Adds what is only known after the experiment.
-async fn complete_info(
-    info: &mut RunInfo,
-    recording: Option<&Recording>,
-    load: LoadMonitor,
-    program: JoinHandle<Option<ProgramFile>>,
-) {
-    info.environment.load_max = load.stop();
-    info.program_file = program.await.ok().flatten();
-    info.server_messages = recording.and_then(|recording| recording.server_messages);
 }
 
 /// Warns if a file could not be replaced by a more complete version. The verdict does not need it.

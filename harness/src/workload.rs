@@ -35,7 +35,8 @@ use keys::Keys;
 use long_fork::LONG_FORK;
 use mixed::Mixed;
 use multi_key::MultiKeyWorkload;
-use rand::{RngExt, SeedableRng};
+use nemesis::random::stream;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 pub use read_share::ReadShare;
 use serde_json::Value;
@@ -423,13 +424,12 @@ impl Kind {
     }
 
     pub fn make_with(&self, seed: u64, options: &WorkloadOptions<'_>) -> Arc<dyn Workload> {
-        let stream = |number| {
-            let mut rng = ChaCha8Rng::seed_from_u64(seed);
-            rng.set_stream(number);
-            rng
-        };
-        let keys = Keys::new(stream(STREAM_BURSTS), options.ops_per_key, options.key_count);
-        (self.make)(stream(STREAM_OPERATIONS), keys, options)
+        let keys = Keys::new(
+            stream(seed, STREAM_BURSTS),
+            options.ops_per_key,
+            options.key_count,
+        );
+        (self.make)(stream(seed, STREAM_OPERATIONS), keys, options)
     }
 
     /// Creates the workload of a seed, with the default limits of transactions.

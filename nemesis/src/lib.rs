@@ -17,7 +17,7 @@ pub mod executor;
 pub mod feasible;
 pub mod interval;
 pub mod package;
-mod random;
+pub mod random;
 pub mod role;
 pub mod schedule;
 pub mod target;

@@ -164,11 +164,7 @@ fn check(
     writer: Writer,
     watch: &Watch,
 ) -> Result<RunAnalysis> {
-    let Imported {
-        mut history,
-        mut remarks,
-        ..
-    } = imported;
+    let (mut history, mut remarks) = (imported.history, imported.remarks);
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
     }
@@ -307,11 +303,17 @@ fn refuse_ambiguous_order(
 
 pub fn write_report_without_verdict(results: &Results, history: &History, directory: &RunDir) -> Result<()> {
     let coverage = Coverage::new(history);
-    let page = results::report_html(results, history, None, &coverage, Some(directory.path()))?;
-    write_page(&page, directory)
+    write_page(results, history, None, &coverage, directory)
 }
 
-fn write_page(page: &str, directory: &RunDir) -> Result<()> {
+fn write_page(
+    results: &Results,
+    history: &History,
+    analysis: Option<&Analysis>,
+    coverage: &Coverage,
+    directory: &RunDir,
+) -> Result<()> {
+    let page = results::report_html(results, history, analysis, coverage, Some(directory.path()))?;
     directory.write("report.css", results::REPORT_STYLE.as_bytes())?;
     Ok(directory.write("report.html", page.as_bytes())?)
 }
@@ -366,14 +368,8 @@ impl RunAnalysis {
     }
 
     pub fn write_report(&self, directory: &RunDir) -> Result<()> {
-        let page = results::report_html(
-            &self.results,
-            &self.history,
-            Some(&self.analysis),
-            &self.coverage,
-            Some(directory.path()),
-        )?;
-        write_page(&page, directory)
+        let analysis = Some(&self.analysis);
+        write_page(&self.results, &self.history, analysis, &self.coverage, directory)
     }
 
     /// A drawing of the first violation, without the rest of the report.

@@ -53,27 +53,23 @@ impl ViolationWatcher {
                 return;
             }
         };
-        let Finding {
-            code,
-            sentence,
-            after,
-        } = finding;
+        let sentence = &finding.sentence;
         self.violation_seen.store(true, Ordering::Release);
-        self.recorder.note(Note::Stop(match code {
+        self.recorder.note(Note::Stop(match finding.code {
             Some(_) => StopReason::Violation,
             None => StopReason::Stall,
         }));
         self.stop.send_replace(true);
-        if let Some(code) = code {
+        if let Some(code) = finding.code {
             self.events.emit(Event::Violation {
                 code: code.to_owned(),
-                sentence: results::text::line(&crate::redaction::apply(&sentence)),
+                sentence: results::text::line(&crate::redaction::apply(sentence)),
                 whole: false,
             });
         }
         self.console.println(&format!(
             "stopping early after {:.1} s (--fail-fast): {sentence}",
-            after.as_secs_f64()
+            finding.after.as_secs_f64()
         ));
     }
 }

@@ -8,7 +8,6 @@ use crate::progress::{Console, HELP, Key};
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
-use std::time::SystemTime;
 use tokio::sync::{mpsc, watch};
 
 /// Number of bytes at the end of a log in which to look for its last line.
@@ -64,18 +63,12 @@ impl KeyHandler {
 }
 
 fn last_line(node: &Path) -> Option<String> {
-    let mut newest: Option<(SystemTime, PathBuf)> = None;
-    for name in ["stdout.log", "stderr.log"] {
-        let path = node.join(name);
-        if let Ok(metadata) = path.metadata()
-            && metadata.len() > 0
-            && let Ok(modified) = metadata.modified()
-            && newest.as_ref().is_none_or(|(time, _)| modified >= *time)
-        {
-            newest = Some((modified, path));
-        }
-    }
-    let (_, path) = newest?;
+    let modified = |path: PathBuf| {
+        let metadata = path.metadata().ok().filter(|metadata| metadata.len() > 0)?;
+        Some((metadata.modified().ok()?, path))
+    };
+    let logs = ["stdout.log", "stderr.log"].map(|name| modified(node.join(name)));
+    let (_, path) = logs.into_iter().flatten().max_by_key(|(time, _)| *time)?;
     let mut file = File::open(path).ok()?;
     let length = file.metadata().ok()?.len();
     file.seek(SeekFrom::Start(length.saturating_sub(TAIL_BYTES)))

@@ -38,18 +38,13 @@ const PAUSE_AFTER_FAIL: Duration = Duration::from_millis(50);
 /// The shortest and the longest pause, in mean pauses.
 const PAUSE_RANGE: (f64, f64) = (0.7, 1.3);
 
-#[derive(Clone)]
-pub struct LoadSignals {
-    /// Becomes true when the load has to end.
-    pub stop: watch::Receiver<bool>,
-    pub paused: watch::Receiver<bool>,
-}
-
 /// What all clients share while they work.
 #[derive(Clone)]
 pub struct Load {
     pub pacer: Arc<Pacer>,
-    pub signals: LoadSignals,
+    /// Becomes true when the load has to end.
+    pub stop: watch::Receiver<bool>,
+    pub paused: watch::Receiver<bool>,
     pub switches: Arc<ClientSwitches>,
     /// How long clients hold a lock. By default until their next operation.
     pub hold: Option<Duration>,
@@ -80,7 +75,7 @@ pub async fn run(clients: Vec<Client>, load: &Load) -> Vec<Client> {
         worker.run()
     });
     tokio::pin!(working);
-    let mut stop = load.signals.stop.clone();
+    let mut stop = load.stop.clone();
     let is_over = async {
         tokio::select! {
             _ = stop.wait_for(|stop| *stop) => {}
@@ -131,11 +126,10 @@ struct Worker {
 
 impl Worker {
     async fn run(mut self) -> Client {
-        let mut signals = self.load.signals.clone();
-        while let Some(turn) = self.next_turn(&mut signals).await {
+        while let Some(turn) = self.next_turn().await {
             match turn {
                 Turn::Operation(number, key) => {
-                    let mut operation = self.load.pacer.operation(number);
+                    let mut operation = self.load.pacer.workload.operation(number);
                     operation.key = key.unwrap_or(operation.key);
                     if let Some(key) = self.other_key(&operation) {
                         operation.key = key;
@@ -144,7 +138,7 @@ impl Worker {
                     if let Some(hold) = self.load.hold
                         && self.client.holds_lock()
                     {
-                        self.hold_lock(hold, &mut signals).await;
+                        self.hold_lock(hold).await;
                     }
                 }
                 Turn::Look => self.look().await,
@@ -163,9 +157,9 @@ impl Worker {
     }
 
     /// Keeps a lock for a while, and releases it. Ends early with the load.
-    async fn hold_lock(&mut self, hold: Duration, signals: &mut LoadSignals) {
+    async fn hold_lock(&mut self, hold: Duration) {
         tokio::select! {
-            _ = signals.stop.wait_for(|stop| *stop) => {}
+            _ = self.load.stop.wait_for(|stop| *stop) => {}
             () = tokio::time::sleep_until(self.load.pacer.end()) => {}
             () = self.client.keep_lock(hold) => {}
         }
@@ -174,19 +168,19 @@ impl Worker {
     }
 
     /// Waits for the start of the client's next operation. Returns `None` at the end of the load.
-    async fn next_turn(&mut self, signals: &mut LoadSignals) -> Option<Turn> {
+    async fn next_turn(&mut self) -> Option<Turn> {
         if let Some(pause_until) = self.pause_until.take() {
-            self.wait(pause_until, signals).await?;
+            self.wait(pause_until).await?;
         }
         tokio::select! {
             biased;
-            _ = signals.stop.wait_for(|stop| *stop) => return None,
+            _ = self.load.stop.wait_for(|stop| *stop) => return None,
             // A pause does not postpone the end of the load.
-            _ = signals.paused.wait_for(|is_paused| !*is_paused) => {}
+            _ = self.load.paused.wait_for(|is_paused| !*is_paused) => {}
             () = tokio::time::sleep_until(self.load.pacer.end()) => {}
         }
         if let Some(seen) = self.seen_updates {
-            self.wait_for_update(seen, signals).await?;
+            self.wait_for_update(seen).await?;
         }
         let extra = match self.next_reread() {
             Some(reread) => Some(Turn::Reread(reread)),
@@ -202,30 +196,30 @@ impl Worker {
             Slot::AfterEnd => (self.load.pacer.end(), None),
             Slot::LimitReached => return None,
         };
-        self.wait(start, signals).await?;
+        self.wait(start).await?;
         turn
     }
 
     /// Waits until a time; see [`Worker::wait_for`].
-    async fn wait(&mut self, until: Instant, signals: &mut LoadSignals) -> Option<()> {
-        self.wait_for(tokio::time::sleep_until(until), signals).await
+    async fn wait(&mut self, until: Instant) -> Option<()> {
+        self.wait_for(tokio::time::sleep_until(until)).await
     }
 
     /// Waits until there are other updates than the first `seen` ones; see [`Worker::wait_for`].
-    async fn wait_for_update(&mut self, seen: u64, signals: &mut LoadSignals) -> Option<()> {
+    async fn wait_for_update(&mut self, seen: u64) -> Option<()> {
         let updates = Arc::clone(&self.updates);
         let update = tokio::time::timeout_at(self.load.pacer.end(), updates.changed_since(seen));
-        self.wait_for(update, signals).await?.ok()
+        self.wait_for(update).await?.ok()
     }
 
     /// Waits for an event. Meanwhile the client tests each new primary. Returns `None` if the load has
     /// to end first.
-    async fn wait_for<T>(&mut self, event: impl Future<Output = T>, signals: &mut LoadSignals) -> Option<T> {
+    async fn wait_for<T>(&mut self, event: impl Future<Output = T>) -> Option<T> {
         tokio::pin!(event);
         loop {
             tokio::select! {
                 biased;
-                _ = signals.stop.wait_for(|stop| *stop) => return None,
+                _ = self.load.stop.wait_for(|stop| *stop) => return None,
                 () = takeover(self.route.as_mut()) => {}
                 result = &mut event => return Some(result),
             }
@@ -271,18 +265,18 @@ impl Worker {
 
     /// Whether the next operation is a read of a recently updated key.
     fn looks_next(&self) -> bool {
-        let is_readable = |key| self.load.pacer.read_only(key).is_some();
+        let is_readable = |key| self.load.pacer.workload.read_only(key).is_some();
         self.route.as_ref().is_some_and(Route::looks_next) && self.updates.latest().is_some_and(is_readable)
     }
 
     /// The key that this client's node has to return after an upgrade.
     fn next_reread(&self) -> Option<Reread> {
         let reread = self.load.rereads.next(self.client.node(), &self.updates)?;
-        self.load.pacer.read_only(reread.key).map(|_| reread)
+        self.load.pacer.workload.read_only(reread.key).map(|_| reread)
     }
 
     async fn reread(&mut self, reread: Reread) {
-        let Some(read) = self.load.pacer.read_only(reread.key) else {
+        let Some(read) = self.load.pacer.workload.read_only(reread.key) else {
             return;
         };
         let outcome = self.client.perform(&read).await;
@@ -327,7 +321,7 @@ impl Worker {
     async fn read_while_served(&mut self, keys: &[u64], mut has_slot: bool) -> Option<EventType> {
         let mut last = None;
         for key in keys {
-            let read = self.load.pacer.read_only(*key)?;
+            let read = self.load.pacer.workload.read_only(*key)?;
             let is_allowed =
                 std::mem::take(&mut has_slot) || matches!(self.load.pacer.extra_slot(), Slot::Extra(_));
             if !is_allowed {

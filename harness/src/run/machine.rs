@@ -78,10 +78,7 @@ fn check_clocks(plan: &Plan) -> Result<()> {
 }
 
 fn require(probed: Result<Capability, SandboxError>) -> Result<()> {
-    match probed.map_err(|error| anyhow!(error))?.ok {
-        Ok(_) => Ok(()),
-        Err(missing) => Err(anyhow!(missing)),
-    }
+    probed?.ok.map(drop).map_err(|missing| anyhow!(missing))
 }
 
 /// Returns the command of the first node, then those of its companions. Addresses and directories

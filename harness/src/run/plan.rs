@@ -217,13 +217,8 @@ impl Plan {
     /// Draws the faults again, after the kinds of fault have changed.
     pub fn redraw_faults(&mut self) -> Result<()> {
         let lease = self.promises().lease.map(|lease| lease.0);
-        let Plan {
-            config,
-            system,
-            nodes,
-            ..
-        } = &*self;
-        self.schedule = schedule::new(config, system, nodes, &self.versions, self.seed, lease)?;
+        let (config, system) = (&self.config, &self.system);
+        self.schedule = schedule::new(config, system, &self.nodes, &self.versions, self.seed, lease)?;
         Ok(())
     }
 

@@ -147,10 +147,9 @@ pub fn add_faults_of_clients(config: &mut RunConfig, frees_locks: bool) {
             shapes.push(Shape::Clients);
         }
     }
-    let of_clients = if frees_locks {
-        "client-pause,client-kill"
-    } else {
-        "client-pause"
+    let of_clients = match frees_locks {
+        true => "client-pause,client-kill",
+        false => "client-pause",
     };
     packages.extend(nemesis::parse(of_clients).expect("both are kinds of fault"));
     config.nemesis = Nemesis::from_packages(packages);
@@ -223,14 +222,12 @@ fn require_member(schedule: &Schedule, config: &RunConfig, system: &System) -> R
         let planned = schedule.faults.iter().find(|planned| planned.changes_members());
         planned.map(|planned| format!("fault {} of the schedule", planned.id))
     };
-    match fault {
-        None => Ok(()),
-        Some(fault) => bail!(
-            "{fault} changes the members of the cluster, but the descriptor of {} has no [node.member], which describes how; \
-             add it (`harness docs plugging-in-a-system`), or use other faults",
-            system.name
-        ),
-    }
+    let Some(fault) = fault else { return Ok(()) };
+    bail!(
+        "{fault} changes the members of the cluster, but the descriptor of {} has no [node.member], which describes how; \
+         add it (`harness docs plugging-in-a-system`), or use other faults",
+        system.name
+    )
 }
 
 /// Checks that the run has the versions to which a schedule changes nodes.
@@ -268,12 +265,10 @@ fn require_primary(schedule: &Schedule, nodes: &[String], config: &RunConfig, sy
         let planned = schedule.first_of_primary(nodes);
         planned.map(|planned| format!("fault {} of the schedule", planned.id))
     };
-    match fault {
-        None => Ok(()),
-        Some(fault) => bail!(
-            "{fault} hits the primary, but the descriptor of {} has no [node.primary], which describes how to find it; add it, \
-             or use other targets (`harness list nemeses`)",
-            system.name
-        ),
-    }
+    let Some(fault) = fault else { return Ok(()) };
+    bail!(
+        "{fault} hits the primary, but the descriptor of {} has no [node.primary], which describes how to find it; add it, \
+         or use other targets (`harness list nemeses`)",
+        system.name
+    )
 }

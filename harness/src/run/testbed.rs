@@ -6,7 +6,7 @@
 
 use super::fail_fast::ViolationWatcher;
 use super::key_handler::KeyHandler;
-use super::load::{self, Load, LoadSignals, Pacer, PrimaryView, Rereads};
+use super::load::{self, Load, Pacer, PrimaryView, Rereads};
 use super::plan::Plan;
 use super::subscribers::Subscribers;
 use super::{clients, final_ops, primary_watch, stderr_tail};
@@ -24,7 +24,7 @@ use cluster::network::Capture;
 use cluster::{Cluster, ClusterSpec, Hosts, NodeState};
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
-use nemesis::{ClientControl, Journal, Schedule};
+use nemesis::{Journal, Schedule};
 use results::RunDir;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -56,6 +56,7 @@ pub struct Testbed {
 }
 
 /// Requests to the load and the faults.
+#[derive(Default)]
 struct Controls {
     /// Ends both early: after Ctrl-C, when the recorder has failed, or with `--fail-fast` after a
     /// violation.
@@ -85,11 +86,7 @@ impl Testbed {
         let mut progress = start_display(options, plan, header);
         log::set_console(progress.console());
         let cluster = Arc::new(create_cluster(plan, directory, events.epoch())?);
-        let controls = Controls {
-            stop: watch::Sender::new(false),
-            heal: watch::Sender::new(false),
-            paused: watch::Sender::new(false),
-        };
+        let controls = Controls::default();
         let mut tasks = vec![
             record_exits(&cluster, &recorder),
             forward(recorder.failed(), controls.stop.clone()),
@@ -185,7 +182,12 @@ impl Testbed {
         }
         let workers = plan.workers.min(self.clients.len());
         let switches = Arc::new(ClientSwitches::new(&self.clients[..workers]));
-        let faults = self.start_faults(plan, switches.clone(), start);
+        let faults = tokio::spawn({
+            let (schedule, cluster) = (plan.schedule.clone(), Arc::clone(&self.cluster));
+            let (journal, clients) = (Arc::clone(&self.recorder), Arc::clone(&switches));
+            let heal = self.controls.heal.subscribe();
+            async move { nemesis::execute(&schedule, cluster, journal, clients, start, heal).await }
+        });
         let watcher = plan
             .config
             .fail_fast
@@ -200,18 +202,6 @@ impl Testbed {
             tracing::error!("the nemesis failed: {error}");
             plan.schedule.clone()
         })
-    }
-
-    fn start_faults(
-        &self,
-        plan: &Plan,
-        clients: Arc<dyn ClientControl>,
-        start: tokio::time::Instant,
-    ) -> JoinHandle<Schedule> {
-        let (schedule, cluster) = (plan.schedule.clone(), Arc::clone(&self.cluster));
-        let journal: Arc<dyn Journal> = Arc::clone(&self.recorder) as Arc<dyn Journal>;
-        let heal = self.controls.heal.subscribe();
-        tokio::spawn(async move { nemesis::execute(&schedule, cluster, journal, clients, start, heal).await })
     }
 
     fn violation_watcher(&self, plan: &Plan) -> ViolationWatcher {
@@ -242,10 +232,8 @@ impl Testbed {
         });
         let load = Load {
             pacer: Arc::clone(&pacer),
-            signals: LoadSignals {
-                stop: self.controls.stop.subscribe(),
-                paused: self.controls.paused.subscribe(),
-            },
+            stop: self.controls.stop.subscribe(),
+            paused: self.controls.paused.subscribe(),
             switches,
             hold: plan.config.hold,
             readers: plan.readers,
@@ -328,18 +316,20 @@ impl Testbed {
         self.cluster.network().server_messages()
     }
 
-    /// Records which nodes wrote something else than messages.
-    fn note_invalid_output(&self) {
+    /// Records which nodes wrote something else than messages, and ends the background tasks.
+    fn end_recording(&self) {
         for (node, problem) in self.cluster.network().invalid_output() {
             self.recorder.note(Note::InvalidOutput { node, problem });
         }
+        // Without this phase, the history would look as if the final operations had been cut off.
+        self.recorder.enter(Phase::TearDown);
+        self.tasks.iter().for_each(JoinHandle::abort);
     }
 
     /// Stops the nodes and makes the history durable. Returns the display for the rest of the run.
     pub async fn tear_down(self) -> Progress {
-        self.note_invalid_output();
-        self.enter(Phase::TearDown, None);
-        self.abort_tasks();
+        self.end_recording();
+        self.progress.phase(Phase::TearDown.name(), None);
         self.cluster.stop_all().await;
         if let Some(hosts) = self.cluster.network().machines() {
             hosts::leave(Arc::clone(hosts)).await;
@@ -349,15 +339,8 @@ impl Testbed {
 
     /// Makes the history durable and leaves the nodes running.
     pub fn detach(self) -> (Progress, Arc<Cluster>) {
-        self.note_invalid_output();
-        // Otherwise the history would look as if the final operations had been cut off.
-        self.recorder.enter(Phase::TearDown);
-        self.abort_tasks();
+        self.end_recording();
         self.finish()
-    }
-
-    fn abort_tasks(&self) {
-        self.tasks.iter().for_each(JoinHandle::abort);
     }
 
     fn finish(mut self) -> (Progress, Arc<Cluster>) {

@@ -4,7 +4,8 @@
 //! stay as they are. For `txn` and `rw-register`, `transactions` draws the steps with the share instead.
 
 use super::{FinalOps, PlannedOperation, Workload, operation_rng};
-use rand::{RngExt, SeedableRng};
+use nemesis::random::stream;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -22,8 +23,7 @@ pub struct ReadShare {
 impl ReadShare {
     /// Changes the share of reads to `share`, from 0 to 1. Without reads, the workload stays as it is.
     pub fn new(workload: Arc<dyn Workload>, seed: u64, share: f64) -> ReadShare {
-        let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        rng.set_stream(STREAM_READS);
+        let rng = stream(seed, STREAM_READS);
         ReadShare { workload, rng, share }
     }
 }

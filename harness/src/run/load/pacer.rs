@@ -5,8 +5,9 @@
 //! keys would never have an acknowledged update.
 
 use crate::mutex::lock;
-use crate::workload::{PlannedOperation, Workload};
-use rand::{RngExt, SeedableRng};
+use crate::workload::Workload;
+use nemesis::random::stream;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -26,7 +27,7 @@ pub struct Pacer {
     mean_gap: Duration,
     /// Number of operations after which a burst is interrupted, so that a low rate remains one.
     burst_max: u64,
-    workload: Arc<dyn Workload>,
+    pub workload: Arc<dyn Workload>,
     end: Instant,
     limit: Option<u64>,
 }
@@ -75,11 +76,12 @@ impl Pacer {
     /// `end`. The operations of a burst start together. `limit` is the maximum number of
     /// operations.
     pub fn new(seed: u64, rate: f64, workload: Arc<dyn Workload>, end: Instant, limit: Option<u64>) -> Pacer {
-        let mut gap_rng = ChaCha8Rng::seed_from_u64(seed);
-        gap_rng.set_stream(STREAM_PACE);
-        let mean_gap = match rate > 0.0 {
-            true => Duration::from_secs_f64(1.0 / rate),
-            false => Duration::ZERO,
+        let (mean_gap, burst_max) = match rate > 0.0 {
+            true => (
+                Duration::from_secs_f64(1.0 / rate),
+                (rate * BURST_TIME_S).max(1.0) as u64,
+            ),
+            false => (Duration::ZERO, u64::MAX),
         };
         Pacer {
             next: Mutex::new(NextOperation {
@@ -87,14 +89,11 @@ impl Pacer {
                 extras: 0,
                 start: Instant::now(),
                 burst: 0,
-                gap_rng,
+                gap_rng: stream(seed, STREAM_PACE),
                 keys: None,
             }),
             mean_gap,
-            burst_max: match rate > 0.0 {
-                true => (rate * BURST_TIME_S).max(1.0) as u64,
-                false => u64::MAX,
-            },
+            burst_max,
             workload,
             end,
             limit,
@@ -176,15 +175,6 @@ impl Pacer {
         }
     }
 
-    pub fn operation(&self, number: u64) -> PlannedOperation {
-        self.workload.operation(number)
-    }
-
-    /// Returns an operation that reads a key and changes nothing, if the workload has one.
-    pub fn read_only(&self, key: u64) -> Option<PlannedOperation> {
-        self.workload.read_only(key)
-    }
-
     /// Takes back the key of an operation that did not succeed, if it is to be used again.
     pub fn return_key(&self, key: u64) {
         if let Some(keys) = &mut lock(&self.next).keys {
@@ -218,9 +208,10 @@ mod tests {
     /// The number and the key of the next operation.
     fn next(pacer: &Pacer) -> (u64, u64) {
         match pacer.next_slot() {
-            Slot::Operation { number, key, .. } => {
-                (number, key.unwrap_or_else(|| pacer.operation(number).key))
-            }
+            Slot::Operation { number, key, .. } => (
+                number,
+                key.unwrap_or_else(|| pacer.workload.operation(number).key),
+            ),
             other => panic!("{other:?}"),
         }
     }

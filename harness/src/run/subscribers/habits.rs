@@ -3,7 +3,8 @@
 
 use crate::recorder::Revisions;
 use crate::workload::LASTING_KEY;
-use rand::{RngExt, SeedableRng};
+use nemesis::random::stream;
+use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use std::time::Duration;
 
@@ -50,10 +51,8 @@ pub struct Habits {
 impl Habits {
     /// The habits of a subscriber by its index, for this number of nodes.
     pub fn new(seed: u64, index: usize, nodes: usize) -> Habits {
-        let mut rng = ChaCha8Rng::seed_from_u64(seed);
-        rng.set_stream(STREAM + index as u64);
         Habits {
-            rng,
+            rng: stream(seed, STREAM + index as u64),
             nodes,
             node: index % nodes,
             stays: false,
