@@ -290,7 +290,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["txn"],
         model: Model::MultiRegister,
-        make: |rng, keys, _| Arc::new(MultiKeyWorkload::new(rng, keys)),
+        make: |rng, keys, _| Arc::new(MultiKeyWorkload { rng, keys }),
     },
     Kind {
         name: "guarded",
@@ -299,10 +299,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::CasRegister,
-        make: |rng, keys, _| {
-            let registers = Mixed::new(rng, keys, recipes::register());
-            Arc::new(GuardedWorkload::new(registers))
-        },
+        make: |rng, keys, _| Arc::new(GuardedWorkload(Mixed::new(rng, keys, recipes::register()))),
     },
     Kind {
         name: "set",
@@ -392,7 +389,7 @@ pub const ALL: [Kind; 16] = [
         optional: &[],
         returning: &["read"],
         model: Model::Bank,
-        make: |rng, _, _| Arc::new(BankWorkload::new(rng)),
+        make: |rng, _, _| Arc::new(BankWorkload(rng)),
     },
     Kind {
         name: "watch",

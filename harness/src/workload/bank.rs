@@ -16,13 +16,7 @@ const AMOUNT_MAX: u64 = 5;
 /// Number of operations that start together.
 const BURST: u64 = 8;
 
-pub struct BankWorkload(ChaCha8Rng);
-
-impl BankWorkload {
-    pub fn new(rng: ChaCha8Rng) -> Self {
-        Self(rng)
-    }
-}
+pub struct BankWorkload(pub ChaCha8Rng);
 
 impl Workload for BankWorkload {
     fn operation(&self, number: u64) -> PlannedOperation {
@@ -58,7 +52,7 @@ mod tests {
 
     #[test]
     fn money_moves_between_all_pairs_of_different_accounts() {
-        let workload = BankWorkload::new(ChaCha8Rng::seed_from_u64(5));
+        let workload = BankWorkload(ChaCha8Rng::seed_from_u64(5));
         let mut pairs = BTreeSet::new();
         for number in 0..2_000 {
             let Argument::Fixed(transfer) = workload.operation(number).argument else {

@@ -12,14 +12,8 @@ use std::ops::RangeInclusive;
 /// Number of keys that exist from the beginning.
 const GUARDS: u64 = 1000;
 
-pub struct GuardedWorkload(Mixed);
-
-impl GuardedWorkload {
-    /// Creates the workload from one for plain registers, whose keys and values it shifts.
-    pub fn new(registers: Mixed) -> Self {
-        Self(registers)
-    }
-}
+/// A workload for plain registers, whose keys and values this one shifts.
+pub struct GuardedWorkload(pub Mixed);
 
 impl Workload for GuardedWorkload {
     fn operation(&self, number: u64) -> PlannedOperation {

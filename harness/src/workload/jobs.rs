@@ -12,27 +12,24 @@ use std::time::Duration;
 /// Time that a job works, unless `--hold` says otherwise.
 pub const WORK: Duration = Duration::from_millis(20);
 
+const PLAIN_JOBS: Kind = Kind {
+    name: "jobs",
+    about: "jobs that add one to a shared number under a lock: two at once lose an addition; uses the functions of lock",
+    functions: &["add", "read"],
+    optional: &[],
+    returning: &["read"],
+    model: Model::Counter,
+    make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::jobs())),
+};
+
+const FENCED_JOBS: Kind = Kind {
+    name: "fenced-jobs",
+    about: "jobs, where the number refuses older tokens; uses the functions of fenced-lock",
+    ..PLAIN_JOBS
+};
+
 /// The workloads with jobs.
-pub const JOBS: [Kind; 2] = [
-    Kind {
-        name: "jobs",
-        about: "jobs that add one to a shared number under a lock: two at once lose an addition; uses the functions of lock",
-        functions: &["add", "read"],
-        optional: &[],
-        returning: &["read"],
-        model: Model::Counter,
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::jobs())),
-    },
-    Kind {
-        name: "fenced-jobs",
-        about: "jobs, where the number refuses older tokens; uses the functions of fenced-lock",
-        functions: &["add", "read"],
-        optional: &[],
-        returning: &["read"],
-        model: Model::Counter,
-        make: |rng, keys, _| Arc::new(Mixed::new(rng, keys, recipes::jobs())),
-    },
-];
+pub const JOBS: [Kind; 2] = [PLAIN_JOBS, FENCED_JOBS];
 
 #[cfg(test)]
 mod tests {

@@ -6,7 +6,6 @@
 
 mod logs;
 
-use super::keys::Keys;
 use super::mixed::Mixed;
 use super::transactions::TransactionWorkload;
 use super::{Argument, FinalOps, Kind, PlannedOperation, Workload, operation_rng, recipes};
@@ -32,7 +31,7 @@ static ECHO: Kind = Kind {
     optional: &[],
     returning: &["echo"],
     model: Model::Echo,
-    make: |rng, _: Keys, _| Arc::new(SingleKey::new(rng, Function::Echo)),
+    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::Echo)),
 };
 static LIN_KV: Kind = Kind {
     name: "lin-kv",
@@ -50,7 +49,7 @@ static UNIQUE_IDS: Kind = Kind {
     optional: &[],
     returning: &["generate"],
     model: Model::UniqueIds,
-    make: |rng, _: Keys, _| Arc::new(SingleKey::new(rng, Function::GenerateId)),
+    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::GenerateId)),
 };
 static BROADCAST: Kind = Kind {
     name: "broadcast",
@@ -59,16 +58,12 @@ static BROADCAST: Kind = Kind {
     optional: &[],
     returning: &["read"],
     model: Model::EventualSet,
-    make: |rng, _: Keys, _| Arc::new(SingleKey::new(rng, Function::AddElement)),
+    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::AddElement)),
 };
 static G_SET: Kind = Kind {
     name: "g-set",
     about: "a grow-only set that must converge",
-    functions: &["add", "read"],
-    optional: &[],
-    returning: &["read"],
-    model: Model::EventualSet,
-    make: |rng, _: Keys, _| Arc::new(SingleKey::new(rng, Function::AddElement)),
+    ..BROADCAST
 };
 static G_COUNTER: Kind = Kind {
     name: "g-counter",
@@ -77,16 +72,13 @@ static G_COUNTER: Kind = Kind {
     optional: &[],
     returning: &["read"],
     model: Model::EventualCounter,
-    make: |rng, _: Keys, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: 0 })),
+    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: 0 })),
 };
 static PN_COUNTER: Kind = Kind {
     name: "pn-counter",
     about: "a counter that grows and shrinks, and must converge",
-    functions: &["add", "read"],
-    optional: &[],
-    returning: &["read"],
-    model: Model::EventualCounter,
-    make: |rng, _: Keys, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: -AMOUNT_MAX })),
+    make: |rng, _, _| Arc::new(SingleKey::new(rng, Function::AddAmount { min: -AMOUNT_MAX })),
+    ..G_COUNTER
 };
 static KAFKA: Kind = Kind {
     name: "kafka",
@@ -95,7 +87,7 @@ static KAFKA: Kind = Kind {
     optional: &[],
     returning: &["send", "poll"],
     model: Model::Kafka,
-    make: |rng, _: Keys, _| Arc::new(logs::Logs::new(rng)),
+    make: |rng, _, _| Arc::new(logs::Logs::new(rng)),
 };
 static TXN_RW_REGISTER: Kind = Kind {
     name: "txn-rw-register",
@@ -104,7 +96,7 @@ static TXN_RW_REGISTER: Kind = Kind {
     optional: &[],
     returning: &["txn"],
     model: Model::RwRegister,
-    make: |rng, _: Keys, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
+    make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Registers, options)),
 };
 static READ_UNCOMMITTED: Kind = Kind {
     model: Model::ReadUncommitted,
@@ -117,11 +109,9 @@ static READ_COMMITTED: Kind = Kind {
 static TXN_LIST_APPEND: Kind = Kind {
     name: "txn-list-append",
     about: "transactions that read and append to lists",
-    functions: &["txn"],
-    optional: &[],
-    returning: &["txn"],
     model: Model::ListAppend,
-    make: |rng, _: Keys, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
+    make: |rng, _, options| Arc::new(TransactionWorkload::new(rng, DataType::Lists, options)),
+    ..TXN_RW_REGISTER
 };
 
 pub fn kind(workload: maelstrom::Workload) -> &'static Kind {

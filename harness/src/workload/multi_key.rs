@@ -12,14 +12,8 @@ use std::ops::RangeInclusive;
 const REGISTERS: [&str; 4] = ["a", "b", "c", "d"];
 
 pub struct MultiKeyWorkload {
-    rng: ChaCha8Rng,
-    keys: Keys,
-}
-
-impl MultiKeyWorkload {
-    pub fn new(rng: ChaCha8Rng, keys: Keys) -> Self {
-        Self { rng, keys }
-    }
+    pub rng: ChaCha8Rng,
+    pub keys: Keys,
 }
 
 impl Workload for MultiKeyWorkload {
