@@ -1,6 +1,5 @@
 //! Runs the commands: one file per command, and the output functions that they share.
 
-mod agent;
 mod bench;
 mod bench_checker;
 mod campaign;
@@ -27,7 +26,8 @@ mod test;
 
 use crate::cli::{Cli, Command, Format};
 use crate::exit;
-use results::{BlockOptions, Results};
+use cluster::hosts::agent;
+use results::{BlockOptions, Results, RunDir, Store};
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
@@ -42,7 +42,7 @@ pub fn run(cli: Cli) -> ExitCode {
     let is_quiet = cli.global.quiet;
     exit::catch_panics(move || {
         let code = match cli.command {
-            Command::Test(options) => Ok(test::test(*options)),
+            Command::Test(options) => test::test(*options),
             Command::Check(options) => check::check(&options, is_quiet),
             Command::Replay(options) => replay::replay(&options),
             Command::Shrink(options) => shrink::shrink(&options, is_quiet),
@@ -59,9 +59,9 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Scorecard(options) => scorecard::scorecard(&options),
             Command::Bench(options) => bench::bench(&options),
             Command::Heal { hosts } => heal::heal(&hosts),
-            Command::Agent { folder, devices } => Ok(agent::run(&folder, devices)),
+            Command::Agent { folder, devices } => Ok(exit::of_service(agent::run(&folder, devices))),
             Command::Export(options) => export::export(&options),
-            Command::Init(options) => Ok(init::init(&options)),
+            Command::Init(options) => init::init(&options),
             Command::Schema { format } => Ok(schema::schema(format)),
             Command::Docs { page } => Ok(docs::docs(page.as_deref())),
             Command::PaxosNode(options) => Ok(paxos_node::run(options)),
@@ -140,6 +140,15 @@ pub fn error_text(error: &anyhow::Error) -> String {
 fn sandbox_error(error: cluster::SandboxError) -> anyhow::Error {
     let text = error_text(&error.into());
     anyhow::anyhow!("{text}; see `harness doctor`, or use --network proxy")
+}
+
+/// Returns the history file that the user names, and its run if it belongs to a stored one.
+fn find_history(what: &str, store: &Store) -> anyhow::Result<(PathBuf, Option<RunDir>)> {
+    if let Some(file) = history_file(Path::new(what)) {
+        return Ok((file, None));
+    }
+    let run = store.find(what)?;
+    Ok((run.file("history.jsonl"), Some(run)))
 }
 
 /// Returns the history file that a path names: the path itself, which may be a pipe; stdin for `-`;

@@ -47,6 +47,15 @@ pub fn of_sandbox(exit_code: i32, error: impl FnOnce(u8) -> String) -> u8 {
     }
 }
 
+/// The exit code of a process that a run has started, such as a node. Its error goes to its log as it is.
+pub fn of_service(ended: Result<(), impl std::fmt::Display>) -> ExitCode {
+    let Err(error) = ended else {
+        return ExitCode::SUCCESS;
+    };
+    eprintln!("{error}");
+    ExitCode::from(ERROR)
+}
+
 /// Applies `--expect-invalid` and `--unknown pass` to the exit code of a verdict.
 pub fn with_expectations(code: u8, expect_invalid: bool, unknown_passes: bool) -> u8 {
     match code {

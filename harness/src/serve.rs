@@ -25,7 +25,7 @@ use query::Query;
 use response::html;
 use results::browse::runs::RunEntry;
 use results::browse::{self, compare, live, run, runs};
-use results::{RunDir, Store};
+use results::{RunDir, RunRow, Store};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -70,7 +70,7 @@ impl Server {
             .route("/runs/{name}/{id}/", get(run_page))
             .route("/runs/{name}/{id}/{*file}", get(run_file))
             .route("/events/{name}/{id}", get(run_events))
-            .fallback(not_found)
+            .fallback(async || response::not_found())
             .layer(middleware::from_fn(host::check))
             .with_state(state);
         Ok(Server { listener, router })
@@ -95,25 +95,21 @@ impl Server {
 }
 
 fn all_runs(store: &Store) -> Vec<RunEntry> {
-    let rows = store.list().into_iter();
-    rows.map(|row| RunEntry {
+    store.list().into_iter().map(entry).collect()
+}
+
+fn entry(row: RunRow) -> RunEntry {
+    RunEntry {
         is_in_progress: RunDir::at(&row.path).is_in_progress(),
         row,
-    })
-    .collect()
+    }
 }
 
 /// Finds a run by the two parts of its URL. They are compared with the runs in the store, and never
 /// used as a path.
 fn find(store: &Store, name: &str, id: &str) -> Option<RunEntry> {
-    let row = store
-        .list()
-        .into_iter()
-        .find(|row| row.name == name && row.id == id)?;
-    Some(RunEntry {
-        is_in_progress: RunDir::at(&row.path).is_in_progress(),
-        row,
-    })
+    let mut rows = store.list().into_iter();
+    rows.find(|row| row.name == name && row.id == id).map(entry)
 }
 
 async fn run_list(State(state): State<AppState>, RawQuery(query): RawQuery) -> Response {
@@ -178,11 +174,8 @@ async fn compare_runs(State(state): State<AppState>, RawQuery(query): RawQuery) 
         let query = Query::parse(query.as_deref().unwrap_or_default());
         let runs = all_runs(&state.store);
         let mut sides = Vec::new();
-        for name in query.all("run") {
-            let name = name.trim();
-            if name.is_empty() {
-                continue;
-            }
+        let names = query.all("run").into_iter().map(str::trim);
+        for name in names.filter(|name| !name.is_empty()) {
             match find_side(&state.store, &runs, name) {
                 Ok(side) => sides.push(side),
                 Err(message) => return Ok(response::error(StatusCode::NOT_FOUND, &message)),
@@ -249,10 +242,6 @@ async fn style() -> Response {
 async fn script() -> Response {
     let content_type = [(header::CONTENT_TYPE, "text/javascript; charset=utf-8")];
     (content_type, response::own_content(browse::SCRIPT)).into_response()
-}
-
-async fn not_found() -> Response {
-    response::not_found()
 }
 
 /// Runs a handler that reads files on a thread where it may block.

@@ -4,7 +4,7 @@
 
 mod stream;
 
-use super::{history_file, print_results};
+use super::{find_history, print_results};
 use crate::ci;
 use crate::cli::CheckOptions;
 use crate::events::{Event, Events};
@@ -16,7 +16,6 @@ use checker::Watch;
 use evidence::Writer;
 use history::Import;
 use results::Store;
-use std::path::Path;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
@@ -37,10 +36,10 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
         let line = check_line(started.elapsed(), &watch.progress()).filter(|_| !is_quiet);
         line.iter().for_each(|line| eprintln!("{line}"));
     };
-    let (analysis, directory) = with_heartbeat(PROGRESS_INTERVAL, print_progress, || {
+    let analysis = with_heartbeat(PROGRESS_INTERVAL, print_progress, || {
         events.with_check_progress(&watch, || analyse(options, &watch))
     })?;
-    let (results, directory) = (&analysis.results, directory.as_deref());
+    let (results, directory) = (&analysis.results, analysis.directory.as_deref());
     events.emit_check_results(results);
     events.finish(results, directory);
     ci::publish(&[(results, directory)], None, None);
@@ -54,32 +53,28 @@ fn is_another_question(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
     has_other_model || settings.isolation.is_some() || !settings.promises.promises().is_default()
 }
 
-/// Returns the verdict, and the run's directory if the verdict was saved there.
-fn analyse(options: &CheckOptions, watch: &Watch) -> Result<(RunAnalysis, Option<String>)> {
+/// Checks the history. The verdict of a whole run is saved in its directory.
+fn analyse(options: &CheckOptions, watch: &Watch) -> Result<RunAnalysis> {
     let store = Store::at(&options.store);
-    let (file, import, run) = match history_file(Path::new(&options.what)) {
-        Some(file) => (file, options.input.import()?, None),
-        None => {
-            let run = store.find(&options.what)?;
-            (run.file("history.jsonl"), Import::default(), Some(run))
-        }
+    let (file, run) = find_history(&options.what, &store)?;
+    let import = match run {
+        None => options.input.import()?,
+        Some(_) => Import::default(),
     };
     let settings = &options.settings;
-    let analysis = match (&options.key, &run) {
-        (Some(key), _) => analysis::check_key(&file, &import, key, settings, watch)?,
-        (None, None) => analysis::check_file(&file, &import, settings, watch)?,
-        (None, Some(run)) => {
-            let writer = run.writer();
-            let mut analysis = analysis::check_run(run, settings, writer, watch)?;
-            match writer {
-                Writer::Gone if is_another_question(options, &analysis) => analysis.leave_unsaved(),
-                Writer::Gone => analysis.save_or_warn(&store, run),
-                // The run is in progress, and writes these files when it ends.
-                Writer::Writing => analysis.directory = None,
-            }
-            let directory = analysis.directory.clone();
-            return Ok((analysis, directory));
-        }
+    if let Some(key) = &options.key {
+        return analysis::check_key(&file, &import, key, settings, watch);
+    }
+    let Some(run) = &run else {
+        return analysis::check_file(&file, &import, settings, watch);
     };
-    Ok((analysis, None))
+    let writer = run.writer();
+    let mut analysis = analysis::check_run(run, settings, writer, watch)?;
+    match writer {
+        Writer::Gone if is_another_question(options, &analysis) => analysis.leave_unsaved(),
+        Writer::Gone => analysis.save_or_warn(&store, run),
+        // The run is in progress, and writes these files when it ends.
+        Writer::Writing => analysis.directory = None,
+    }
+    Ok(analysis)
 }

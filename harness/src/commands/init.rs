@@ -11,7 +11,7 @@ mod lang;
 mod protocol;
 mod questions;
 
-use super::{fail, print, refuse};
+use super::{print, refuse};
 use crate::cli::InitOptions;
 use crate::terminal;
 use anyhow::{Context, Result, bail};
@@ -20,34 +20,29 @@ use std::io::{ErrorKind, Write, stderr, stdin};
 use std::path::Path;
 use std::process::ExitCode;
 
-pub fn init(options: &InitOptions) -> ExitCode {
+pub fn init(options: &InitOptions) -> Result<ExitCode> {
     if options.clients_do.is_some() && options.start.is_none() && options.compose.is_none() {
-        return refuse("--clients-do needs --start or --compose");
+        return Ok(refuse("--clients-do needs --start or --compose"));
     }
     let is_complete = options.lang.is_some() || options.ci.is_some() || options.compose.is_some();
     let options = match (is_complete, terminal::is_interactive()) {
-        (true, _) => Ok(options.clone()),
-        (false, true) => questions::ask_missing(options, &mut stdin().lock(), &mut stderr()),
+        (true, _) => options.clone(),
+        (false, true) => questions::ask_missing(options, &mut stdin().lock(), &mut stderr())?,
         (false, false) => {
-            return refuse(
+            return Ok(refuse(
                 "nothing to write: use --lang python, go, shell, rust or java for a descriptor and a client program, --lang \
                  http, resp or sql for a descriptor alone, --compose FILE for one from a Compose file, or --ci github or \
                  gitlab for a CI job",
-            );
+            ));
         }
     };
-    match options.and_then(|options| Ok((create(&options)?, options))) {
-        Ok((text, options)) => {
-            print(&text);
-            match options.lang {
-                // The image of a Compose file may have to be built or fetched first.
-                Some(language) if !options.print && !options.no_check && options.compose.is_none() => {
-                    check::check(language, &options)
-                }
-                _ => ExitCode::SUCCESS,
-            }
+    print(&create(&options)?);
+    match options.lang {
+        // The image of a Compose file may have to be built or fetched first.
+        Some(language) if !options.print && !options.no_check && options.compose.is_none() => {
+            check::check(language, &options)
         }
-        Err(error) => fail(&error),
+        _ => Ok(ExitCode::SUCCESS),
     }
 }
 
@@ -57,18 +52,15 @@ fn create(options: &InitOptions) -> Result<String> {
     if let Some(file) = &options.compose {
         return compose::create(file, options);
     }
+    let directory = &options.directory;
     match (options.ci, options.lang) {
         (Some(server), _) if options.print => {
             if let Some(hint) = ci::missing_url(options) {
                 eprintln!("{hint}");
             }
-            return Ok(ci::job(server, options));
+            Ok(ci::job(server, options))
         }
-        (_, Some(language)) if options.print => return lang::example(language),
-        _ => {}
-    }
-    let directory = &options.directory;
-    match (options.ci, options.lang) {
+        (_, Some(language)) if options.print => lang::example(language),
         (Some(_), _) if !directory.is_dir() => {
             bail!("the directory {} does not exist", directory.display())
         }

@@ -103,26 +103,21 @@ fn run_cells(row: RunRow) -> Vec<String> {
 }
 
 fn built_in_systems() -> List {
-    let describe = |name: &str| {
-        systems::find(name)
-            .map(|system| system.description)
-            .unwrap_or_default()
+    let row = |name: &str| {
+        let description = systems::find(name).map(|system| system.description);
+        vec![name.to_owned(), description.unwrap_or_default()]
     };
     List {
         columns: &[("system", "name"), ("description", "description")],
-        rows: systems::BUILT_IN
-            .iter()
-            .map(|system| vec![system.name.to_owned(), describe(system.name)])
-            .collect(),
+        rows: systems::BUILT_IN.iter().map(|system| row(system.name)).collect(),
     }
 }
 
 fn workloads() -> List {
     let row = |kind: &workload::Kind| {
-        let optional: Vec<String> = kind.optional.iter().map(|f| format!("[{f}]")).collect();
-        let functions = kind.functions.iter().map(|f| (*f).to_owned()).chain(optional);
-        let functions: Vec<String> = functions.collect();
-        vec![kind.name.to_owned(), functions.join(" "), kind.about.to_owned()]
+        let mut functions = cells(kind.functions);
+        functions.extend(kind.optional.iter().map(|f| format!("[{f}]")));
+        cells(&[kind.name, &functions.join(" "), kind.about])
     };
     List {
         columns: &[
@@ -152,7 +147,9 @@ fn nemeses() -> List {
 fn checks() -> List {
     List {
         columns: &[("check", "name"), ("requirement", "description")],
-        rows: pairs(&CHECKS),
+        rows: CHECKS
+            .map(|(name, requirement)| cells(&[name, requirement]))
+            .into(),
     }
 }
 
@@ -165,6 +162,10 @@ fn models() -> List {
 }
 
 fn scenarios() -> List {
+    let row = |it: &systems::scenarios::Scenario| {
+        let control = it.control.unwrap_or_default();
+        cells(&[it.name, it.system, &it.about(), &it.bugs.join(" "), control])
+    };
     List {
         columns: &[
             ("scenario", "name"),
@@ -173,30 +174,12 @@ fn scenarios() -> List {
             ("shows bugs", "bugs"),
             ("control", "control"),
         ],
-        rows: systems::scenarios::ALL
-            .iter()
-            .map(|scenario| {
-                vec![
-                    scenario.name.to_owned(),
-                    scenario.system.to_owned(),
-                    scenario.about(),
-                    scenario.bugs.join(" "),
-                    scenario.control.unwrap_or_default().to_owned(),
-                ]
-            })
-            .collect(),
+        rows: systems::scenarios::ALL.iter().map(row).collect(),
     }
 }
 
 fn bugs() -> List {
-    let row = |bug: paxos::Bug| {
-        vec![
-            bug.name().to_owned(),
-            bug.question().to_owned(),
-            bug.rule().to_owned(),
-            bug.sentence().to_owned(),
-        ]
-    };
+    let row = |bug: paxos::Bug| cells(&[bug.name(), bug.question(), bug.rule(), bug.sentence()]);
     List {
         columns: &[
             ("bug", "name"),
@@ -208,11 +191,8 @@ fn bugs() -> List {
     }
 }
 
-fn pairs(pairs: &[(&str, &str)]) -> Rows {
-    pairs
-        .iter()
-        .map(|(name, description)| vec![(*name).to_owned(), (*description).to_owned()])
-        .collect()
+fn cells(texts: &[&str]) -> Vec<String> {
+    texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
 const CHECKS: [(&str, &str); 17] = [

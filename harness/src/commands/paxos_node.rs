@@ -28,11 +28,5 @@ pub fn run(options: PaxosNodeOptions) -> ExitCode {
         _ => Format::Two,
     };
     node.checkpoint_bytes = usize::try_from(options.checkpoint_bytes).unwrap_or(usize::MAX);
-    match paxos::run(node) {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            eprintln!("{error}");
-            ExitCode::from(exit::ERROR)
-        }
-    }
+    exit::of_service(paxos::run(node))
 }

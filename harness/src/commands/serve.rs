@@ -11,15 +11,6 @@ use std::net::SocketAddr;
 use std::process::ExitCode;
 
 pub fn serve(options: &ServeOptions) -> Result<ExitCode> {
-    Ok(match run(options)? {
-        // Ctrl-C is the normal way to end the server.
-        Some(exit::INTERRUPTED) | None => ExitCode::SUCCESS,
-        Some(code) => ExitCode::from(code),
-    })
-}
-
-/// Returns the exit code of the signal that stopped the server.
-fn run(options: &ServeOptions) -> Result<Option<u8>> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
@@ -40,6 +31,10 @@ fn run(options: &ServeOptions) -> Result<Option<u8>> {
             browser::open(format!("http://{address}/").as_ref());
         }
         server.run(stop.wait()).await?;
-        Ok(stop.requested())
+        Ok(match stop.requested() {
+            // Ctrl-C is the normal way to end the server.
+            Some(exit::INTERRUPTED) | None => ExitCode::SUCCESS,
+            Some(code) => ExitCode::from(code),
+        })
     })
 }

@@ -5,11 +5,11 @@ use crate::browser;
 use crate::cli::{Format, PageOptions, ReportOptions, RunOptions};
 use crate::run::analysis;
 use anyhow::{Context, Result};
-use results::{Outcome, Results, RunDir, Store};
+use results::{Outcome, Results, Store};
 use std::process::ExitCode;
 
 pub fn show(options: &RunOptions) -> Result<ExitCode> {
-    let run = find(options)?;
+    let run = Store::at(&options.store).find(&options.run)?;
     let shown = run.path().display().to_string();
     let results = run
         .results()
@@ -20,7 +20,7 @@ pub fn show(options: &RunOptions) -> Result<ExitCode> {
 }
 
 pub fn report(options: &ReportOptions) -> Result<ExitCode> {
-    let run = find(&options.run)?;
+    let run = Store::at(&options.run.store).find(&options.run.run)?;
     match run.results().filter(|results| results.verdict == Outcome::Error) {
         // Keeps the error as the result. `harness check` can still judge the incomplete history.
         Some(mut results) => {
@@ -51,8 +51,4 @@ fn override_options(results: &mut Results, page: &PageOptions) {
         run.options
             .extend(value.map(|value: serde_json::Value| (name.to_owned(), value)));
     }
-}
-
-fn find(options: &RunOptions) -> Result<RunDir> {
-    Ok(Store::at(&options.store).find(&options.run)?)
 }

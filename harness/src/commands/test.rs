@@ -7,80 +7,63 @@ mod series;
 
 use super::{error_text, fail, print_results, refuse, replay, sandbox_error};
 use crate::ci;
-use crate::cli::{Format, ProgressKind, Seed, TestCommand, TestOptions, UnknownIs};
+use crate::cli::{Format, ProgressKind, RunConfig, Seed, TestCommand, TestOptions, UnknownIs};
 use crate::events::Events;
 use crate::interrupt::Interrupt;
 use crate::network::{self, Decision};
 use crate::run::{self, FailedRun, Plan, PortForwards, analysis, machine};
 use crate::{browser, exit, hosts, log, parent_death, redaction, systems, terminal};
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 use cluster::{Backend, Side};
 use results::text::visible;
-use results::{Results, RunInfo, Store};
-use std::path::Path;
+use results::{Results, Store};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-pub fn test(test: TestCommand) -> ExitCode {
-    let TestCommand { mut config, options } = test;
-    match options.die_with.map(parent_death::die_with_parent) {
-        None | Some(Ok(true)) => {}
-        Some(Ok(false)) => return ExitCode::from(exit::TERMINATED),
-        Some(Err(error)) => return fail(&error),
-    }
-    if config.seed == Some(Seed::Last) {
-        match newest_run(&options.store) {
-            Ok(run) => {
-                if options.progress != ProgressKind::None {
-                    let command = visible(&results::text::command(&run.argv), 2000);
-                    eprintln!("note: --seed last repeats only the seed of: harness {command}");
-                }
-                config.seed = Some(Seed::Number(run.seed));
-            }
-            Err(error) => return refuse(error_text(&error)),
-        }
-    }
-    let seed = config.seed_number();
-    // Reports invalid options before anything starts.
-    let plan = Plan::new(config).and_then(|plan| {
-        ci::check_output_path("junit", options.junit.as_deref())?;
-        ci::check_output_path("markdown", options.markdown.as_deref())?;
-        Ok(plan)
-    });
-    let plan = match plan {
-        Ok(plan) => plan,
-        Err(error) => return refuse(error_text(&error)),
-    };
-    // A series asks once, and not in each of its runs.
-    if options.is_series()
-        && let Err(error) = hosts::confirm(&plan, options.yes)
+pub fn test(test: TestCommand) -> Result<ExitCode> {
+    let TestCommand { config, options } = test;
+    if let Some(parent) = options.die_with
+        && !parent_death::die_with_parent(parent)?
     {
-        return refuse(error_text(&error));
+        return Ok(ExitCode::from(exit::TERMINATED));
     }
-    let code = if !options.is_series() {
-        run_once(plan, &options)
-    } else if plan.config.leave_db_running {
-        return refuse(
-            "--leave-db-running works only with a single run; omit --test-count and --until-invalid",
-        );
-    } else {
-        match series::series(&options, seed) {
-            Ok(code) => code,
-            Err(error) => return fail(&error),
-        }
+    let code = match plan(config, &options) {
+        Err(error) => return Ok(refuse(error_text(&error))),
+        Ok((_, seed)) if options.is_series() => series::series(&options, seed)?,
+        Ok((plan, _)) => run_once(plan, &options),
     };
-    ExitCode::from(finish(&options, code))
+    Ok(ExitCode::from(finish(&options, code)))
 }
 
-/// Returns the options of the newest run in a store, for `--seed last`.
-fn newest_run(store: &Path) -> Result<RunInfo> {
-    let run = Store::at(store).find("latest").context("--seed last")?;
-    run.info().with_context(|| {
-        format!(
-            "--seed last: cannot read options.json in {}",
-            run.path().display()
-        )
-    })
+/// Checks the options before anything starts. Returns the plan, and the seed if the user has chosen one.
+fn plan(mut config: RunConfig, options: &TestOptions) -> Result<(Plan, Option<u64>)> {
+    if config.seed == Some(Seed::Last) {
+        config.seed = Some(Seed::Number(last_seed(options).context("--seed last")?));
+    }
+    let seed = config.seed_number();
+    let plan = Plan::new(config)?;
+    ci::check_output_path("junit", options.junit.as_deref())?;
+    ci::check_output_path("markdown", options.markdown.as_deref())?;
+    if options.is_series() {
+        // A series asks once, and not in each of its runs.
+        hosts::confirm(&plan, options.yes)?;
+        if plan.config.leave_db_running {
+            bail!("--leave-db-running works only with a single run; omit --test-count and --until-invalid");
+        }
+    }
+    Ok((plan, seed))
+}
+
+/// The seed of the newest run in the store.
+fn last_seed(options: &TestOptions) -> Result<u64> {
+    let run = Store::at(&options.store).find("latest")?;
+    let unreadable = || format!("cannot read options.json in {}", run.path().display());
+    let info = run.info().with_context(unreadable)?;
+    if options.progress != ProgressKind::None {
+        let command = visible(&results::text::command(&info.argv), 2000);
+        eprintln!("note: --seed last repeats only the seed of: harness {command}");
+    }
+    Ok(info.seed)
 }
 
 /// Carries out `--open` and `--confirm`, and returns the exit code for the shell.
@@ -121,10 +104,7 @@ fn run_once(mut plan: Plan, options: &TestOptions) -> u8 {
     }
     match machine::check_faults(&mut plan) {
         Ok(note) => note.iter().for_each(|note| eprintln!("note: {note}")),
-        Err(error) => {
-            let events = Events::begin(options.format);
-            return report_error(options, &FailedRun::from(error), &events);
-        }
+        Err(error) => return report_error(options, &error.into(), &Events::begin(options.format)),
     }
     match network.backend {
         Backend::Switch => run_in_sandbox(plan, options),
@@ -136,27 +116,23 @@ fn run_once(mut plan: Plan, options: &TestOptions) -> u8 {
 /// Connects to the hosts, and runs the plan there.
 fn run_on_hosts(mut plan: Plan, options: &TestOptions) -> u8 {
     terminal::save();
-    let connected = cluster::reaper::start()
-        .map_err(anyhow::Error::from)
-        .and_then(|()| {
-            let list = plan.hosts.as_ref().context("there are no hosts")?;
-            let hosts = hosts::connect(
-                list,
-                &plan.nodes,
-                &plan.system.node.ports,
-                hosts::needs_devices(&plan),
-            )?;
-            let note = hosts::check_faults(&mut plan, &hosts)?;
-            note.iter().for_each(|note| eprintln!("note: {note}"));
-            plan.agents = Some(Arc::new(hosts));
-            Ok(())
-        });
-    let code = match connected {
+    let code = match connect_to_hosts(&mut plan) {
         Ok(()) => run_and_report(plan, options, None),
-        Err(error) => report_error(options, &FailedRun::from(error), &Events::begin(options.format)),
+        Err(error) => report_error(options, &error.into(), &Events::begin(options.format)),
     };
     terminal::restore();
     code
+}
+
+fn connect_to_hosts(plan: &mut Plan) -> Result<()> {
+    cluster::reaper::start()?;
+    let list = plan.hosts.as_ref().context("there are no hosts")?;
+    let ports = &plan.system.node.ports;
+    let hosts = hosts::connect(list, &plan.nodes, ports, hosts::needs_devices(plan))?;
+    let note = hosts::check_faults(plan, &hosts)?;
+    note.iter().for_each(|note| eprintln!("note: {note}"));
+    plan.agents = Some(Arc::new(hosts));
+    Ok(())
 }
 
 fn failed(error: &anyhow::Error) -> u8 {
@@ -237,7 +213,7 @@ fn run_and_report(plan: Plan, options: &TestOptions, forwards: Option<PortForwar
             })
         })
     });
-    code.unwrap_or_else(|error| report_error(options, &FailedRun::from(error), &events))
+    code.unwrap_or_else(|error| report_error(options, &error.into(), &events))
 }
 
 /// Prints the results and writes the reports for CI servers. Returns the exit code.
@@ -286,12 +262,8 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
     {
         tracing::warn!("cannot save the results: {error:#}");
     }
-    publish(
-        &results,
-        Some(&directory.path().display().to_string()),
-        options,
-        events,
-    )
+    let directory = directory.path().display().to_string();
+    publish(&results, Some(&directory), options, events)
 }
 
 /// Turns an error into a sentence for reports: `cannot start n1` becomes `Cannot start n1.`

@@ -42,17 +42,12 @@ fn read_new(history: &Path, offset: &mut u64, live: &mut Live) -> std::io::Resul
     let mut file = File::open(history)?;
     file.seek(SeekFrom::Start(*offset))?;
     // Stops at the current end: the file may grow as fast as it is read.
-    let mut remaining = file.metadata()?.len().saturating_sub(*offset);
+    let remaining = file.metadata()?.len().saturating_sub(*offset);
+    let mut rest = file.take(remaining);
     let mut buffer = vec![0; CHUNK];
-    while remaining > 0 {
-        let size = usize::try_from(remaining).unwrap_or(CHUNK).min(CHUNK);
-        let count = file.read(&mut buffer[..size])?;
-        if count == 0 {
-            break;
-        }
+    while let count @ 1.. = rest.read(&mut buffer)? {
         live.feed(&buffer[..count]);
         *offset += count as u64;
-        remaining -= count as u64;
     }
     Ok(())
 }

@@ -1,7 +1,7 @@
 //! `harness check --stream`: checks decrees while reading the file, in memory that does not grow
 //! with the number of operations.
 
-use super::super::{history_file, print_text, refuse};
+use super::super::{find_history, history_file, print_text, refuse};
 use crate::cli::{CheckOptions, Format};
 use anyhow::{Context, Result};
 use checker::Model;
@@ -10,7 +10,7 @@ use results::Store;
 use results::text::{count, counted, visible};
 use std::fs::File;
 use std::io::{self, Read, Seek, SeekFrom};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 
@@ -72,11 +72,10 @@ fn is_cut_off(path: &Path) -> io::Result<bool> {
 
 fn read_once(options: &CheckOptions) -> Result<Outcome> {
     let started = Instant::now();
-    let path = history_path(options)?;
+    let (path, _) = find_history(&options.what, &Store::at(&options.store))?;
+    let unreadable = || format!("cannot read the history {}", path.display());
     let mut decrees = Decrees::default();
-    let names = decrees
-        .follow(&path)
-        .with_context(|| format!("cannot read the history {}", path.display()))?;
+    let names = decrees.follow(&path).with_context(unreadable)?;
     decrees.understood()?;
     if let Some(broken) = decrees.broken() {
         return Ok(Outcome::NeedsFullCheck(format!(
@@ -85,7 +84,7 @@ fn read_once(options: &CheckOptions) -> Result<Outcome> {
             count(broken.event as usize)
         )));
     }
-    if is_cut_off(&path).with_context(|| format!("cannot read the history {}", path.display()))? {
+    if is_cut_off(&path).with_context(unreadable)? {
         let reason = "the run was cut off; reading the history again to find out where";
         return Ok(Outcome::NeedsFullCheck(reason.to_owned()));
     }
@@ -111,13 +110,4 @@ fn read_once(options: &CheckOptions) -> Result<Outcome> {
         counted(names.events, "event"),
         started.elapsed().as_secs_f64(),
     )))
-}
-
-fn history_path(options: &CheckOptions) -> Result<PathBuf> {
-    Ok(match history_file(Path::new(&options.what)) {
-        Some(file) => file,
-        None => Store::at(&options.store)
-            .find(&options.what)?
-            .file("history.jsonl"),
-    })
 }

@@ -1,6 +1,6 @@
 //! Checks a new descriptor like `harness doctor`, if the required programs are installed.
 
-use super::super::{doctor, fail, print};
+use super::super::{doctor, print};
 use super::lang;
 use crate::cli::{InitOptions, Language, options_of};
 use crate::systems;
@@ -10,19 +10,15 @@ use std::path::Path;
 use std::process::ExitCode;
 
 /// Checks the new descriptor. A missing program is not an error yet, so this only prints its name.
-pub fn check(language: Language, options: &InitOptions) -> ExitCode {
+pub fn check(language: Language, options: &InitOptions) -> Result<ExitCode> {
     let arguments = doctor_arguments(options);
     let shown = visible(&command(&arguments), 400);
-    match find_missing(language, options) {
-        Ok(None) => {}
-        Ok(Some(missing)) => {
-            print(&format!("\nNot checked yet: {missing}.\n"));
-            return ExitCode::SUCCESS;
-        }
-        Err(error) => return fail(&error),
+    if let Some(missing) = find_missing(language, options)? {
+        print(&format!("\nNot checked yet: {missing}.\n"));
+        return Ok(ExitCode::SUCCESS);
     }
     print(&format!("\nChecking the descriptor: harness {shown}\n\n"));
-    doctor::doctor(&options_of(&arguments[1..])).unwrap_or_else(|error| fail(&error))
+    doctor::doctor(&options_of(&arguments[1..]))
 }
 
 /// Returns the arguments of `harness` for the check. The example server runs on a single node.
