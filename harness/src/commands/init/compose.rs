@@ -38,10 +38,9 @@ use super::lang;
 use crate::cli::{InitOptions, read_text};
 use anyhow::{Context, Result};
 use cluster::System;
-use descriptor::Heading;
 use env_file::Variables;
 use image::Image;
-use operations::{ClientFile, Operations};
+use operations::ClientFile;
 use recipe::Recipe;
 use remarks::Remarks;
 use results::text::visible;
@@ -85,49 +84,26 @@ fn convert(path: &Path, options: &InitOptions, remarks: &mut Remarks) -> Result<
     };
     let cluster = choice::choose(choice::services(&file)?, &options.service, &mut reader)?;
     let first = cluster.nodes[0].name.clone();
-    let image = Image::new(&cluster.yaml, &first, (folder, &options.directory), remarks);
+    let image = Image::new(&cluster.yaml, &first, folder, &options.directory, remarks);
     let recipe = Recipe::new(cluster, &image.name, remarks)?;
-    let Operations {
-        database,
-        workloads,
-        client,
-    } = operations::operations(options, &recipe, &image.name)?;
+    let operations = operations::operations(options, &recipe, &image.name)?;
     let file_name = path.file_name().unwrap_or_default().to_string_lossy();
-    let text = descriptor::write(
-        &Heading {
-            name: &lang::system_name(&options.directory),
-            description: &visible(&format!("{} as in {file_name}", recipe.nodes.join(", ")), 200),
-            image: &image.reference,
-            is_built: image.is_built,
-            database: &database,
-            workloads: &workloads,
-        },
-        &recipe,
-    );
+    let name = lang::system_name(&options.directory);
+    let description = visible(&format!("{} as in {file_name}", recipe.nodes.join(", ")), 200);
+    let text = descriptor::write(&name, &description, &image, &recipe, &operations);
     System::parse(&text, "the new descriptor")?;
-    Ok((text, client))
+    Ok((text, operations.client))
 }
 
 /// Describes the new files, and the commands to run next.
 fn next_steps(files: &[(&str, String)], options: &InitOptions) -> String {
-    let directory = options.directory.display();
-    let mut text = String::new();
-    for (name, _) in files {
-        let description = match *name {
-            "system.toml" => "the descriptor: how to start the nodes",
-            _ => "the client program, for registers over HTTP; adapt it to your system",
-        };
-        text += &format!("{}\n  {description}\n", options.directory.join(name).display());
-    }
-    let descriptor = lang::descriptor_path(options);
-    let descriptor = descriptor.display();
-    let build = options.lang.and_then(lang::build_command);
-    let build = build.map_or(String::new(), |build| format!("  (cd {directory} && {build})\n"));
+    let written = lang::list_files(files, options, |file| match file {
+        "system.toml" => "the descriptor: how to start the nodes".to_owned(),
+        _ => "the client program, for registers over HTTP; adapt it to your system".to_owned(),
+    });
     let first = match options.lang {
         None => "Write the operations of the clients at its end, then check it:",
         Some(_) => "Check the descriptor:",
     };
-    format!(
-        "{text}\n{first}\n{build}  harness doctor {descriptor}\n\nThen test your system:\n  harness test {descriptor}\n"
-    )
+    format!("{written}\n{first}\n{}", lang::doctor_and_test(options))
 }

@@ -79,6 +79,14 @@ fn client(language: Language) -> Client {
     }
 }
 
+/// The same, with the protocol of the SQL server if that is known.
+fn client_of_database(language: Language, database: Option<Protocol>) -> Client {
+    match (language, database) {
+        (Language::Sql, Some(protocol)) => Client::Harness(protocol),
+        _ => client(language),
+    }
+}
+
 /// Returns the path of the descriptor, in a form that `harness test` accepts.
 pub fn descriptor_path(options: &InitOptions) -> PathBuf {
     Path::new(".").join(&options.directory).join("system.toml")
@@ -104,10 +112,7 @@ pub fn example(language: Language) -> Result<String> {
 pub fn write(language: Language, options: &InitOptions) -> Result<String> {
     let directory = &options.directory;
     let database = options.ready.as_deref().and_then(database_protocol);
-    let client = match (client(language), database) {
-        (Client::Harness(Protocol::Sql), Some(protocol)) => Client::Harness(protocol),
-        (client, _) => client,
-    };
+    let client = client_of_database(language, database);
     let mut files = vec![("system.toml", descriptor(client, options)?)];
     if let Client::Program { file, text, .. } = client {
         files.push((file, text.to_owned()));
@@ -148,10 +153,7 @@ pub fn own_workloads(
     workload: Option<&str>,
     port: Option<u16>,
 ) -> Result<(String, Option<(&'static str, &'static str)>)> {
-    let client = match (client(language), database) {
-        (Client::Harness(Protocol::Sql), Some(protocol)) => Client::Harness(protocol),
-        (client, _) => client,
-    };
+    let client = client_of_database(language, database);
     let file = match client {
         Client::Program { file, text, .. } => Some((file, text)),
         Client::Harness(_) => None,
@@ -164,15 +166,12 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
     let quoted = |text: &str| serde_json::Value::from(text).to_string();
     let is_redis = matches!(client, Client::Harness(Protocol::Resp));
     let (name, description, command, ready) = match (&options.start, &options.ready) {
-        (Some(start), Some(ready)) => {
-            let words: Vec<&str> = start.split_whitespace().collect();
-            (
-                system_name(&options.directory),
-                start.as_str(),
-                words,
-                ready.as_str(),
-            )
-        }
+        (Some(start), Some(ready)) => (
+            system_name(&options.directory),
+            start.as_str(),
+            start.split_whitespace().collect::<Vec<_>>(),
+            ready.as_str(),
+        ),
         _ if matches!(client, Client::Harness(Protocol::Sql)) => bail!(
             "--lang sql needs the command and the URL of your server, such as --start 'mydb --listen {{ip}}:5432 --dir \
              {{data}}' --ready 'postgres://me@{{ip}}:5432/test'; PostgreSQL and MariaDB are built in: harness test postgres"
@@ -217,16 +216,10 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
             None => bail!("--ready {ready} has no port; write resp://{{ip}}:6379"),
         },
     };
+    let workload = options.clients_do.as_deref();
+    let workloads = workloads(client, workload, options.start.is_none(), port)?;
     let text = DESCRIPTOR
-        .replace(
-            "{workloads}",
-            &workloads(
-                client,
-                options.clients_do.as_deref(),
-                options.start.is_none(),
-                port,
-            )?,
-        )
+        .replace("{workloads}", &workloads)
         .replace("{name}", &quoted(&name))
         .replace("{ports}", &format!("{:?}", Vec::from_iter(port)))
         .replace("{tables}", &tables)
@@ -284,32 +277,46 @@ pub fn system_name(directory: &Path) -> String {
 
 /// Describes the new files, and the commands to run next.
 fn next_steps(client: Client, files: &[(&str, String)], options: &InitOptions) -> String {
-    let directory = options.directory.display();
-    let written: String = files
-        .iter()
-        .map(|(file, _)| {
-            let path = options.directory.join(file);
-            format!("{}\n  {}\n", path.display(), describe(file, client, options))
-        })
-        .collect();
-    let build = match client {
-        Client::Program {
-            build: Some(build), ..
-        } => format!("  (cd {directory} && {build})\n"),
-        _ => String::new(),
-    };
-    let descriptor = descriptor_path(options);
-    let descriptor = descriptor.display();
-    match options.start {
-        None => format!(
-            "{written}\nTry the example:\n{build}  harness test {descriptor} --node-count 1 --nemesis pause --time-limit 15\n\n\
-             Then replace it with your own system, and check the descriptor:\n  harness doctor {descriptor}\n"
-        ),
-        Some(_) => format!(
-            "{written}\nCheck the descriptor:\n{build}  harness doctor {descriptor}\n\n\
-             Then test your system:\n  harness test {descriptor}\n"
-        ),
+    let written = list_files(files, options, |file| describe(file, client, options));
+    if options.start.is_some() {
+        return format!("{written}\nCheck the descriptor:\n{}", doctor_and_test(options));
     }
+    let (build, descriptor) = (build_step(options), descriptor_path(options));
+    let descriptor = descriptor.display();
+    format!(
+        "{written}\nTry the example:\n{build}  harness test {descriptor} --node-count 1 --nemesis pause --time-limit 15\n\n\
+         Then replace it with your own system, and check the descriptor:\n  harness doctor {descriptor}\n"
+    )
+}
+
+/// Lists the new files, each with its description.
+pub fn list_files(
+    files: &[(&str, String)],
+    options: &InitOptions,
+    describe: impl Fn(&str) -> String,
+) -> String {
+    let entry = |file| {
+        format!(
+            "{}\n  {}\n",
+            options.directory.join(file).display(),
+            describe(file)
+        )
+    };
+    files.iter().map(|(file, _)| entry(file)).collect()
+}
+
+/// The line with the command that compiles the client program; empty if there is none.
+fn build_step(options: &InitOptions) -> String {
+    let directory = options.directory.display();
+    let build = options.lang.and_then(build_command);
+    build.map_or(String::new(), |build| format!("  (cd {directory} && {build})\n"))
+}
+
+/// The commands that check the descriptor of the user's system, and then test it.
+pub fn doctor_and_test(options: &InitOptions) -> String {
+    let (build, descriptor) = (build_step(options), descriptor_path(options));
+    let descriptor = descriptor.display();
+    format!("{build}  harness doctor {descriptor}\n\nThen test your system:\n  harness test {descriptor}\n")
 }
 
 /// Describes a new file, and what the user has to change in it.

@@ -1,7 +1,7 @@
 //! How clients may reach the nodes: the protocol that fits the image or a port, and the URL of a database.
 
 use super::recipe::Recipe;
-use super::same_image::repository;
+use super::same_image::short_name;
 use crate::cli::Protocol;
 
 /// Parts of the names of images, with their protocol and its port.
@@ -32,20 +32,16 @@ pub struct Guess {
 impl Guess {
     /// Finds a protocol other than HTTP.
     pub fn new(image: &str, ports: &[u16]) -> Option<Guess> {
-        let image = repository(image).rsplit('/').next().unwrap_or_default();
+        let image = short_name(image);
         let by_name = KNOWN
             .iter()
             .find(|(names, ..)| names.iter().any(|name| image.contains(name)));
         let by_port = || KNOWN.iter().find(|(.., port)| ports.contains(port));
         let (_, protocol, usual) = by_name.or_else(by_port)?;
-        let port = if ports.contains(usual) {
-            Some(usual)
-        } else {
-            ports.first()
-        };
+        let other = ports.first().filter(|_| !ports.contains(usual));
         Some(Guess {
             protocol: *protocol,
-            port: *port.unwrap_or(usual),
+            port: *other.unwrap_or(usual),
         })
     }
 

@@ -22,21 +22,15 @@ const USUAL_COMMANDS: [&str; 6] = [
 
 impl Merge<'_> {
     pub fn entrypoint(&mut self) -> Option<Vec<String>> {
-        let own = |service: &Service| service.entrypoint.clone().unwrap_or_default();
-        let all: Vec<Vec<String>> = self.services.iter().map(own).collect();
-        let all: Vec<&[String]> = all.iter().map(Vec::as_slice).collect();
-        let first = self.services[0].entrypoint.as_ref();
-        match self.nodes.words(&all) {
-            Some(Words { all, first, others }) if first.is_empty() && others.is_empty() => {
-                Some(all).filter(|all| !all.is_empty())
-            }
-            _ => {
-                self.differs("entrypoint", "entrypoint", |one, other| {
-                    one.entrypoint == other.entrypoint
-                });
-                first.map(|first| first.iter().map(|word| literal(word)).collect())
-            }
+        let words = self.words(|service| service.entrypoint.as_ref(), &[]);
+        if let Some(all) = words.and_then(Words::of_all) {
+            return Some(all).filter(|all| !all.is_empty());
         }
+        self.differs("entrypoint", "entrypoint", |one, other| {
+            one.entrypoint == other.entrypoint
+        });
+        let first = self.services[0].entrypoint.as_ref()?;
+        Some(first.iter().map(|word| literal(word)).collect())
     }
 
     /// The words of the commands.
@@ -50,10 +44,7 @@ impl Merge<'_> {
         let has_entrypoint = services.iter().any(|service| service.entrypoint.is_some());
         let default = services.iter().find_map(server_of).filter(|_| !has_entrypoint);
         let default: Vec<String> = default.into_iter().cloned().collect();
-        let own = |service: &Service| service.command.clone().unwrap_or_else(|| default.clone());
-        let all: Vec<Vec<String>> = services.iter().map(own).collect();
-        let all: Vec<&[String]> = all.iter().map(Vec::as_slice).collect();
-        let Some(words) = self.nodes.words(&all) else {
+        let Some(words) = self.words(|service| service.command.as_ref(), &default) else {
             return Err(self.commands_differ());
         };
         let without = services.iter().find(|service| service.command.is_none());
@@ -114,12 +105,6 @@ impl Merge<'_> {
                 other.line_of("command")
             ),
         )
-    }
-
-    /// The command, for services that cannot differ.
-    pub fn same_command(&mut self) -> Option<Vec<String>> {
-        let Words { all, first, others } = self.command().ok()?;
-        (first.is_empty() && others.is_empty()).then_some(all)
     }
 }
 

@@ -3,9 +3,10 @@
 use super::merge::Merge;
 use super::recipe::{Recipe, unique};
 use super::remarks::Remarks;
-use super::same_image::repository;
+use super::same_image::short_name;
 use super::service::Service;
 use super::template::Nodes;
+use super::words::Words;
 use std::collections::BTreeMap;
 
 /// A program that runs beside each node.
@@ -20,39 +21,27 @@ impl Recipe {
     /// Adds the program of these services. `image` is the name of their image.
     pub fn add_companion(&mut self, services: &[Service], image: &str, remarks: &mut Remarks) {
         let names: Vec<String> = services.iter().map(|service| service.name.clone()).collect();
+        let mut nodes = Nodes::new(&names);
+        if names.len() == self.nodes.len() {
+            nodes.nodes = &self.nodes;
+        }
         let mut merge = Merge {
-            nodes: Nodes {
-                names: &names,
-                nodes: if names.len() == self.nodes.len() {
-                    &self.nodes
-                } else {
-                    &names
-                },
-                first: 1,
-            },
+            nodes,
             services,
             remarks,
         };
         let env = merge.same_env();
         let entrypoint = merge.entrypoint().unwrap_or_default();
-        let command = merge.same_command();
+        let command = merge.command().ok().and_then(Words::of_all);
         let files = merge.files();
         let (first, line) = (&services[0], services[0].line);
+        let mut leave_out = |reason| remarks.add(line, format!("{} is left out: {reason}", names.join(", ")));
         let Some(command) = command else {
-            let remark = format!(
-                "{} is left out: the commands differ by more than names and numbers",
-                names.join(", ")
-            );
-            remarks.add(line, remark);
-            return;
+            return leave_out("the commands differ by more than names and numbers");
         };
         let command = [entrypoint, command].concat();
         if command.is_empty() {
-            remarks.add(
-                line,
-                format!("{} is left out: it has no command of its own", names.join(", ")),
-            );
-            return;
+            return leave_out("it has no command of its own");
         }
         let command = with_program(command, first, image, remarks);
         let is_plain = |c: &char| c.is_ascii_lowercase() || c.is_ascii_digit();
@@ -106,11 +95,7 @@ pub fn with_program(
     if service.entrypoint.is_some() || !is_argument {
         return words;
     }
-    let program = repository(image)
-        .rsplit('/')
-        .next()
-        .unwrap_or_default()
-        .to_owned();
+    let program = short_name(image).to_owned();
     let remark = format!(
         "the program of {} is taken to be {program}, after its image; check that",
         service.name

@@ -1,5 +1,7 @@
 //! Writes the descriptor. Every text of the Compose file becomes a quoted string.
 
+use super::image::Image;
+use super::operations::Operations;
 use super::recipe::{File, Recipe};
 use results::text::is_hidden;
 use std::collections::BTreeMap;
@@ -12,30 +14,24 @@ const LINE_MAX: usize = 100;
 /// Time limit for a node to become ready. Many create their database at the first start.
 const START: Duration = Duration::from_secs(60);
 
-/// What the descriptor says besides the recipe.
-pub struct Heading<'a> {
-    pub name: &'a str,
-    pub description: &'a str,
-    pub image: &'a str,
-    /// Whether the image is built by the user, so that it may say less about itself than others.
-    pub is_built: bool,
-    /// The tables of the clients: `[node.database]`, `[workload]`.
-    pub database: &'a str,
-    pub workloads: &'a str,
-}
-
 /// Returns the text of the descriptor.
-pub fn write(heading: &Heading<'_>, recipe: &Recipe) -> String {
+pub fn write(
+    name: &str,
+    description: &str,
+    image: &Image,
+    recipe: &Recipe,
+    operations: &Operations,
+) -> String {
     let mut text = "\
 # How the harness starts and reaches this system. `harness docs plugging-in-a-system` explains all keys.
 
 "
     .to_owned();
-    add(&mut text, "name", &string(heading.name));
-    add(&mut text, "description", &string(heading.description));
+    add(&mut text, "name", &string(name));
+    add(&mut text, "description", &string(description));
     add(&mut text, "nodes", &list(&recipe.nodes));
     text.push_str("\n# The nodes find each other by name. {node} is the name of a node, {index} its number from 1.\n[node]\n");
-    add(&mut text, "image", &string(heading.image));
+    add(&mut text, "image", &string(&image.reference));
     if let Some(entrypoint) = &recipe.entrypoint {
         add(&mut text, "entrypoint", &list(entrypoint));
     }
@@ -69,11 +65,8 @@ pub fn write(heading: &Heading<'_>, recipe: &Recipe) -> String {
         add(&mut text, "ports", &format!("{:?}", recipe.ports));
     }
     if let Some(each) = &recipe.peers {
-        add(
-            &mut text,
-            "peers",
-            &format!("{{ each = {}, separator = \" \" }}", string(each)),
-        );
+        let peers = format!("{{ each = {}, separator = \" \" }}", string(each));
+        add(&mut text, "peers", &peers);
     }
     table(&mut text, "[node.env]", &recipe.env);
     let aliases = "# Further names by which the nodes find each other.\n[node.aliases]";
@@ -87,8 +80,8 @@ pub fn write(heading: &Heading<'_>, recipe: &Recipe) -> String {
             add(&mut text, &format!("env.{}", key(name)), &string(value));
         }
     }
-    text.push_str(heading.database);
-    write_ready(&mut text, heading, recipe);
+    text.push_str(&operations.database);
+    write_ready(&mut text, image, recipe);
     for companion in &recipe.companions {
         text.push_str("\n# Runs beside each node and shares its faults.\n[[node.also]]\n");
         add(&mut text, "name", &string(&companion.name));
@@ -101,18 +94,19 @@ pub fn write(heading: &Heading<'_>, recipe: &Recipe) -> String {
         write_file(&mut text, file);
     }
     text.push('\n');
-    text.push_str(heading.workloads);
+    text.push_str(&operations.workloads);
     text
 }
 
-fn write_ready(text: &mut String, heading: &Heading<'_>, recipe: &Recipe) {
+fn write_ready(text: &mut String, image: &Image, recipe: &Recipe) {
     let (patience, timeout) = match (&recipe.health, recipe.ports.first()) {
         (Some(health), _) => {
             text.push_str("\n# A node is ready when this program succeeds in it.\n[node.ready]\n");
             add(text, "exec", &list(&health.command));
             (health.patience.max(START), health.timeout)
         }
-        (None, Some(port)) if heading.is_built => {
+        // An image that the user builds may say less about itself than others.
+        (None, Some(port)) if image.is_built => {
             text.push_str("\n# A node is ready when this port accepts connections.\n[node.ready]\n");
             add(text, "port", &port.to_string());
             (START, None)

@@ -123,13 +123,7 @@ pub fn parse(text: &str) -> Result<Yaml> {
             }
             Event::Nothing | Event::StreamStart | Event::DocumentStart(_) | Event::DocumentEnd => continue,
             Event::SequenceStart(anchor, _) => {
-                let content = Content::List(Vec::new());
-                open.push(Open {
-                    line,
-                    anchor,
-                    content,
-                });
-                check_depth(&open)?;
+                begin(&mut open, line, anchor, Content::List(Vec::new()))?;
                 continue;
             }
             Event::MappingStart(anchor, _) => {
@@ -139,12 +133,7 @@ pub fn parse(text: &str) -> Result<Yaml> {
                     key: None,
                     merged: Vec::new(),
                 };
-                open.push(Open {
-                    line,
-                    anchor,
-                    content,
-                });
-                check_depth(&open)?;
+                begin(&mut open, line, anchor, content)?;
                 continue;
             }
             Event::SequenceEnd | Event::MappingEnd => {
@@ -182,14 +171,18 @@ pub fn parse(text: &str) -> Result<Yaml> {
     document.ok_or_else(|| anyhow!("the file is empty"))
 }
 
-fn check_depth(open: &[Open]) -> Result<()> {
-    match open.last() {
-        Some(last) if open.len() > DEPTH_MAX => Err(at(
-            last.line,
-            format!("more than {DEPTH_MAX} lists and mappings inside each other"),
-        )),
-        _ => Ok(()),
+/// Begins a list or a mapping inside those that are open.
+fn begin(open: &mut Vec<Open>, line: usize, anchor: usize, content: Content) -> Result<()> {
+    if open.len() == DEPTH_MAX {
+        let reason = format!("more than {DEPTH_MAX} lists and mappings inside each other");
+        return Err(at(line, reason));
     }
+    open.push(Open {
+        line,
+        anchor,
+        content,
+    });
+    Ok(())
 }
 
 impl Content {

@@ -2,7 +2,7 @@
 
 use super::file::Yaml;
 use super::remarks::Remarks;
-use super::same_image::repository;
+use super::same_image::short_name;
 use results::text::command;
 use std::path::{Path, PathBuf};
 
@@ -21,32 +21,24 @@ impl Image {
     pub fn new(
         service: &Yaml,
         service_name: &str,
-        (folder, directory): (&Path, &Path),
+        folder: &Path,
+        directory: &Path,
         remarks: &mut Remarks,
     ) -> Image {
         let name = service.get_text("image").unwrap_or(service_name).to_owned();
-        match service.get("build") {
-            None => Image {
-                reference: name.clone(),
-                name,
-                is_built: false,
-            },
-            Some(build) => Image {
-                reference: archive(build, &name, (folder, directory), remarks),
-                name,
-                is_built: true,
-            },
+        let build = service.get("build");
+        let archive = build.map(|build| archive(build, &name, folder, directory, remarks));
+        Image {
+            is_built: archive.is_some(),
+            reference: archive.unwrap_or_else(|| name.clone()),
+            name,
         }
     }
 }
 
 /// Says how to build an image, and returns the path of the archive with it.
-fn archive(build: &Yaml, image: &str, (folder, directory): (&Path, &Path), remarks: &mut Remarks) -> String {
-    let name = repository(image)
-        .rsplit('/')
-        .next()
-        .unwrap_or(image)
-        .to_lowercase();
+fn archive(build: &Yaml, image: &str, folder: &Path, directory: &Path, remarks: &mut Remarks) -> String {
+    let name = short_name(image).to_lowercase();
     let context = build.text().or_else(|| build.get_text("context")).unwrap_or(".");
     let is_remote = context.contains("://") || context.starts_with("git@");
     let context = match context {
@@ -54,12 +46,7 @@ fn archive(build: &Yaml, image: &str, (folder, directory): (&Path, &Path), remar
         _ if is_remote => PathBuf::from(context),
         _ => folder.join(context),
     };
-    let mut words = vec![
-        "docker".to_owned(),
-        "build".to_owned(),
-        "-t".to_owned(),
-        name.clone(),
-    ];
+    let mut words = ["docker", "build", "-t", &name].map(str::to_owned).to_vec();
     if let Some(dockerfile) = build.get_text("dockerfile") {
         words.extend(["-f".to_owned(), context.join(dockerfile).display().to_string()]);
     }
@@ -67,19 +54,13 @@ fn archive(build: &Yaml, image: &str, (folder, directory): (&Path, &Path), remar
         words.extend(["--target".to_owned(), target.to_owned()]);
     }
     if let Some(arguments) = build.get("args") {
-        let listed = arguments
-            .elements()
-            .iter()
-            .filter_map(Yaml::text)
-            .map(str::to_owned);
-        let mapped = arguments.entries().iter();
-        let mapped =
-            mapped.map(|(name, value)| format!("{}={}", name.text, value.text().unwrap_or_default()));
-        words.extend(
-            listed
-                .chain(mapped)
-                .flat_map(|argument| ["--build-arg".to_owned(), argument]),
-        );
+        for argument in arguments.elements().iter().filter_map(Yaml::text) {
+            words.extend(["--build-arg".to_owned(), argument.to_owned()]);
+        }
+        for (name, value) in arguments.entries() {
+            let value = value.text().unwrap_or_default();
+            words.extend(["--build-arg".to_owned(), format!("{}={value}", name.text)]);
+        }
     }
     words.push(context.display().to_string());
     let archive = format!("{name}.tar");

@@ -83,10 +83,7 @@ pub fn fill(
             if name.is_empty() {
                 return Err(format!("a dollar sign without the name of a variable; {HINT}"));
             }
-            filled.push_str(&value_of(name).unwrap_or_else(|| {
-                unset.push(name.to_owned());
-                String::new()
-            }));
+            filled.push_str(&expression(name, value_of, unset, depth)?);
             rest = &rest[name.len()..];
         }
     }

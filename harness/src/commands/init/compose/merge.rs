@@ -6,6 +6,7 @@ use super::health::Health;
 use super::remarks::Remarks;
 use super::service::Service;
 use super::template::{Merged, Nodes, literal};
+use super::words::Words;
 use cluster::system::StopSignal;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,6 +34,14 @@ impl Merge<'_> {
             first.name
         );
         self.remarks.add(first.line_of(key), remark);
+    }
+
+    /// What the services have in common in a command, such as the entrypoint. `default` is for those without
+    /// one.
+    pub fn words(&self, own: impl Fn(&Service) -> Option<&Vec<String>>, default: &[String]) -> Option<Words> {
+        let of_each = self.services.iter().map(own);
+        let all: Vec<&[String]> = of_each.map(|own| own.map_or(default, Vec::as_slice)).collect();
+        self.nodes.words(&all)
     }
 
     /// The variables, for services that cannot differ.
@@ -87,14 +96,11 @@ impl Merge<'_> {
     }
 
     pub fn settings(&mut self) -> BTreeMap<&'static str, String> {
-        let mut settings = self.services[0].settings.clone();
+        let services = self.services;
+        let mut settings = services[0].settings.clone();
         for key in ["user", "stop_signal", "working_dir"] {
             let own = |service: &Service| service.settings.get(key).cloned();
-            if self
-                .services
-                .iter()
-                .any(|service| own(service) != own(&self.services[0]))
-            {
+            if services.iter().any(|service| own(service) != own(&services[0])) {
                 self.differs(key, key, |one, other| own(one) == own(other));
             }
         }
@@ -115,26 +121,15 @@ impl Merge<'_> {
     }
 
     pub fn health(&mut self) -> Option<Health> {
-        let own = |service: &Service| {
-            service
-                .health
-                .as_ref()
-                .map_or(Vec::new(), |health| health.command.clone())
-        };
-        let all: Vec<Vec<String>> = self.services.iter().map(own).collect();
-        let all: Vec<&[String]> = all.iter().map(Vec::as_slice).collect();
-        let same = self.nodes.words(&all);
-        let same = same.filter(|words| words.first.is_empty() && words.others.is_empty());
+        let words = self.words(|service| Some(&service.health.as_ref()?.command), &[]);
+        let same = words.and_then(Words::of_all);
         if same.is_none() {
             self.differs("healthcheck", "healthcheck", |one, other| {
                 one.health == other.health
             });
         }
         let health = self.services[0].health.clone()?;
-        let command = match same {
-            Some(words) => words.all,
-            None => health.command.iter().map(|word| literal(word)).collect(),
-        };
+        let command = same.unwrap_or_else(|| health.command.iter().map(|word| literal(word)).collect());
         Some(Health { command, ..health })
     }
 }

@@ -14,8 +14,7 @@ use super::service::{self, Service};
 use super::template::Nodes;
 use super::words::Words;
 use anyhow::{Result, anyhow};
-use cluster::system::PORTS_MAX;
-use cluster::system::{FILES_MAX, check_node_name};
+use cluster::system::{FILES_MAX, PORTS_MAX, check_node_name};
 use nemesis::role;
 use std::collections::BTreeMap;
 
@@ -58,14 +57,8 @@ impl Recipe {
     /// # Errors
     /// When the name of a service cannot be that of a node, or commands differ.
     pub fn new(cluster: Cluster, image: &str, remarks: &mut Remarks) -> Result<Recipe> {
-        let Cluster {
-            nodes,
-            first_starts_alone,
-            mut setup,
-            mut companions,
-            ..
-        } = cluster;
-        let mut nodes: Vec<Service> = nodes.into_iter().flat_map(service::replicas).collect();
+        let (mut setup, mut companions) = (cluster.setup, cluster.companions);
+        let mut nodes: Vec<Service> = cluster.nodes.into_iter().flat_map(service::replicas).collect();
         let mut replaced = own_names::adopt(&mut nodes);
         nodes.iter().try_for_each(|node| check_name(node, remarks))?;
         replaced.extend(hosts::addresses(&nodes, &companions));
@@ -77,11 +70,7 @@ impl Recipe {
         let names: Vec<String> = nodes.iter().map(|node| node.name.clone()).collect();
         let aliases = hosts::aliases(&nodes, &companions, remarks);
         let mut merge = Merge {
-            nodes: Nodes {
-                names: &names,
-                nodes: &names,
-                first: 1,
-            },
+            nodes: Nodes::new(&names),
             services: &nodes,
             remarks,
         };
@@ -94,7 +83,7 @@ impl Recipe {
             files: merge.files(),
             volumes: unique(nodes.iter().flat_map(|node| &node.volumes)),
             ports: unique(nodes.iter().flat_map(|node| &node.ports)),
-            first_starts_alone,
+            first_starts_alone: cluster.first_starts_alone,
             nodes: names.clone(),
             aliases,
             env,

@@ -61,6 +61,11 @@ pub fn repository(image: &str) -> &str {
     }
 }
 
+/// The name of an image without its registry, its owner and its version.
+pub fn short_name(image: &str) -> &str {
+    repository(image).rsplit('/').next().unwrap_or_default()
+}
+
 fn most_common(services: &[&Entry]) -> Result<String> {
     let mut images: Vec<(String, usize, Vec<&str>)> = Vec::new();
     for (key, yaml) in services.iter().copied() {

@@ -11,23 +11,18 @@ impl Recipe {
     pub fn add_setup(&mut self, setup: &Service, image: &str, remarks: &mut Remarks) {
         let words: Vec<String> = setup.words().map(|word| literal(word)).collect();
         if words.is_empty() {
-            remarks.add(
-                setup.line,
-                format!("{} is left out: it has no command of its own", setup.name),
-            );
-            return;
+            let remark = format!("{} is left out: it has no command of its own", setup.name);
+            return remarks.add(setup.line, remark);
         }
         let words = with_program(words, setup, image, remarks);
         let words = self.with_addresses(words, setup, remarks);
         let env = setup.env.iter().map(|(name, value)| (name, literal(value)));
         let env = env.filter(|(name, value)| self.env.get(*name) != Some(value));
-        let env: Vec<String> = env.map(|(name, value)| format!("{name}={value}")).collect();
-        let prefix = if env.is_empty() {
-            Vec::new()
-        } else {
-            [vec!["env".to_owned()], env].concat()
-        };
-        self.setup = [prefix, words].concat();
+        self.setup = env.map(|(name, value)| format!("{name}={value}")).collect();
+        if !self.setup.is_empty() {
+            self.setup.insert(0, "env".to_owned());
+        }
+        self.setup.extend(words);
         remark_settings(setup, remarks);
         let files = setup.files.iter().map(|(path, text)| File {
             path: path.clone(),
@@ -58,13 +53,8 @@ impl Recipe {
             ports[node] = Some(port);
             end = word.as_ptr() as usize + word.len() - list.as_ptr() as usize;
         }
-        let names = Nodes {
-            names: &self.nodes,
-            nodes: &self.nodes,
-            first: 1,
-        };
         let ports: Option<Vec<&str>> = ports.into_iter().collect();
-        let Some(port) = ports.and_then(|ports| names.text(&ports)) else {
+        let Some(port) = ports.and_then(|ports| Nodes::new(&self.nodes).text(&ports)) else {
             let remark = format!(
                 "{} does not list all nodes with a port, or ports that are numbered like them; {CREATE}needs their \
                  addresses, which {{peers}} can have",

@@ -24,6 +24,15 @@ pub enum Merged {
 }
 
 impl<'a> Nodes<'a> {
+    /// All nodes, by their names.
+    pub fn new(names: &'a [String]) -> Nodes<'a> {
+        Nodes {
+            names,
+            nodes: names,
+            first: 1,
+        }
+    }
+
     /// All but the first.
     pub fn others(self) -> Nodes<'a> {
         Nodes {

@@ -12,6 +12,13 @@ pub struct Words {
     pub others: Vec<String>,
 }
 
+impl Words {
+    /// The words of all nodes, unless some have others in addition.
+    pub fn of_all(self) -> Option<Vec<String>> {
+        (self.first.is_empty() && self.others.is_empty()).then_some(self.all)
+    }
+}
+
 /// An option by its name and its number among those of the same name.
 type Key<'a> = (&'a str, usize);
 /// The options of a command, each with its words.
