@@ -10,7 +10,6 @@ use std::process::ExitCode;
 pub const INVALID: u8 = 1;
 /// The check reached a limit, or there was too little evidence.
 pub const UNKNOWN: u8 = 2;
-/// Invalid arguments.
 pub const BAD_ARGUMENTS: u8 = 254;
 /// No verdict, because the run or the harness failed.
 pub const ERROR: u8 = 255;

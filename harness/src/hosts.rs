@@ -35,9 +35,6 @@ const NEEDS: [(&str, AbilityKind); 8] = [
 ];
 
 /// Reads the value of `--hosts`: a file, or names separated by commas.
-///
-/// # Errors
-/// What is wrong with it, and where.
 pub fn load(option: &str) -> Result<HostList> {
     let shown = visible(option, 200);
     let path = Path::new(option);
@@ -116,9 +113,6 @@ pub fn confirm(plan: &Plan, is_agreed: bool) -> Result<()> {
 }
 
 /// The same for a stored command line that will be executed again, perhaps often.
-///
-/// # Errors
-/// As [`confirm`].
 pub fn confirm_repetition(arguments: &[String], is_agreed: bool) -> Result<()> {
     let mut words = arguments.iter();
     let Some(hosts) = words.find(|word| *word == "--hosts").and_then(|_| words.next()) else {

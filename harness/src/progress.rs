@@ -39,7 +39,6 @@ const LIVE_LINES_MAX: usize = 5;
 /// Maximum length of a message, in characters.
 const MESSAGE_CHARS_MAX: usize = 200;
 
-/// The display of one run.
 pub struct Progress {
     console: Console,
     /// Whether to print a line for each fault without a terminal.

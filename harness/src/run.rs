@@ -48,15 +48,12 @@ use testbed::Testbed;
 
 /// A run with a verdict.
 pub struct FinishedRun {
-    /// The verdict and its evidence.
     pub analysis: RunAnalysis,
-    /// The nodes, if they keep running.
     pub detached: Option<DetachedCluster>,
 }
 
 #[derive(Debug)]
 pub struct FailedRun {
-    /// The reason.
     pub error: anyhow::Error,
     /// Options and directory of the run, if it got far enough to record a history.
     pub stored: Option<(RunInfo, RunDir)>,

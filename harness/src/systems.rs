@@ -211,9 +211,6 @@ pub fn find_in_folders(program: &Path, folders: &OsStr) -> Option<PathBuf> {
 
 /// Writes the programs of a built-in system into the directory of a run, which becomes its `{dir}`.
 /// They stay there, so that it is known which clients the run used.
-///
-/// # Errors
-/// When the files cannot be written.
 pub fn unpack(system: &mut System, run: &Path) -> Result<()> {
     if system.files.is_empty() {
         return Ok(());

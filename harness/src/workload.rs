@@ -150,7 +150,6 @@ pub enum Repeat {
 }
 
 impl FinalOps {
-    /// A single operation.
     pub fn once(operation: PlannedOperation) -> FinalOps {
         FinalOps {
             operation,
@@ -225,7 +224,6 @@ pub struct WorkloadOptions<'a> {
     pub key_count: u32,
     /// Whether the system has an optional function.
     pub has_function: &'a dyn Fn(&str) -> bool,
-    /// Limits of transactions on lists and registers.
     pub transactions: TransactionLimits,
 }
 

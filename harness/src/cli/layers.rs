@@ -22,16 +22,13 @@ use std::path::{Path, PathBuf};
 
 /// The configuration file that is read if it exists.
 pub const DEFAULT_FILE: &str = "harness.toml";
-/// Prefix of all environment variables.
 const PREFIX: &str = "HARNESS_";
 /// Flags that select or show the sources and therefore have no other source themselves.
 const FLAG_ONLY: [&str; 4] = ["config", "print_config", "help", "version"];
 
-/// The source of a value.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Origin {
     CommandLine,
-    /// This environment variable.
     Environment(String),
     /// A file and line: `harness.toml:3`.
     File(String),
@@ -55,7 +52,6 @@ pub type Origins = BTreeMap<String, Origin>;
 /// A command line completed from the other sources.
 #[derive(Default)]
 pub struct Layered {
-    /// The values.
     pub matches: ArgMatches,
     pub origins: Origins,
     /// Hints for the user, such as a variable that looks misspelt.

@@ -33,7 +33,6 @@ impl fmt::Display for Concurrency {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Seed {
-    /// This seed.
     Number(u64),
     /// The seed of the newest run in the store.
     Last,
@@ -163,7 +162,6 @@ pub fn parse_readers(text: &str) -> Result<Concurrency, String> {
     }
 }
 
-/// Maximum number of parallel runs.
 pub const JOBS_MAX: usize = 64;
 
 /// The value of `--jobs`.

@@ -54,7 +54,6 @@ pub fn docs(page: Option<&str>) -> ExitCode {
     }
 }
 
-/// Lists the pages with their titles.
 fn index() -> String {
     let line = |(name, text): &(&str, &str)| {
         let title = text.lines().next().unwrap_or_default();

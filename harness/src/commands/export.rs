@@ -44,7 +44,6 @@ fn convert(options: &ExportOptions) -> Result<()> {
 /// A century.
 const UNLIMITED: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
-/// The run or file to export.
 enum Source {
     Run(RunDir),
     File(PathBuf, Box<Import>),

@@ -13,7 +13,6 @@ use results::text::{counted, file_size, visible};
 use std::io::IsTerminal;
 use std::process::ExitCode;
 
-/// The maximum number of runs to list.
 const LISTED_MAX: usize = 20;
 
 pub fn gc(options: &GcOptions) -> Result<ExitCode> {

@@ -144,7 +144,6 @@ struct Replays<'a> {
     code: &'a str,
     /// The program of the original nodes, if known.
     program: Option<&'a ProgramFile>,
-    /// Whether to print each result.
     is_verbose: bool,
     part: Part,
 }

@@ -26,14 +26,11 @@ pub struct View {
     pub series: Option<String>,
     pub paused: watch::Receiver<bool>,
     pub rate: Rate,
-    /// Progress of the check.
     pub check: Arc<Watch>,
-    /// Time without a quorum.
     pub outage: Outage,
 }
 
 impl View {
-    /// Returns the data to display now.
     pub fn snapshot(&mut self) -> Snapshot {
         let phase = lock(&self.phase).clone();
         let mut snapshot = Snapshot {
@@ -94,7 +91,6 @@ fn available_quorum(tally: &Tally, states: &[(String, NodeState)]) -> Option<Vec
 pub struct Outage {
     /// Sum of the outages that have ended.
     past: Duration,
-    /// Start of the current outage.
     since: Option<Instant>,
 }
 

@@ -49,7 +49,6 @@ impl PortForwards {
 
 /// The nodes of a finished run, which are still running.
 pub struct DetachedCluster {
-    /// The nodes and their network.
     pub cluster: Arc<Cluster>,
     pub system: System,
     pub directory: RunDir,

@@ -21,7 +21,6 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-/// Minimum pause between two checks.
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The pause after a check, as a multiple of its duration: checks use at most a sixth of one core.
 const PAUSE_FACTOR: u32 = 5;
@@ -35,7 +34,6 @@ pub struct ViolationWatcher {
     pub violation_seen: Arc<AtomicBool>,
     /// Ends the load and the faults.
     pub stop: watch::Sender<bool>,
-    /// Prints the reason.
     pub console: Console,
     /// Sends the violation to `--format ndjson`.
     pub events: Events,

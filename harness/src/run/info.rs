@@ -9,7 +9,6 @@ use jiff::Timestamp;
 use results::{Environment, RunInfo};
 
 impl Plan {
-    /// The contents of `options.json`.
     pub fn run_info(&self, replay_of: Option<&String>, started: Timestamp) -> RunInfo {
         let config = &self.config;
         let command = self.system.node.command_words().into_iter();
@@ -38,7 +37,6 @@ impl Plan {
         }
     }
 
-    /// The header of the history.
     pub fn header(&self, info: &RunInfo) -> Header {
         Header {
             schema: history::SCHEMA.to_owned(),

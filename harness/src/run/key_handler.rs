@@ -15,12 +15,10 @@ const TAIL_BYTES: u64 = 4096;
 
 /// The parts of a run that keys control.
 pub struct KeyHandler {
-    /// Prints the responses.
     pub console: Console,
     pub paused: watch::Sender<bool>,
     /// Whether to heal all faults and start no more.
     pub heal: watch::Sender<bool>,
-    /// Stops the run.
     pub interrupt: Interrupt,
     /// Directory with one directory of logs per node.
     pub logs: PathBuf,

@@ -98,7 +98,6 @@ fn pause_after_fail(index: usize, count: usize) -> Duration {
     PAUSE_AFTER_FAIL.mul_f64(min + (max - min) * index as f64 / count as f64)
 }
 
-/// What a client does next.
 enum Turn {
     /// An operation of the workload: its number, and the key to use instead of its own.
     Operation(u64, Option<u64>),

@@ -11,7 +11,6 @@ const CLIENTS_PER_READER: usize = 12;
 
 /// The operations of a run, and who performs them.
 pub struct Mix {
-    /// The operations.
     pub workload: Arc<dyn Workload>,
     pub readers: usize,
 }

@@ -59,7 +59,6 @@ pub struct Plan {
     /// Isolation level that the transactions of the workload have to satisfy, if they are checked at
     /// one.
     pub isolation: Option<isolation::Level>,
-    /// The operations.
     pub workload: Arc<dyn Workload>,
     /// The workload's functions in the system's protocol.
     pub operations: Arc<Operations>,
@@ -146,7 +145,6 @@ impl Plan {
         })
     }
 
-    /// Number of all clients, with the subscribers.
     pub fn all_clients(&self) -> u64 {
         (self.clients + self.subscribers) as u64
     }

@@ -7,7 +7,6 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::task::JoinHandle;
 
-/// Interval between two reads of the logs.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const LINE_CHARS_MAX: usize = 1000;

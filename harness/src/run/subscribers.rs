@@ -23,7 +23,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Number of subscribers for each node.
 pub const PER_NODE: usize = 2;
 /// Pause after a subscription that could not begin.
 const PAUSE: Duration = Duration::from_millis(300);
@@ -33,7 +32,6 @@ const LOOK: Duration = Duration::from_millis(50);
 /// was cut off may need as long again before it resends.
 const CATCH_UP: Duration = Duration::from_secs(8);
 
-/// What the subscribers do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
     /// They come and go.
@@ -42,7 +40,6 @@ enum Stage {
     CatchingUp,
 }
 
-/// The subscribers of a run.
 pub struct Subscribers {
     stage: watch::Sender<Stage>,
     tasks: JoinSet<()>,

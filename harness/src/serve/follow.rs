@@ -13,7 +13,6 @@ use std::path::Path;
 use std::time::Duration;
 use tokio::sync::OwnedSemaphorePermit;
 
-/// Time between two snapshots.
 const INTERVAL: Duration = Duration::from_millis(500);
 /// Size of the read buffer, in bytes.
 const CHUNK: usize = 1 << 20;
@@ -29,7 +28,6 @@ struct Follower {
     _permit: OwnedSemaphorePermit,
 }
 
-/// The current state of a run.
 pub fn snapshot(history: &Path) -> Snapshot {
     let mut live = Live::default();
     // Without a history file, the run has not begun.

@@ -14,7 +14,6 @@ impl Query {
         Query(parsed.map(|query| query.0).unwrap_or_default())
     }
 
-    /// All values of a field.
     pub fn all(&self, name: &str) -> Vec<&str> {
         let fields = self.0.iter().filter(|(field, _)| field == name);
         fields.map(|(_, value)| value.as_str()).collect()

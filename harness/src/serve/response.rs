@@ -48,7 +48,6 @@ pub fn error(status: StatusCode, message: &str) -> Response {
     }
 }
 
-/// The page for unknown addresses.
 pub fn not_found() -> Response {
     error(
         StatusCode::NOT_FOUND,

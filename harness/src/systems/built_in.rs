@@ -1,9 +1,7 @@
 //! The systems that the harness knows by name. Their files are in `cluster/systems/`.
 
-/// A built-in system.
 pub struct BuiltIn {
     pub name: &'static str,
-    /// The text of its descriptor.
     pub descriptor: &'static str,
     /// Its clients, and the programs that start nodes or find the primary: path in its `{dir}`, and text.
     pub programs: &'static [(&'static str, &'static str)],

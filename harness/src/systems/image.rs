@@ -22,9 +22,6 @@ pub fn provide(system: &mut System, requested: Option<&str>) -> Result<Option<St
 }
 
 /// The same for nodes whose descriptor is in the folder `dir`.
-///
-/// # Errors
-/// As [`provide`].
 pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> Result<Option<String>> {
     let source = match (requested, &node.image_name) {
         (Some(name), _) => Source::in_folder(name, Path::new("")),
@@ -43,9 +40,6 @@ pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> 
 
 /// Fetches an image, also if an earlier one of this name is here. A registry is asked before the engines of this
 /// machine, which may have an older one.
-///
-/// # Errors
-/// When it cannot be fetched.
 pub fn fetch_newest(name: &str) -> Result<images::Image> {
     let without_engines = Options {
         engines: Vec::new(),
@@ -66,9 +60,6 @@ fn fetch(source: &Source, options: Options) -> Result<images::Image, ImageError>
 }
 
 /// Enters the sandbox. Programs of an image that begin as root may change to other users there.
-///
-/// # Errors
-/// As [`sandbox::enter`].
 pub fn enter_sandbox(system: &System) -> Result<Side, SandboxError> {
     let is_root = system
         .node

@@ -19,14 +19,10 @@ use std::path::{Component, Path};
 pub const DESCRIPTOR: &str = "system/descriptor.toml";
 /// Maximum size of a copied file. Larger files are usually compiled programs.
 const FILE_BYTES_MAX: u64 = 1 << 20;
-/// Maximum number of copied files.
 const FILES_MAX: usize = 32;
 
 /// Copies the descriptor and the files that it names into the directory of a run. Warns about files
 /// that are too large or missing.
-///
-/// # Errors
-/// When a copy cannot be written.
 pub fn save_copy(system: &System, run: &Path) -> Result<()> {
     // Maelstrom programs have no descriptor.
     if system.text.is_empty() {

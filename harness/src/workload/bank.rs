@@ -11,7 +11,6 @@ use std::ops::RangeInclusive;
 const BANK: u64 = 1;
 /// Number of accounts. They are numbered from 1.
 const ACCOUNTS: u64 = 8;
-/// Maximum amount of a transfer.
 const AMOUNT_MAX: u64 = 5;
 /// Number of operations that start together.
 const BURST: u64 = 8;

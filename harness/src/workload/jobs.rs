@@ -28,7 +28,6 @@ const FENCED_JOBS: Kind = Kind {
     ..PLAIN_JOBS
 };
 
-/// The workloads with jobs.
 pub const JOBS: [Kind; 2] = [PLAIN_JOBS, FENCED_JOBS];
 
 #[cfg(test)]

@@ -134,7 +134,6 @@ pub fn kind(workload: maelstrom::Workload) -> &'static Kind {
 /// Function of a workload with a single key.
 #[derive(Clone, Copy, Debug)]
 enum Function {
-    /// Echo a text.
     Echo,
     GenerateId,
     /// Add a unique element, or read.

@@ -18,7 +18,6 @@ pub struct Recipe {
     pub probe: (&'static str, Argument),
     /// Whether each client probes an unused key of its own.
     pub probes_unused_key: bool,
-    /// See [`Workload::final_ops`].
     pub final_ops: fn(u64) -> FinalOps,
 }
 
@@ -26,7 +25,6 @@ pub struct Recipe {
 /// operations are updates.
 const DRAWS_MAX: usize = 16;
 
-/// A workload that follows a recipe.
 pub struct Mixed {
     rng: ChaCha8Rng,
     keys: Keys,

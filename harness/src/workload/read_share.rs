@@ -13,7 +13,6 @@ use std::sync::Arc;
 /// Random stream that decides which operations are reads.
 const STREAM_READS: u64 = 103;
 
-/// A workload with another share of reads.
 pub struct ReadShare {
     workload: Arc<dyn Workload>,
     rng: ChaCha8Rng,

@@ -10,7 +10,6 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 
-/// Proposals and reads.
 pub fn decree() -> Recipe {
     Recipe {
         draw: |rng, number| match rng.random_bool(0.5) {
@@ -21,7 +20,6 @@ pub fn decree() -> Recipe {
     }
 }
 
-/// Writes and reads.
 pub fn register() -> Recipe {
     Recipe {
         draw: |rng, number| match rng.random_range(0..4) {

@@ -57,7 +57,6 @@ impl FaultCoordinator {
             .send_if_modified(|claimed| claimed.insert(node.to_owned()))
     }
 
-    /// Whether a fault has this node.
     pub fn is_claimed(&self, node: &str) -> bool {
         self.claimed.borrow().contains(node)
     }

@@ -17,9 +17,7 @@ pub(super) const SKIPPED: &str = "the rest of the group was skipped";
 
 /// The state that the faults of a group share.
 pub(super) struct Group {
-    /// The id of the first fault.
     pub first: u32,
-    /// The planned beginning of the first fault.
     start_ms: u64,
     /// Whether any fault of the group depends on the primary.
     names_primary: bool,

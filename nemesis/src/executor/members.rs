@@ -36,7 +36,6 @@ struct RemovedMember {
 
 /// Why a node was not removed.
 enum RemovalError {
-    /// No removal was requested.
     NotRequested(String),
     /// A removal was requested, but no node has confirmed it.
     NotConfirmed(String),

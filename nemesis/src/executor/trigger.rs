@@ -145,7 +145,6 @@ impl Task {
         Ok(())
     }
 
-    /// Releases what the trigger held.
     pub(super) fn release_hold(&mut self) {
         match self.hold.take() {
             Some(Hold::Packet(rule)) => drop(self.cluster.network().heal(rule)),

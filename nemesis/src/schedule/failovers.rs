@@ -21,9 +21,7 @@ use rand::RngExt;
 use rand::seq::IndexedRandom;
 use rand_chacha::ChaCha8Rng;
 
-/// The random stream of the times.
 const STREAM_TIMES: u64 = 18;
-/// The random stream of the faults.
 const STREAM_FAULTS: u64 = 19;
 
 /// The shortest time that counts as a failover. It bounds the number of phases.

@@ -34,7 +34,6 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use std::time::Duration;
 
-/// The random stream of late messages.
 const STREAM: u64 = 40;
 
 /// The range of delays of the links to the primary before they keep their messages.

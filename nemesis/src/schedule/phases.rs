@@ -16,7 +16,6 @@ use history::fault::KINDS;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-/// The random stream of the phases.
 const STREAM_PHASES: u64 = 3;
 /// The random stream of window lengths; the next ten are those of the kinds that are on or off.
 const STREAM_WINDOWS: u64 = 20;
@@ -135,7 +134,6 @@ fn sequence(
     planned
 }
 
-/// The range of window lengths.
 const WINDOW_MS: (u64, u64) = (500, 1_800);
 /// The share of windows in which a kind is off if there are several kinds.
 const OFF: f64 = 0.5;
@@ -220,7 +218,6 @@ impl PhaseKind {
 pub const SHORTEST_MS: u64 = 50;
 /// The length of a phase with an isolated fault.
 const ISOLATED_MS: u64 = 2_700;
-/// The length of a quorum rotation.
 const ROTATION_MS: u64 = 1_800;
 /// The range of lengths of the first two mixed phases. They are shorter, so that short runs have
 /// all phases.
@@ -275,7 +272,6 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
     }
 }
 
-/// The reserved phases of this kind.
 pub fn reserved(request: &Request<'_>, kind: PhaseKind) -> Vec<Phase> {
     let mut phases = phases(request);
     phases.retain(|phase| phase.kind == kind);

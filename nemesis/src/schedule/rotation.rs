@@ -14,7 +14,6 @@ use history::{Fault, Flap};
 use rand::seq::{IndexedRandom, SliceRandom};
 use rand_chacha::ChaCha8Rng;
 
-/// The random stream of quorum rotations.
 const STREAM: u64 = 12;
 
 /// How the two majorities form.

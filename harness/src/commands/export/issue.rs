@@ -64,7 +64,6 @@ impl Smallest {
     }
 }
 
-/// Describes how to repeat a run.
 pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) -> Result<Repetition> {
     let Some(info) = run.info() else {
         return Ok(Repetition::default());

@@ -18,7 +18,6 @@ const INSTALL_FROM_URL: &str = "cargo install --locked --git URL harness";
 /// File for the results in JUnit, which GitLab shows.
 const JUNIT: &str = "--junit harness-junit.xml";
 
-/// Returns the definition of the job.
 pub fn job(server: CiServer, options: &InitOptions) -> String {
     let commands = [options.run.clone(), nightly(&options.run)];
     let (template, commands) = match server {
@@ -40,7 +39,6 @@ fn scalar(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-/// The command that installs the harness.
 fn install(options: &InitOptions) -> &str {
     match &options.install {
         Some(command) => command,

@@ -233,7 +233,6 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
 /// The command for a single Redis node that acknowledges writes only when they are on disk.
 const REDIS: &str = "redis-server --bind {ip} --port 6379 --protected-mode no --dir {data} --appendonly yes --appendfsync always";
 
-/// Returns the workloads of the descriptor.
 fn workloads(client: Client, workload: Option<&str>, is_example: bool, port: Option<u16>) -> Result<String> {
     let command = match client {
         Client::Program { command, .. } => command,

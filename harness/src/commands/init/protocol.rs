@@ -60,7 +60,6 @@ pub fn workload(protocol: Protocol, name: &str, port: u16) -> Result<String> {
     }
 }
 
-/// The comment above HTTP requests.
 const HTTP_HEADER: &str = "\
 # Replace these made-up URLs and bodies with those of your system. `value` is a JSON pointer to the result in the
 # response. A response that matches no rule has an unknown outcome.

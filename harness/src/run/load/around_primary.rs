@@ -34,10 +34,8 @@ pub struct PrimaryView {
     pub nodes: Arc<[NodeAddress]>,
 }
 
-/// The position of one client.
 pub struct Route {
     view: PrimaryView,
-    /// The number of the client.
     index: usize,
     /// The index of its node.
     home: usize,

@@ -13,9 +13,7 @@ use tokio::sync::watch;
 /// Number of attempts for a key that a node does not answer.
 const ATTEMPTS_MAX: u8 = 3;
 
-/// The reads that are due.
 pub struct Rereads {
-    /// Number of upgrades so far.
     upgrades: watch::Receiver<u64>,
     due: Mutex<Due>,
 }

@@ -4,9 +4,7 @@
 use std::collections::VecDeque;
 use tokio::sync::watch;
 
-/// Number of latest keys that are remembered.
 const RECENT_MAX: usize = 8;
-/// Number of older keys that are remembered.
 const OLDER_MAX: usize = 64;
 
 /// The latest acknowledged updates of all clients.

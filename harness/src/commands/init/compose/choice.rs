@@ -164,9 +164,6 @@ fn remark_left_out(name: &str, line: usize, nodes: &[Service], remarks: &mut Rem
 }
 
 /// Reads the mapping with the services.
-///
-/// # Errors
-/// When the file has none.
 pub fn services(file: &Yaml) -> Result<&Yaml> {
     match file.get("services") {
         Some(services) if !services.entries().is_empty() => Ok(services),

@@ -9,7 +9,6 @@ use super::template::Nodes;
 use super::words::Words;
 use std::collections::BTreeMap;
 
-/// A program that runs beside each node.
 #[derive(Debug)]
 pub struct Companion {
     pub name: String,

@@ -14,7 +14,6 @@ const LINE_MAX: usize = 100;
 /// Time limit for a node to become ready. Many create their database at the first start.
 const START: Duration = Duration::from_secs(60);
 
-/// Returns the text of the descriptor.
 pub fn write(
     name: &str,
     description: &str,

@@ -33,7 +33,6 @@ impl Variables {
         std::env::var(name).ok().or_else(|| self.0.get(name).cloned())
     }
 
-    /// Reads a file with variables.
     pub fn read_file(&self, path: &Path) -> Result<BTreeMap<String, String>> {
         let shown = path.display();
         let text = read_text(path, FILE_BYTES_MAX).map_err(|error| match error.kind() {

@@ -38,7 +38,6 @@ impl Reader<'_> {
         Ok(env)
     }
 
-    /// Reads the files of `env_file`.
     pub fn env_files(&self, yaml: &Yaml) -> Result<BTreeMap<String, String>> {
         let mut env = BTreeMap::new();
         for file in yaml.elements() {

@@ -5,7 +5,6 @@ use super::service::number;
 use anyhow::Result;
 use std::time::Duration;
 
-/// A health check.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Health {
     pub command: Vec<String>,

@@ -6,7 +6,6 @@ use super::same_image::short_name;
 use results::text::command;
 use std::path::{Path, PathBuf};
 
-/// The image of the nodes.
 pub struct Image {
     pub name: String,
     /// What the descriptor says: the name, or the path of an archive.

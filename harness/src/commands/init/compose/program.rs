@@ -59,7 +59,6 @@ const BEFORE: [&str; 14] = [
 const SERVERS: [&str; 5] = ["mariadbd", "mongod", "mongos", "mysqld", "postgres"];
 
 impl Program {
-    /// The program of a service.
     pub fn of(service: &Service) -> Program {
         if service.name.contains("sentinel") || service.words().any(|word| word.contains("sentinel")) {
             return Program::Server("sentinel".to_owned());

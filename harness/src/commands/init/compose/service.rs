@@ -229,7 +229,6 @@ fn words(yaml: &Yaml) -> Result<Option<Vec<String>>> {
     Ok(Some(words).filter(|words| !words.is_empty()))
 }
 
-/// Reads a number.
 pub fn number(yaml: &Yaml) -> Result<usize> {
     let number = yaml.text().and_then(|text| text.parse().ok());
     number.ok_or_else(|| at(yaml.line, "expected a number"))
