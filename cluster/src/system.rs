@@ -64,7 +64,6 @@ pub use sql_operation::SqlOperation;
 pub use start::{FirstNode, OtherNodes, StopSignal};
 pub use status::StatusSet;
 pub use subscription::{Frames, Received, ReceivedEvent, SubscriptionRecipe, SubscriptionRequest};
-pub use template::UnknownVariable;
 pub use version::{Version, VersionRecipe, check_name as check_version_name};
 pub use workload::{ClientCommand, Operation, ServedBy, WATCH, WATCH_ALL, WorkloadRecipe};
 

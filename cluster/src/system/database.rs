@@ -4,7 +4,7 @@
 //! [`crate::sql`] opens the connections. Operations, readiness and the question for the primary share
 //! them.
 
-use super::template::{Template, Variable};
+use super::template::{Template, variables};
 use super::validated::validated;
 use crate::sql::{self, Dialect};
 use schemars::JsonSchema;
@@ -38,14 +38,11 @@ impl Database {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum UrlVariable {
-    Node,
-    Ip,
-}
-
-impl Variable for UrlVariable {
-    const ALL: &'static [(&'static str, Self)] = &[("node", Self::Node), ("ip", Self::Ip)];
+variables! {
+    enum UrlVariable {
+        Node = "node",
+        Ip = "ip",
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -60,7 +57,7 @@ impl TryFrom<String> for UrlTemplate {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let template = Template::parse(&text).map_err(|error| error.to_string())?;
+        let template = Template::parse(&text)?;
         let dialect = sql::check_url(&template.fill(|variable| match variable {
             UrlVariable::Node => "n1".to_owned(),
             UrlVariable::Ip => "10.0.0.1".to_owned(),

@@ -63,14 +63,14 @@ impl TryFrom<RawFile> for FileRecipe {
 
     fn try_from(raw: RawFile) -> Result<Self, String> {
         let RawFile { path, text, nodes } = raw;
-        let template = path.0.to_string();
+        let template = path.to_string();
         let in_image = template.strip_prefix('/');
         let below_data = template.strip_prefix("{data}/").or(in_image).unwrap_or_default();
         let is_plain = |part: &str| !part.is_empty() && part != "." && part != "..";
         // Other variables may contain slashes.
         let has_only_names = path
-            .0
             .variables()
+            .iter()
             .skip(usize::from(in_image.is_none()))
             .all(|variable| matches!(variable, CommandVariable::Node | CommandVariable::Index));
         if below_data.is_empty() || !below_data.split('/').all(is_plain) || !has_only_names {
@@ -99,7 +99,7 @@ pub(super) fn check(files: &[FileRecipe], in_image: bool) -> Result<(), String> 
             files.len()
         ));
     }
-    let mut paths = files.iter().map(|file| file.path.0.to_string());
+    let mut paths = files.iter().map(|file| file.path.to_string());
     match paths.find(|path| path.starts_with('/') && !in_image) {
         Some(path) => Err(format!(
             "[[node.file]] {path:?} would change this machine; write a path below {{data}}/, such as {{data}}/node.conf"

@@ -4,11 +4,12 @@
 
 use super::answer::{AnswerRules, Completion};
 use super::steps::{NO_WRITE, StepTemplates};
-use super::template::{Template, UnknownVariable, Variable};
+use super::template::{Template, Variable, variables};
 use super::validated::validated;
 use crate::sql::Dialect;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Value;
 use std::collections::BTreeMap;
 
@@ -106,9 +107,28 @@ pub struct HttpRequest {
     pub body: Option<String>,
 }
 
+impl HttpRequest {
+    /// The request of a descriptor whose URL, headers and body have the same variables and no encoding.
+    pub(super) fn filled<V>(
+        method: &Method,
+        url: &Template<V>,
+        headers: &BTreeMap<HeaderName, Template<V>>,
+        body: Option<&Template<V>>,
+        fill: impl Fn(&Template<V>) -> String,
+    ) -> HttpRequest {
+        let headers = headers.iter().map(|(name, value)| (name.0.clone(), fill(value)));
+        HttpRequest {
+            method: method.0.clone(),
+            url: fill(url),
+            headers: headers.collect(),
+            body: body.map(fill),
+        }
+    }
+}
+
 impl HttpOperation {
     pub(super) fn new(call: HttpCall, answers: AnswerRules) -> Result<HttpOperation, &'static str> {
-        if call.uses_steps() && call.steps.is_none() {
+        if call.uses(RequestVariable::Steps) && call.steps.is_none() {
             return Err("{steps} is used but not defined; add `steps` with a text for `read` and `write`");
         }
         if call.steps.as_ref().is_some_and(|steps| !steps.has_update()) {
@@ -147,22 +167,10 @@ impl HttpOperation {
 }
 
 impl HttpCall {
-    pub fn uses_steps(&self) -> bool {
-        self.uses(RequestVariable::Steps)
-    }
-
-    /// Whether it uses `{from}`.
-    pub fn has_from(&self) -> bool {
-        self.uses(RequestVariable::From)
-    }
-
-    fn uses(&self, wanted: RequestVariable) -> bool {
-        self.url
-            .0
-            .variables()
-            .chain(self.headers.values().flat_map(|header| header.0.variables()))
-            .chain(self.body.iter().flat_map(|body| body.0.variables()))
-            .any(|variable| variable == wanted)
+    pub fn uses(&self, variable: RequestVariable) -> bool {
+        let headers = self.headers.values().map(|header| &header.0);
+        let mut templates = headers.chain([&self.url.0]).chain(&self.body);
+        templates.any(|template| template.uses(variable))
     }
 
     /// The request for these variables.
@@ -185,7 +193,7 @@ impl HttpCall {
         let body = self
             .body
             .as_ref()
-            .map(|body| body.0.fill_as(&json, &text, &|base64| base64));
+            .map(|body| body.fill_as(&json, &text, &|base64| base64));
         let headers = self
             .headers
             .iter()
@@ -201,16 +209,12 @@ impl HttpCall {
 
 /// Encodes everything except the unreserved characters of RFC 3986, section 2.3.
 fn percent_encode(text: String) -> String {
-    let mut encoded = String::with_capacity(text.len());
-    for byte in text.bytes() {
-        match byte {
-            b'A'..=b'Z' | b'a'..=b'z' | b'0'..=b'9' | b'-' | b'.' | b'_' | b'~' => {
-                encoded.push(char::from(byte))
-            }
-            _ => encoded.push_str(&format!("%{byte:02X}")),
-        }
-    }
-    encoded
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'~');
+    utf8_percent_encode(&text, RESERVED).to_string()
 }
 
 /// Checks the URL of a request, with sample values for the variables.
@@ -227,91 +231,38 @@ pub(super) fn check_url<V: Variable>(url: &Template<V>) -> Result<(), String> {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum RequestVariable {
-    Node,
-    Ip,
-    Key,
-    KeyBase64,
-    Value,
-    ValueBase64,
-    Old,
-    OldBase64,
-    New,
-    NewBase64,
-    Steps,
-    From,
-    To,
-    Amount,
-    Client,
-    Request,
+variables! {
+    pub enum RequestVariable {
+        Node = "node",
+        Ip = "ip",
+        Key = "key",
+        KeyBase64 = "key_base64",
+        Value = "value",
+        ValueBase64 = "value_base64",
+        Old = "old",
+        OldBase64 = "old_base64",
+        New = "new",
+        NewBase64 = "new_base64",
+        Steps = "steps",
+        From = "from",
+        To = "to",
+        Amount = "amount",
+        Client = "client",
+        Request = "request",
+    }
 }
 
-impl Variable for RequestVariable {
-    const ALL: &'static [(&'static str, Self)] = &[
-        ("node", Self::Node),
-        ("ip", Self::Ip),
-        ("key", Self::Key),
-        ("key_base64", Self::KeyBase64),
-        ("value", Self::Value),
-        ("value_base64", Self::ValueBase64),
-        ("old", Self::Old),
-        ("old_base64", Self::OldBase64),
-        ("new", Self::New),
-        ("new_base64", Self::NewBase64),
-        ("steps", Self::Steps),
-        ("from", Self::From),
-        ("to", Self::To),
-        ("amount", Self::Amount),
-        ("client", Self::Client),
-        ("request", Self::Request),
-    ];
-}
-
-#[derive(Debug, Clone)]
-pub(super) struct RequestTemplate(Template<RequestVariable>);
-
-validated!(RequestTemplate from String, "a string");
+pub(super) type RequestTemplate = Template<RequestVariable>;
 
 impl RequestTemplate {
     /// The text with the values of the variables, without any encoding.
     pub(super) fn word(&self, variables: &RequestVariables<'_>) -> String {
-        self.0.fill(|variable| variables.text(variable))
+        self.fill(|variable| variables.text(variable))
     }
 
     /// The text with the values of the variables as SQL literals.
     pub(super) fn sql(&self, dialect: Dialect, variables: &RequestVariables<'_>) -> String {
-        let plain = |variable| variables.text(variable);
-        let quoted = |variable| dialect.quote(&variables.text(variable));
-        self.0.fill_as(&quoted, &plain, &|base64| dialect.quote(&base64))
-    }
-
-    /// The text with a mark in place of every variable.
-    pub(super) fn marked(&self, mark: char) -> String {
-        let replace = |_| mark.to_string();
-        self.0.fill_as(&replace, &replace, &|_| mark.to_string())
-    }
-
-    /// Whether it uses `{steps}`.
-    pub(super) fn has_steps(&self) -> bool {
-        self.0
-            .variables()
-            .any(|variable| variable == RequestVariable::Steps)
-    }
-
-    /// Whether it uses `{from}`.
-    pub(super) fn has_from(&self) -> bool {
-        self.0
-            .variables()
-            .any(|variable| variable == RequestVariable::From)
-    }
-}
-
-impl TryFrom<String> for RequestTemplate {
-    type Error = UnknownVariable;
-
-    fn try_from(text: String) -> Result<Self, UnknownVariable> {
-        Template::parse(&text).map(Self)
+        self.fill_sql(dialect, |variable| variables.text(variable))
     }
 }
 
@@ -324,7 +275,7 @@ impl TryFrom<String> for UrlTemplate {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        let template = Template::parse(&text).map_err(|error| error.to_string())?;
+        let template = Template::parse(&text)?;
         check_url(&template)?;
         Ok(Self(template))
     }
@@ -348,9 +299,7 @@ impl TryFrom<String> for HeaderTemplate {
 
     fn try_from(text: String) -> Result<Self, String> {
         check_header(&text)?;
-        Template::parse(&text)
-            .map(Self)
-            .map_err(|error| error.to_string())
+        Template::parse(&text).map(Self)
     }
 }
 

@@ -231,8 +231,7 @@ pub(crate) fn host_files(
 
 /// The words of an image, which has no variables.
 pub(super) fn literal(words: &[String]) -> Vec<CommandTemplate> {
-    let literal = |word: &String| CommandTemplate(Template::literal(word));
-    words.iter().map(literal).collect()
+    words.iter().map(|word| Template::literal(word)).collect()
 }
 
 #[cfg(test)]

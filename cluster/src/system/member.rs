@@ -9,7 +9,7 @@ use super::http_operation::{HeaderName, HttpRequest, Method, check_header, check
 use super::node::{AddressTemplate, CommandTemplate, fill_address};
 use super::readiness::milliseconds;
 use super::status::StatusSet;
-use super::template::{Template, UnknownVariable, Variable};
+use super::template::{Template, Variable, variables};
 use super::validated::validated;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -135,70 +135,47 @@ impl TryFrom<RawMember> for MemberRecipe {
     type Error = String;
 
     fn try_from(raw: RawMember) -> Result<Self, String> {
-        let RawMember {
-            list,
-            remove,
-            add,
-            joins_with,
-            timeout_ms,
-        } = raw;
-        let has_variable = |template: &ElementTemplate| template.0.variables().next().is_some();
-        if !list.identity.values().any(has_variable) {
+        let (list, remove, add) = (raw.list, raw.remove, raw.add);
+        if list.identity.values().all(|text| text.variables().is_empty()) {
             return Err("list: `where` must tell nodes apart, as in { \"/name\" = \"{member}\" }".to_owned());
         }
-        check_url(&list.url.0).map_err(|reason| format!("list: url: {reason}"))?;
-        for value in list.headers.values() {
-            check_header(&value.0.to_string()).map_err(|reason| format!("list: headers: {reason}"))?;
-        }
-        for (name, request) in [("remove", &remove), ("add", &add)] {
-            request.check().map_err(|reason| format!("{name}: {reason}"))?;
-        }
-        if add.variables().any(|variable| variable == ChangeVariable::Id) {
+        check_request("list", &list.url, &list.headers)?;
+        check_request("remove", &remove.url, &remove.headers)?;
+        check_request("add", &add.url, &add.headers)?;
+        let templates = add.headers.values().chain([&add.url]).chain(&add.body);
+        let variables: Vec<_> = templates.flat_map(Template::variables).collect();
+        if variables.contains(&ChangeVariable::Id) {
             return Err("add: {id} is unknown until the node is a member; use {member}".to_owned());
         }
         Ok(MemberRecipe {
             list,
             remove,
             add,
-            joins_with,
-            timeout: milliseconds("timeout_ms", timeout_ms, 60_000)?,
+            joins_with: raw.joins_with,
+            timeout: milliseconds("timeout_ms", raw.timeout_ms, 60_000)?,
         })
     }
 }
 
-impl ChangeRequest {
-    fn variables(&self) -> impl Iterator<Item = ChangeVariable> {
-        [&self.url]
-            .into_iter()
-            .chain(self.headers.values())
-            .chain(&self.body)
-            .flat_map(|template| template.0.variables())
+/// Checks the request in the field `name`.
+fn check_request<V: Variable>(
+    name: &str,
+    url: &Template<V>,
+    headers: &BTreeMap<HeaderName, Template<V>>,
+) -> Result<(), String> {
+    check_url(url).map_err(|reason| format!("{name}: url: {reason}"))?;
+    for value in headers.values() {
+        check_header(&value.to_string()).map_err(|reason| format!("{name}: headers: {reason}"))?;
     }
-
-    fn check(&self) -> Result<(), String> {
-        check_url(&self.url.0).map_err(|reason| format!("url: {reason}"))?;
-        for value in self.headers.values() {
-            check_header(&value.0.to_string()).map_err(|reason| format!("headers: {reason}"))?;
-        }
-        Ok(())
-    }
+    Ok(())
 }
 
 impl MemberRecipe {
     /// The request for the member list. `asked` is the node that gets the request.
     pub fn list(&self, asked: NodeIdentity<'_>) -> HttpRequest {
         let fill = |template: &AddressTemplate| fill_address(template, asked.name, asked.number, asked.ip);
-        HttpRequest {
-            method: self.list.method.0.clone(),
-            url: fill(&self.list.url),
-            headers: self
-                .list
-                .headers
-                .iter()
-                .map(|(name, value)| (name.0.clone(), fill(value)))
-                .collect(),
-            body: self.list.body.as_ref().map(fill),
-        }
+        let list = &self.list;
+        HttpRequest::filled(&list.method, &list.url, &list.headers, list.body.as_ref(), fill)
     }
 
     /// Reads the member list from the answer. Returns the names of those `nodes` that are members,
@@ -233,7 +210,7 @@ impl MemberRecipe {
     /// Whether an element of the list is this node.
     fn identifies(&self, element: &Value, node: &NodeIdentity<'_>) -> bool {
         self.list.identity.iter().all(|(pointer, template)| {
-            let text = template.0.fill(|variable| match variable {
+            let text = template.fill(|variable| match variable {
                 ElementVariable::Member => node.name.to_owned(),
                 ElementVariable::MemberIndex => node.number.to_string(),
                 ElementVariable::MemberIp => node.ip.to_string(),
@@ -279,7 +256,7 @@ impl MemberRecipe {
             MemberChange::Add => (&self.add, ""),
         };
         let fill = |template: &ChangeTemplate| {
-            template.0.fill(|variable| match variable {
+            template.fill(|variable| match variable {
                 ChangeVariable::Node => asked.name.to_owned(),
                 ChangeVariable::Index => asked.number.to_string(),
                 ChangeVariable::Ip => asked.ip.to_string(),
@@ -290,16 +267,8 @@ impl MemberRecipe {
                 ChangeVariable::Id => id.to_owned(),
             })
         };
-        HttpRequest {
-            method: request.method.0.clone(),
-            url: fill(&request.url),
-            headers: request
-                .headers
-                .iter()
-                .map(|(name, value)| (name.0.clone(), fill(value)))
-                .collect(),
-            body: request.body.as_ref().map(fill),
-        }
+        let body = request.body.as_ref();
+        HttpRequest::filled(&request.method, &request.url, &request.headers, body, fill)
     }
 
     /// Checks whether a status means that the change was accepted.
@@ -323,71 +292,29 @@ impl MemberRecipe {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ChangeVariable {
-    Node,
-    Index,
-    Ip,
-    Member,
-    MemberIndex,
-    MemberIp,
-    MemberJoins,
-    Id,
-}
+type ChangeTemplate = Template<ChangeVariable>;
 
-impl Variable for ChangeVariable {
-    const ALL: &'static [(&'static str, Self)] = &[
-        ("node", Self::Node),
-        ("index", Self::Index),
-        ("ip", Self::Ip),
-        ("member", Self::Member),
-        ("member_index", Self::MemberIndex),
-        ("member_ip", Self::MemberIp),
-        ("member_joins", Self::MemberJoins),
-        ("id", Self::Id),
-    ];
-}
-
-#[derive(Debug, Clone)]
-struct ChangeTemplate(Template<ChangeVariable>);
-
-validated!(ChangeTemplate from String, "a string");
-
-impl TryFrom<String> for ChangeTemplate {
-    type Error = UnknownVariable;
-
-    fn try_from(text: String) -> Result<Self, UnknownVariable> {
-        Template::parse(&text).map(Self)
+variables! {
+    enum ChangeVariable {
+        Node = "node",
+        Index = "index",
+        Ip = "ip",
+        Member = "member",
+        MemberIndex = "member_index",
+        MemberIp = "member_ip",
+        MemberJoins = "member_joins",
+        Id = "id",
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ElementVariable {
-    Member,
-    MemberIndex,
-    MemberIp,
-    MemberJoins,
-}
+type ElementTemplate = Template<ElementVariable>;
 
-impl Variable for ElementVariable {
-    const ALL: &'static [(&'static str, Self)] = &[
-        ("member", Self::Member),
-        ("member_index", Self::MemberIndex),
-        ("member_ip", Self::MemberIp),
-        ("member_joins", Self::MemberJoins),
-    ];
-}
-
-#[derive(Debug, Clone)]
-struct ElementTemplate(Template<ElementVariable>);
-
-validated!(ElementTemplate from String, "a string");
-
-impl TryFrom<String> for ElementTemplate {
-    type Error = UnknownVariable;
-
-    fn try_from(text: String) -> Result<Self, UnknownVariable> {
-        Template::parse(&text).map(Self)
+variables! {
+    enum ElementVariable {
+        Member = "member",
+        MemberIndex = "member_index",
+        MemberIp = "member_ip",
+        MemberJoins = "member_joins",
     }
 }
 

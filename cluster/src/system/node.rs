@@ -147,22 +147,14 @@ impl NodeRecipe {
         if self.command.is_empty() && self.entrypoint.as_ref().is_none_or(Vec::is_empty) {
             return Err("the image has no command; add `command` to [node]".to_owned());
         }
-        let uses_harness = |template: &CommandTemplate| {
-            let mut variables = template.0.variables();
-            variables.any(|variable| variable == CommandVariable::Harness)
-        };
-        if self
-            .command
-            .iter()
-            .chain(self.entrypoint.iter().flatten())
-            .any(uses_harness)
-        {
+        let mut words = self.command.iter().chain(self.entrypoint.iter().flatten());
+        if words.any(|word| word.uses(CommandVariable::Harness)) {
             return Err("{harness} is a program of this machine, which is not in the image".to_owned());
         }
         for path in self
             .files
             .iter()
-            .map(|file| file.path.0.to_string())
+            .map(|file| file.path.to_string())
             .chain(image.volumes.clone())
         {
             image::check_not_reserved(&path)?;
@@ -186,10 +178,7 @@ impl NodeRecipe {
 
     /// The words of the command, with variables in braces.
     pub fn command_words(&self) -> Vec<String> {
-        self.command
-            .iter()
-            .map(|template| template.0.to_string())
-            .collect()
+        self.command.iter().map(Template::to_string).collect()
     }
 
     /// The words and environment variables of all programs: those of the node, and the probes.
@@ -213,27 +202,27 @@ impl NodeRecipe {
     pub fn file_templates(&self) -> Vec<(String, String)> {
         let files = self.files.iter();
         let described = files.map(|file| {
-            let path = file.path.0.to_string();
+            let path = file.path.to_string();
             let name = match file.nodes {
                 NodeFilter::All => path,
                 NodeFilter::First => format!("{path} of the first node"),
                 NodeFilter::Others => format!("{path} of the other nodes"),
             };
-            (name, file.text.0.to_string())
+            (name, file.text.to_string())
         });
         described.collect()
     }
 
     /// The paths below `{dir}/` that programs get, or that the node's files name.
     pub(super) fn named_files(&self) -> Vec<String> {
-        let words = self.commands().map(|template| template.0.to_string());
+        let words = self.commands().map(Template::to_string);
         let named = words.filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned));
         let of_versions = self.versions.iter().flat_map(VersionRecipe::files);
         let texts = self
             .files
             .iter()
             .chain(of_versions)
-            .map(|file| file.text.0.to_string());
+            .map(|file| file.text.to_string());
         named.chain(texts.flat_map(|text| file::paths(&text))).collect()
     }
 
@@ -248,7 +237,7 @@ impl NodeRecipe {
         if program.is_empty() || program.contains('\0') {
             return Err(format!("invalid program name {program:?}"));
         }
-        self.set_program(CommandTemplate(Template::literal(program)));
+        self.set_program(Template::literal(program));
         Ok(())
     }
 
@@ -265,7 +254,7 @@ impl NodeRecipe {
     ) {
         self.version_args = args.to_vec();
         self.env.extend(env.clone());
-        let path = |file: &FileRecipe| file.path.0.to_string();
+        let path = |file: &FileRecipe| file.path.to_string();
         self.files
             .retain(|file| files.iter().all(|other| path(other) != path(file)));
         self.files.extend_from_slice(files);
@@ -404,7 +393,7 @@ impl NodeRecipe {
     }
 
     fn fill(&self, template: &CommandTemplate, variables: &NodeVariables<'_>) -> String {
-        template.0.fill(|variable| match variable {
+        template.fill(|variable| match variable {
             CommandVariable::Node => variables.node.to_owned(),
             CommandVariable::Index => variables.index.to_string(),
             CommandVariable::Ip => variables.ip.to_string(),

@@ -175,7 +175,7 @@ impl TryFrom<RawPrimary> for PrimaryRecipe {
         let conditions = Conditions::try_from(raw.conditions)?;
         let template = match (raw.url, raw.port, raw.command, raw.reply, raw.sql) {
             (Some(url), None, None, None, None) => {
-                check_url(&url.0).map_err(|reason| format!("url: {reason}"))?;
+                check_url(&url).map_err(|reason| format!("url: {reason}"))?;
                 let headers = raw.headers.unwrap_or_default();
                 check_headers(&headers)?;
                 ProbeTemplate::Http {
@@ -236,7 +236,7 @@ fn check_not_empty(words: Vec<CommandTemplate>, expected: &str) -> Result<Vec<Co
 
 fn check_headers(headers: &BTreeMap<HeaderName, AddressTemplate>) -> Result<(), String> {
     headers.iter().try_for_each(|(name, value)| {
-        check_header(&value.0.to_string()).map_err(|reason| format!("headers: {}: {reason}", name.0))
+        check_header(&value.to_string()).map_err(|reason| format!("headers: {}: {reason}", name.0))
     })
 }
 
@@ -270,15 +270,7 @@ impl PrimaryRecipe {
                 expected,
             } => {
                 let fill = |template: &AddressTemplate| fill_address(template, node, index, ip);
-                let request = HttpRequest {
-                    method: method.0.clone(),
-                    url: fill(url),
-                    headers: headers
-                        .iter()
-                        .map(|(name, value)| (name.0.clone(), fill(value)))
-                        .collect(),
-                    body: body.as_ref().map(fill),
-                };
+                let request = HttpRequest::filled(method, url, headers, body.as_ref(), fill);
                 PrimaryProbe::Http(request, expected.clone())
             }
             ProbeTemplate::Resp {

@@ -227,7 +227,7 @@ impl ProbeTemplate {
         }
         match (&raw.url, &raw.command, raw.port, &raw.reply) {
             (Some(url), None, None, None) if !is_text => {
-                check_url(&url.0).map_err(|reason| format!("url: {reason}"))?;
+                check_url(url).map_err(|reason| format!("url: {reason}"))?;
                 Ok(ProbeTemplate::Get {
                     url: url.clone(),
                     status: raw.status.clone().unwrap_or_else(StatusSet::success),

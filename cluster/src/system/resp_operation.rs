@@ -1,7 +1,7 @@
 //! A client operation over RESP, the protocol of Redis: a command, and the meaning of its replies.
 
 use super::answer::{AnswerRules, Completion};
-use super::http_operation::{RequestTemplate, RequestVariables};
+use super::http_operation::{RequestTemplate, RequestVariable, RequestVariables};
 use crate::resp::{self, Reply};
 use serde_json::Value;
 
@@ -23,7 +23,7 @@ impl RespOperation {
         if command.is_empty() {
             return Err("command is empty; list its words, such as [\"GET\", \"{key}\"]".to_owned());
         }
-        if command.iter().any(RequestTemplate::has_steps) {
+        if command.iter().any(|word| word.uses(RequestVariable::Steps)) {
             return Err("{steps} is only for HTTP".to_owned());
         }
         if port == 0 {

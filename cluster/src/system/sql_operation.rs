@@ -3,9 +3,10 @@
 //! Keys and values become quoted literals, so that no value can change a statement.
 
 use super::answer::{AnswerRules, Completion};
-use super::http_operation::{RequestTemplate, RequestVariables};
+use super::http_operation::{RequestTemplate, RequestVariable, RequestVariables};
 use super::isolation::{self, Isolation};
 use super::steps::{NO_WRITE, StepTemplates};
+use super::template::MARK;
 use super::validated::validated;
 use crate::sql::{Dialect, Request, ServerError, StatementResult};
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -13,9 +14,6 @@ use serde::de::{Deserializer, Error, SeqAccess, Visitor};
 use serde_json::Value;
 use std::borrow::Cow;
 use std::fmt;
-
-/// Stands for a variable where a template is checked.
-pub(super) const MARK: char = '\0';
 
 /// Executes a function of a workload with SQL statements.
 #[derive(Debug, Clone)]
@@ -81,7 +79,7 @@ impl SqlOperation {
     /// If such a server would not execute it as a whole or not at all.
     pub(super) fn in_dialect(self, dialect: Dialect) -> Result<SqlOperation, &'static str> {
         let is_call = match &self.statements {
-            Statements::One(template) => first_word(&template.0.marked(MARK)) == "CALL",
+            Statements::One(template) => first_word(&template.0.marked()) == "CALL",
             Statements::Several(_) | Statements::Steps(_) => false,
         };
         match dialect == Dialect::MySql && is_call && !self.is_transaction() {
@@ -98,7 +96,7 @@ impl SqlOperation {
 
     /// The statements for these variables.
     pub fn request(&self, variables: &RequestVariables<'_>) -> Request {
-        let fill = |template: &SqlTemplate| template.sql(self.dialect, variables);
+        let fill = |template: &SqlTemplate| template.0.sql(self.dialect, variables);
         Request {
             begin: match self.is_transaction() {
                 true => isolation::begin(self.dialect, self.isolation),
@@ -171,29 +169,18 @@ fn quotes_variable(text: &str) -> bool {
 
 /// The text of a statement.
 #[derive(Debug, Clone)]
-pub(super) struct SqlTemplate(RequestTemplate);
+pub(super) struct SqlTemplate(pub RequestTemplate);
 
 validated!(SqlTemplate from String, "a string");
 
 impl SqlTemplate {
-    /// The statement for these variables.
-    pub(super) fn sql(&self, dialect: Dialect, variables: &RequestVariables<'_>) -> String {
-        self.0.sql(dialect, variables)
-    }
-
-    /// Whether it uses `{steps}`.
-    pub(super) fn has_steps(&self) -> bool {
-        self.0.has_steps()
-    }
-
-    /// Whether it uses `{from}`.
-    pub(super) fn has_from(&self) -> bool {
-        self.0.has_from()
+    fn has_steps(&self) -> bool {
+        self.0.uses(RequestVariable::Steps)
     }
 
     /// Whether it is `{steps}`.
     fn is_steps(&self) -> bool {
-        self.has_steps() && self.0.marked(MARK).trim().chars().eq([MARK])
+        self.has_steps() && self.0.marked().trim().chars().eq([MARK])
     }
 }
 
@@ -213,8 +200,8 @@ impl TryFrom<String> for SqlTemplate {
             }
             _ => {}
         }
-        let template = RequestTemplate::try_from(text).map_err(|error| error.to_string())?;
-        match quotes_variable(&template.marked(MARK)) {
+        let template = RequestTemplate::try_from(text)?;
+        match quotes_variable(&template.marked()) {
             true => Err(QUOTED_VARIABLE.to_owned()),
             false => Ok(Self(template)),
         }

@@ -4,9 +4,7 @@
 //! `result_location` reads their results from the answer.
 
 use super::http_operation::RequestVariables;
-use super::sql_operation::MARK;
-use super::template::{Template, UnknownVariable, Variable};
-use super::validated::validated;
+use super::template::{Template, variables};
 use crate::sql::Dialect;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -34,32 +32,14 @@ fn comma() -> String {
     ",".to_owned()
 }
 
-#[derive(Debug, Clone)]
-struct StepTemplate(Template<StepVariable>);
+type StepTemplate = Template<StepVariable>;
 
-validated!(StepTemplate from String, "a string");
-
-impl TryFrom<String> for StepTemplate {
-    type Error = UnknownVariable;
-
-    fn try_from(text: String) -> Result<Self, UnknownVariable> {
-        Template::parse(&text).map(Self)
+variables! {
+    enum StepVariable {
+        Key = "key",
+        Register = "register",
+        Value = "value",
     }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum StepVariable {
-    Key,
-    Register,
-    Value,
-}
-
-impl Variable for StepVariable {
-    const ALL: &'static [(&'static str, Self)] = &[
-        ("key", Self::Key),
-        ("register", Self::Register),
-        ("value", Self::Value),
-    ];
 }
 
 /// Error of steps that could only read.
@@ -87,7 +67,7 @@ impl StepTemplates {
                     StepVariable::Value => step[2].to_string(),
                 };
                 let plain = |variable| plain(variables.key, step, variable);
-                self.template(step).0.fill_as(&json, &plain, &|base64| base64)
+                self.template(step).fill_as(&json, &plain, &|base64| base64)
             })
             .collect();
         texts.join(&self.separator)
@@ -97,20 +77,15 @@ impl StepTemplates {
     pub fn statements(&self, dialect: Dialect, variables: &RequestVariables<'_>) -> Vec<String> {
         let statement = |step: &Value| {
             let plain = |variable| plain(variables.key, step, variable);
-            let quoted = |variable| dialect.quote(&plain(variable));
-            let template = &self.template(step).0;
-            template.fill_as(&quoted, &plain, &|base64| dialect.quote(&base64))
+            self.template(step).fill_sql(dialect, plain)
         };
         steps(variables).iter().map(statement).collect()
     }
 
     /// All texts, with a mark in place of every variable.
     pub fn marked(&self) -> Vec<String> {
-        let replace = |_| MARK.to_string();
         let texts = [&self.read].into_iter().chain(&self.write).chain(&self.append);
-        texts
-            .map(|step| step.0.fill_as(&replace, &replace, &|_| MARK.to_string()))
-            .collect()
+        texts.map(Template::marked).collect()
     }
 
     /// The text for a step. The updates of a workload are all of one kind, so either name will do.

@@ -13,7 +13,7 @@ mod request;
 use super::condition::Pointer;
 use super::database::Database;
 use super::http_operation::{
-    HeaderName, HeaderTemplate, Method, RequestTemplate, RequestVariables, UrlTemplate,
+    HeaderName, HeaderTemplate, Method, RequestTemplate, RequestVariable, RequestVariables, UrlTemplate,
 };
 use super::sql_operation::SqlText;
 use super::validated::validated;
@@ -134,7 +134,7 @@ impl SubscriptionRecipe {
 
     /// Whether a client can ask for the changes from an earlier revision on, with `{from}`.
     pub fn has_from(&self) -> bool {
-        self.request.has_from()
+        self.request.uses(RequestVariable::From)
     }
 
     /// Checks that the nodes can be asked, given their database.

@@ -5,14 +5,37 @@
 //! own set of variables, and parsing refuses unknown ones. `{base64(some/{variable})}` encodes the
 //! text in parentheses after its variables are replaced.
 
+use super::validated::validated;
+use crate::sql::Dialect;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 
+/// Stands for a variable where a template is checked.
+pub const MARK: char = '\0';
+
 /// The set of variables that a field supports.
-pub trait Variable: Copy + 'static {
+pub trait Variable: Copy + PartialEq + 'static {
     /// All variables, with their names.
     const ALL: &'static [(&'static str, Self)];
+    /// Whether the field is a word of a command line, which cannot contain a zero byte.
+    const IS_WORD: bool = false;
 }
+
+/// Defines an enum with the name of each variant, and implements [`Variable`] for it.
+macro_rules! variables {
+    ($visibility:vis enum $set:ident { $($variable:ident = $name:literal,)+ } $($constant:item)?) => {
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        $visibility enum $set {
+            $($variable,)+
+        }
+
+        impl crate::system::template::Variable for $set {
+            const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variable),)+];
+            $($constant)?
+        }
+    };
+}
+pub(super) use variables;
 
 /// A parsed text: literal parts and variables, in order.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -22,22 +45,28 @@ pub struct Template<V>(Vec<Part<V>>);
 enum Part<V> {
     Text(String),
     Variable(V),
-    /// The base64 encoding of another template.
+    /// The base64 encoding of another template. That contains no base64 itself, because the first end mark
+    /// closes the outer part.
     Base64(Template<V>),
 }
 
 /// Begin and end of a part in base64.
 const BASE64_MARKS: [&str; 2] = ["{base64(", ")}"];
 
-/// Error of a template with a variable that its field does not support.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("unknown variable {{{name}}}; expected one of {known}")]
-pub struct UnknownVariable {
-    name: String,
-    known: String,
+validated!(Template<V: Variable> from String, "a string");
+
+impl<V: Variable> TryFrom<String> for Template<V> {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<Self, String> {
+        if V::IS_WORD && text.contains('\0') {
+            return Err("a program cannot get an argument with a zero byte".to_owned());
+        }
+        Template::parse(&text)
+    }
 }
 
-impl<V: Variable + PartialEq> std::fmt::Display for Template<V> {
+impl<V: Variable> std::fmt::Display for Template<V> {
     /// Writes the source of the template.
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         self.0.iter().try_for_each(|part| match part {
@@ -59,7 +88,7 @@ impl<V: Variable> Template<V> {
     ///
     /// # Errors
     /// If the field does not support one of the variables.
-    pub fn parse(text: &str) -> Result<Template<V>, UnknownVariable> {
+    pub fn parse(text: &str) -> Result<Template<V>, String> {
         let mut parts = Vec::new();
         let mut literal = String::new();
         let mut rest = text;
@@ -81,10 +110,8 @@ impl<V: Variable> Template<V> {
             };
             let Some((_, variable)) = V::ALL.iter().find(|(known, _)| *known == name) else {
                 let known: Vec<_> = V::ALL.iter().map(|(known, _)| format!("{{{known}}}")).collect();
-                return Err(UnknownVariable {
-                    name: name.to_owned(),
-                    known: known.join(" "),
-                });
+                let known = known.join(" ");
+                return Err(format!("unknown variable {{{name}}}; expected one of {known}"));
             };
             if !literal.is_empty() {
                 parts.push(Part::Text(std::mem::take(&mut literal)));
@@ -97,17 +124,6 @@ impl<V: Variable> Template<V> {
             parts.push(Part::Text(literal));
         }
         Ok(Template(parts))
-    }
-
-    /// Parses a word of a command line.
-    ///
-    /// # Errors
-    /// As [`Template::parse`], or if the word contains a zero byte.
-    pub fn parse_word(word: &str) -> Result<Template<V>, String> {
-        if word.contains('\0') {
-            return Err("a program cannot get an argument with a zero byte".to_owned());
-        }
-        Template::parse(word).map_err(|error| error.to_string())
     }
 
     /// A template without variables, whatever braces the text contains.
@@ -124,45 +140,42 @@ impl<V: Variable> Template<V> {
     /// applied to the text in base64, which a URL has to encode again.
     pub fn fill_as(
         &self,
-        value_of: &impl Fn(V) -> String,
-        value_in_base64: &impl Fn(V) -> String,
-        escape: &impl Fn(String) -> String,
+        value_of: &dyn Fn(V) -> String,
+        value_in_base64: &dyn Fn(V) -> String,
+        escape: &dyn Fn(String) -> String,
     ) -> String {
         let parts = self.0.iter().map(|part| match part {
             Part::Text(text) => text.clone(),
             Part::Variable(variable) => value_of(*variable),
-            Part::Base64(inner) => escape(BASE64.encode(inner.fill_flat(value_in_base64))),
+            Part::Base64(inner) => escape(BASE64.encode(inner.fill(value_in_base64))),
         });
         parts.collect()
     }
 
-    /// Replaces the variables of a template inside base64. It contains no base64 itself, because
-    /// the first end mark closes the outer part.
-    fn fill_flat(&self, value_of: &impl Fn(V) -> String) -> String {
-        let parts = self.0.iter().map(|part| match part {
-            Part::Text(text) => text.clone(),
-            Part::Variable(variable) => value_of(*variable),
-            Part::Base64(_) => String::new(),
-        });
-        parts.collect()
+    /// Replaces every variable by an SQL literal with its value.
+    pub fn fill_sql(&self, dialect: Dialect, value_of: impl Fn(V) -> String) -> String {
+        let quoted = |variable| dialect.quote(&value_of(variable));
+        self.fill_as(&quoted, &value_of, &|base64| dialect.quote(&base64))
+    }
+
+    /// The text with a [`MARK`] in place of every variable.
+    pub fn marked(&self) -> String {
+        let mark = |_| MARK.to_string();
+        self.fill_as(&mark, &mark, &|_| MARK.to_string())
     }
 
     /// The variables of the template, in order.
-    pub fn variables(&self) -> impl Iterator<Item = V> + '_ {
-        self.0.iter().flat_map(|part| match part {
+    pub fn variables(&self) -> Vec<V> {
+        let variables = self.0.iter().flat_map(|part| match part {
             Part::Text(_) => Vec::new(),
             Part::Variable(variable) => vec![*variable],
-            Part::Base64(inner) => inner.flat_variables(),
-        })
+            Part::Base64(inner) => inner.variables(),
+        });
+        variables.collect()
     }
 
-    /// The variables outside of base64.
-    fn flat_variables(&self) -> Vec<V> {
-        let variable = |part: &Part<V>| match part {
-            Part::Variable(variable) => Some(*variable),
-            Part::Text(_) | Part::Base64(_) => None,
-        };
-        self.0.iter().filter_map(variable).collect()
+    pub fn uses(&self, variable: V) -> bool {
+        self.variables().contains(&variable)
     }
 }
 
@@ -219,10 +232,7 @@ mod tests {
         assert_eq!(fill("{base64()}{base64(x)"), "{base64(x)");
         let template = Template::<Letter>::parse("{base64({a}-{b})}{b}").unwrap();
         assert_eq!(template.to_string(), "{base64({a}-{b})}{b}");
-        assert_eq!(
-            template.variables().collect::<Vec<_>>(),
-            [Letter::A, Letter::B, Letter::B]
-        );
+        assert_eq!(template.variables(), [Letter::A, Letter::B, Letter::B]);
         let filled = template.fill_as(&|_| "q".to_owned(), &|_| "p".to_owned(), &|base64| {
             format!("[{base64}]")
         });

@@ -25,14 +25,14 @@ where
 /// Implements `Deserialize` for a type by converting it from a raw type with `TryFrom`. The type
 /// has the JSON Schema of the raw type.
 macro_rules! validated {
-    ($valid:ident from $raw:ty, $expected:literal) => {
-        impl<'de> serde::Deserialize<'de> for $valid {
+    ($valid:ident $(<$parameter:ident: $bound:path>)? from $raw:ty, $expected:literal) => {
+        impl<'de, $($parameter: $bound)?> serde::Deserialize<'de> for $valid<$($parameter)?> {
             fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-                crate::system::validated::deserialize::<D, $raw, $valid>(deserializer, $expected)
+                crate::system::validated::deserialize::<D, $raw, Self>(deserializer, $expected)
             }
         }
 
-        impl schemars::JsonSchema for $valid {
+        impl<$($parameter: $bound)?> schemars::JsonSchema for $valid<$($parameter)?> {
             fn schema_name() -> std::borrow::Cow<'static, str> {
                 <$raw as schemars::JsonSchema>::schema_name()
             }

@@ -14,7 +14,7 @@ use super::resp_operation::RespOperation;
 use super::sql_operation::{SqlOperation, SqlText};
 use super::steps::StepTemplates;
 use super::subscription::SubscriptionRecipe;
-use super::template::{Template, Variable};
+use super::template::{Template, variables};
 use super::validated::validated;
 use history::EventPromise;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
@@ -83,7 +83,7 @@ impl ClientCommand {
     /// path of the harness's own program.
     pub fn argv(&self, dir: &str, harness: &str) -> Vec<String> {
         let fill = |template: &ClientTemplate| {
-            template.0.fill(|variable| match variable {
+            template.fill(|variable| match variable {
                 ClientVariable::Dir => dir.to_owned(),
                 ClientVariable::Harness => harness.to_owned(),
             })
@@ -98,7 +98,7 @@ impl ClientCommand {
 
     /// The words of the command, with variables in braces.
     pub fn words(&self) -> Vec<String> {
-        self.words.iter().map(|template| template.0.to_string()).collect()
+        self.words.iter().map(Template::to_string).collect()
     }
 }
 
@@ -118,27 +118,14 @@ impl TryFrom<Vec<ClientTemplate>> for ClientCommand {
     }
 }
 
-#[derive(Debug, Clone)]
-struct ClientTemplate(Template<ClientVariable>);
+type ClientTemplate = Template<ClientVariable>;
 
-validated!(ClientTemplate from String, "a string");
-
-impl TryFrom<String> for ClientTemplate {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        Template::parse_word(&text).map(Self)
+variables! {
+    enum ClientVariable {
+        Dir = "dir",
+        Harness = "harness",
     }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum ClientVariable {
-    Dir,
-    Harness,
-}
-
-impl Variable for ClientVariable {
-    const ALL: &'static [(&'static str, Self)] = &[("dir", Self::Dir), ("harness", Self::Harness)];
+    const IS_WORD: bool = true;
 }
 
 impl JsonSchema for WorkloadRecipe {

@@ -196,11 +196,10 @@ impl TryFrom<RawNode> for NodeRecipe {
             member,
             versions: version,
         };
-        let is_peers = |variable: CommandVariable| variable == CommandVariable::Peers;
         let uses_peers = recipe
             .commands()
             .chain(recipe.files.iter().map(|file| &file.text))
-            .any(|template| template.0.variables().any(is_peers));
+            .any(|template| template.uses(CommandVariable::Peers));
         if uses_peers && recipe.peers.is_none() {
             return Err("{peers} is used but not defined; add [node.peers]".to_owned());
         }

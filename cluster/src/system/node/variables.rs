@@ -1,7 +1,6 @@
 //! Texts with the `{variables}` of a node: words of commands, and addresses.
 
-use crate::system::template::{Template, UnknownVariable, Variable};
-use crate::system::validated::validated;
+use crate::system::template::{Template, variables};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::BTreeMap;
@@ -34,7 +33,7 @@ pub struct NodeVariables<'a> {
 #[serde(deny_unknown_fields)]
 pub struct PeerList {
     /// The part for one node. Variables: {node} {index} {ip} {joins}.
-    each: PeerTemplate,
+    each: Template<PeerVariable>,
     /// The text between two parts. Default: a comma.
     #[serde(default = "comma")]
     separator: String,
@@ -48,7 +47,7 @@ impl PeerList {
     /// The text for a run with these nodes.
     pub fn fill(&self, hosts: &[(String, Ipv4Addr)], joins: &BTreeMap<String, u32>) -> String {
         let parts = (1usize..).zip(hosts).map(|(index, (node, ip))| {
-            self.each.0.fill(|variable| match variable {
+            self.each.fill(|variable| match variable {
                 PeerVariable::Node => node.clone(),
                 PeerVariable::Index => index.to_string(),
                 PeerVariable::Ip => ip.to_string(),
@@ -64,106 +63,46 @@ pub fn joins_of(joins: &BTreeMap<String, u32>, node: &str) -> u32 {
 }
 
 pub fn fill_address(template: &AddressTemplate, node: &str, index: usize, ip: Ipv4Addr) -> String {
-    template.0.fill(|variable| match variable {
+    template.fill(|variable| match variable {
         AddressVariable::Node => node.to_owned(),
         AddressVariable::Index => index.to_string(),
         AddressVariable::Ip => ip.to_string(),
     })
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum CommandVariable {
-    Node,
-    Index,
-    Ip,
-    Data,
-    Dir,
-    First,
-    Peers,
-    Harness,
-    Joins,
-    Brace,
+pub type CommandTemplate = Template<CommandVariable>;
+
+variables! {
+    pub enum CommandVariable {
+        Node = "node",
+        Index = "index",
+        Ip = "ip",
+        Data = "data",
+        Dir = "dir",
+        First = "first",
+        Peers = "peers",
+        Harness = "harness",
+        Joins = "joins",
+        Brace = "brace",
+    }
+    const IS_WORD: bool = true;
 }
 
-impl Variable for CommandVariable {
-    const ALL: &'static [(&'static str, Self)] = &[
-        ("node", Self::Node),
-        ("index", Self::Index),
-        ("ip", Self::Ip),
-        ("data", Self::Data),
-        ("dir", Self::Dir),
-        ("first", Self::First),
-        ("peers", Self::Peers),
-        ("harness", Self::Harness),
-        ("joins", Self::Joins),
-        ("brace", Self::Brace),
-    ];
-}
+pub type AddressTemplate = Template<AddressVariable>;
 
-#[derive(Debug, Clone)]
-pub struct CommandTemplate(pub Template<CommandVariable>);
-
-validated!(CommandTemplate from String, "a string");
-
-impl TryFrom<String> for CommandTemplate {
-    type Error = String;
-
-    fn try_from(text: String) -> Result<Self, String> {
-        Template::parse_word(&text).map(Self)
+variables! {
+    pub enum AddressVariable {
+        Node = "node",
+        Index = "index",
+        Ip = "ip",
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum AddressVariable {
-    Node,
-    Index,
-    Ip,
-}
-
-impl Variable for AddressVariable {
-    const ALL: &'static [(&'static str, Self)] =
-        &[("node", Self::Node), ("index", Self::Index), ("ip", Self::Ip)];
-}
-
-#[derive(Debug, Clone)]
-pub struct AddressTemplate(pub Template<AddressVariable>);
-
-validated!(AddressTemplate from String, "a string");
-
-impl TryFrom<String> for AddressTemplate {
-    type Error = UnknownVariable;
-
-    fn try_from(text: String) -> Result<Self, UnknownVariable> {
-        Template::parse(&text).map(Self)
-    }
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum PeerVariable {
-    Node,
-    Index,
-    Ip,
-    Joins,
-}
-
-impl Variable for PeerVariable {
-    const ALL: &'static [(&'static str, Self)] = &[
-        ("node", Self::Node),
-        ("index", Self::Index),
-        ("ip", Self::Ip),
-        ("joins", Self::Joins),
-    ];
-}
-
-#[derive(Debug, Clone)]
-struct PeerTemplate(Template<PeerVariable>);
-
-validated!(PeerTemplate from String, "a string");
-
-impl TryFrom<String> for PeerTemplate {
-    type Error = UnknownVariable;
-
-    fn try_from(text: String) -> Result<Self, UnknownVariable> {
-        Template::parse(&text).map(Self)
+variables! {
+    enum PeerVariable {
+        Node = "node",
+        Index = "index",
+        Ip = "ip",
+        Joins = "joins",
     }
 }

@@ -5,7 +5,9 @@ use super::{RawSubscription, StreamFormat};
 use crate::resp;
 use crate::sql::Dialect;
 use crate::system::database::Database;
-use crate::system::http_operation::{HttpCall, HttpRequest, Method, RequestTemplate, RequestVariables};
+use crate::system::http_operation::{
+    HttpCall, HttpRequest, Method, RequestTemplate, RequestVariable, RequestVariables,
+};
 use crate::system::sql_operation::SqlTemplate;
 
 /// What a client sends to subscribe.
@@ -71,12 +73,7 @@ impl RequestRecipe {
             };
             RequestRecipe::Http(Box::new(call), raw.stream.unwrap_or_default())
         };
-        let uses_steps = match &recipe {
-            RequestRecipe::Http(call, _) => call.uses_steps(),
-            RequestRecipe::Resp(_, command) => command.iter().any(RequestTemplate::has_steps),
-            RequestRecipe::Sql(statements) => statements.iter().any(SqlTemplate::has_steps),
-        };
-        match uses_steps {
+        match recipe.uses(RequestVariable::Steps) {
             true => Err("{steps} is for transactions"),
             false => Ok(recipe),
         }
@@ -91,18 +88,17 @@ impl RequestRecipe {
                 SubscriptionRequest::Resp(*port, resp::command(words.iter().map(String::as_str)))
             }
             RequestRecipe::Sql(statements) => {
-                let fill = |statement: &SqlTemplate| statement.sql(Dialect::Postgres, variables);
+                let fill = |statement: &SqlTemplate| statement.0.sql(Dialect::Postgres, variables);
                 SubscriptionRequest::Sql(statements.iter().map(fill).collect())
             }
         }
     }
 
-    /// Whether a client can ask for the changes from an earlier revision on.
-    pub fn has_from(&self) -> bool {
+    pub fn uses(&self, variable: RequestVariable) -> bool {
         match self {
-            RequestRecipe::Http(call, _) => call.has_from(),
-            RequestRecipe::Resp(_, command) => command.iter().any(RequestTemplate::has_from),
-            RequestRecipe::Sql(statements) => statements.iter().any(SqlTemplate::has_from),
+            RequestRecipe::Http(call, _) => call.uses(variable),
+            RequestRecipe::Resp(_, command) => command.iter().any(|word| word.uses(variable)),
+            RequestRecipe::Sql(statements) => statements.iter().any(|statement| statement.0.uses(variable)),
         }
     }
 
