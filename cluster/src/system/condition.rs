@@ -109,6 +109,14 @@ impl Conditions {
         self.0.is_empty()
     }
 
+    /// Like [`Conditions::hold`], with the conditions as the error.
+    pub fn check(&self, document: &Value) -> Result<(), String> {
+        match self.hold(document) {
+            true => Ok(()),
+            false => Err(format!("not {self}")),
+        }
+    }
+
     /// Whether a document satisfies all conditions.
     pub fn hold(&self, document: &Value) -> bool {
         self.0.iter().all(|(pointer, condition)| {

@@ -189,9 +189,7 @@ impl MemberRecipe {
         body: &[u8],
         nodes: &[NodeIdentity<'_>],
     ) -> Result<BTreeMap<String, String>, String> {
-        if !self.list.status.contains(status) {
-            return Err(format!("status {status}, not {}", self.list.status));
-        }
+        self.list.status.check(status)?;
         let document: Value =
             serde_json::from_slice(body).map_err(|error| format!("the answer is not JSON: {error}"))?;
         let list = document
@@ -276,13 +274,9 @@ impl MemberRecipe {
     /// # Errors
     /// Names the statuses that do.
     pub fn check_status(&self, change: MemberChange<'_>, status: u16) -> Result<(), String> {
-        let expected = match change {
-            MemberChange::Remove(_) => &self.remove.status,
-            MemberChange::Add => &self.add.status,
-        };
-        match expected.contains(status) {
-            true => Ok(()),
-            false => Err(format!("status {status}, not {expected}")),
+        match change {
+            MemberChange::Remove(_) => self.remove.status.check(status),
+            MemberChange::Add => self.add.status.check(status),
         }
     }
 

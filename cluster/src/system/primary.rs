@@ -90,13 +90,8 @@ impl HttpCondition {
     /// # Errors
     /// Why it does not, in one line without control characters.
     pub fn check(&self, status: u16, body: &[u8]) -> Result<(), String> {
-        if !self.status.contains(status) {
-            return Err(format!("status {status}, not {}", self.status));
-        }
-        match self.conditions.hold(Body::parse(body).document()) {
-            true => Ok(()),
-            false => Err(format!("not {}", self.conditions)),
-        }
+        self.status.check(status)?;
+        self.conditions.check(Body::parse(body).document())
     }
 }
 
@@ -109,10 +104,7 @@ impl RespCondition {
         if !self.reply.contains(reply) {
             return Err(format!("{}, not {}", reply.printable(), self.reply));
         }
-        match self.conditions.hold(&reply.to_json()) {
-            true => Ok(()),
-            false => Err(format!("not {}", self.conditions)),
-        }
+        self.conditions.check(&reply.to_json())
     }
 }
 

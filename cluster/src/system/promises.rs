@@ -4,11 +4,9 @@
 //!
 //! The checker decides with them, and the run waits for redelivered messages at its end.
 
+use super::milliseconds::Milliseconds;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use serde::de::{Deserializer, Error, Visitor};
-use std::fmt;
-use std::time::Duration;
 
 /// The promises of one workload. What is absent is as the workload says.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -70,40 +68,4 @@ pub enum DeliveryOrder {
     /// Any order.
     #[serde(rename = "none")]
     Unordered,
-}
-
-/// A time of up to an hour, in milliseconds.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Milliseconds(pub Duration);
-
-impl Milliseconds {
-    /// An hour. The limit catches typing errors, which would make a run wait for ever.
-    pub const MAX: i64 = 3_600_000;
-}
-
-impl<'de> Deserialize<'de> for Milliseconds {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // The visitor validates the number, so that an error has the number's own position.
-        deserializer.deserialize_i64(MillisecondsVisitor)
-    }
-}
-
-struct MillisecondsVisitor;
-
-impl Visitor<'_> for MillisecondsVisitor {
-    type Value = Milliseconds;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("a whole number of milliseconds")
-    }
-
-    fn visit_i64<E: Error>(self, ms: i64) -> Result<Milliseconds, E> {
-        match u64::try_from(ms) {
-            Ok(in_range) if ms <= Milliseconds::MAX => Ok(Milliseconds(Duration::from_millis(in_range))),
-            _ => Err(E::custom(format!(
-                "{ms} is not from 0 to {} milliseconds",
-                Milliseconds::MAX
-            ))),
-        }
-    }
 }

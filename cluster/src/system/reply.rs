@@ -3,18 +3,15 @@
 //! A pattern begins with the character that marks the type of a reply in the protocol. In the rest,
 //! `*` matches any text.
 
+use super::one_or_list::{OneOrList, one_or_list};
 use crate::resp::Reply;
 use regex::Regex;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
-use std::borrow::Cow;
+use schemars::{Schema, json_schema};
 use std::fmt;
 
 /// A set of RESP replies.
 #[derive(Debug, Clone)]
-pub struct ReplySet {
-    patterns: Vec<Pattern>,
-}
+pub struct ReplySet(Vec<Pattern>);
 
 #[derive(Debug, Clone)]
 struct Pattern {
@@ -61,7 +58,7 @@ impl ReplySet {
             Reply::Array(_) => (Kind::Array, ""),
             Reply::Null => (Kind::Null, ""),
         };
-        self.patterns
+        self.0
             .iter()
             .any(|pattern| pattern.kind == kind && pattern.text.is_match(text))
     }
@@ -69,11 +66,7 @@ impl ReplySet {
 
 impl fmt::Display for ReplySet {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let patterns: Vec<&str> = self
-            .patterns
-            .iter()
-            .map(|pattern| pattern.source.as_str())
-            .collect();
+        let patterns: Vec<&str> = self.0.iter().map(|pattern| pattern.source.as_str()).collect();
         f.write_str(&patterns.join(" or "))
     }
 }
@@ -103,47 +96,21 @@ impl Pattern {
     }
 }
 
-impl JsonSchema for ReplySet {
-    fn schema_name() -> Cow<'static, str> {
-        "ReplySet".into()
+one_or_list!(ReplySet);
+
+impl OneOrList for ReplySet {
+    const EXPECTED: &'static str = EXPECTED;
+    type Element = ReplySet;
+
+    fn schema_of_one() -> Schema {
+        json_schema!({"type": "string", "pattern": "^([-+:$].*|[*_])$"})
     }
 
-    fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let one = json_schema!({"type": "string", "pattern": "^([-+:$].*|[*_])$"});
-        json_schema!({"description": EXPECTED, "anyOf": [one, {"type": "array", "items": one, "minItems": 1}]})
-    }
-}
-
-impl<'de> Deserialize<'de> for ReplySet {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(ReplySetVisitor)
-    }
-}
-
-struct ReplySetVisitor;
-
-impl<'de> Visitor<'de> for ReplySetVisitor {
-    type Value = ReplySet;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(EXPECTED)
+    fn of_text(source: &str) -> Result<ReplySet, String> {
+        Ok(ReplySet(vec![Pattern::parse(source)?]))
     }
 
-    fn visit_str<E: Error>(self, source: &str) -> Result<ReplySet, E> {
-        let patterns = vec![Pattern::parse(source).map_err(E::custom)?];
-        Ok(ReplySet { patterns })
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<ReplySet, A::Error> {
-        let mut patterns = Vec::new();
-        while let Some(element) = list.next_element::<ReplySet>()? {
-            patterns.extend(element.patterns);
-        }
-        if patterns.is_empty() {
-            return Err(A::Error::custom(format!(
-                "the list is empty; expected {EXPECTED}"
-            )));
-        }
-        Ok(ReplySet { patterns })
+    fn of_list(sets: Vec<ReplySet>) -> ReplySet {
+        ReplySet(sets.into_iter().flat_map(|set| set.0).collect())
     }
 }

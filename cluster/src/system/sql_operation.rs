@@ -5,15 +5,13 @@
 use super::answer::{AnswerRules, Completion};
 use super::http_operation::{RequestTemplate, RequestVariable, RequestVariables};
 use super::isolation::{self, Isolation};
+use super::one_or_list::{OneOrList, one_or_list};
 use super::steps::{NO_WRITE, StepTemplates};
 use super::template::MARK;
 use super::validated::validated;
 use crate::sql::{Dialect, Request, ServerError, StatementResult};
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{Deserializer, Error, SeqAccess, Visitor};
+use schemars::{Schema, json_schema};
 use serde_json::Value;
-use std::borrow::Cow;
-use std::fmt;
 
 /// Executes a function of a workload with SQL statements.
 #[derive(Debug, Clone)]
@@ -230,50 +228,21 @@ impl SqlText {
     }
 }
 
-const EXPECTED: &str = "an SQL statement, or a list of statements that form a transaction";
+one_or_list!(SqlText);
 
-impl JsonSchema for SqlText {
-    fn schema_name() -> Cow<'static, str> {
-        "SqlText".into()
+impl OneOrList for SqlText {
+    const EXPECTED: &'static str = "an SQL statement, or a list of statements that form a transaction";
+    type Element = SqlTemplate;
+
+    fn schema_of_one() -> Schema {
+        json_schema!({"type": "string"})
     }
 
-    fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let one = json_schema!({"type": "string"});
-        json_schema!({"description": EXPECTED, "anyOf": [one, {"type": "array", "items": one, "minItems": 1}]})
-    }
-}
-
-impl<'de> serde::Deserialize<'de> for SqlText {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(SqlTextVisitor)
-    }
-}
-
-struct SqlTextVisitor;
-
-impl<'de> Visitor<'de> for SqlTextVisitor {
-    type Value = SqlText;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(EXPECTED)
+    fn of_text(text: &str) -> Result<SqlText, String> {
+        text.to_owned().try_into().map(SqlText::One)
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<SqlText, E> {
-        SqlTemplate::try_from(text.to_owned())
-            .map(SqlText::One)
-            .map_err(E::custom)
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<SqlText, A::Error> {
-        let mut templates = Vec::new();
-        while let Some(template) = list.next_element::<SqlTemplate>()? {
-            templates.push(template);
-        }
-        match templates.is_empty() {
-            true => Err(A::Error::custom(format!(
-                "the list is empty; expected {EXPECTED}"
-            ))),
-            false => Ok(SqlText::Several(templates)),
-        }
+    fn of_list(statements: Vec<SqlTemplate>) -> SqlText {
+        SqlText::Several(statements)
     }
 }

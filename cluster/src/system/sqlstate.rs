@@ -1,10 +1,9 @@
 //! Sets of SQLSTATE codes in a descriptor: `"40001"`, `["23", "40P01"]`, `"*"`; and the codes that
 //! are certain failures unless a descriptor says otherwise.
 
+use super::one_or_list::{OneOrList, one_or_list};
 use super::validated::validated;
-use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
-use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
-use std::borrow::Cow;
+use schemars::{Schema, json_schema};
 use std::fmt;
 
 /// Codes and classes of errors that PostgreSQL only reports before a transaction commits.
@@ -61,7 +60,7 @@ const EXPECTED: &str =
 
 /// A code, a class, or empty for all.
 #[derive(Debug, Clone, PartialEq, Eq)]
-struct SqlStatePrefix(String);
+pub struct SqlStatePrefix(String);
 
 validated!(SqlStatePrefix from String, "a string");
 
@@ -78,48 +77,22 @@ impl TryFrom<String> for SqlStatePrefix {
     }
 }
 
-impl JsonSchema for SqlStateSet {
-    fn schema_name() -> Cow<'static, str> {
-        "SqlStateSet".into()
+one_or_list!(SqlStateSet);
+
+impl OneOrList for SqlStateSet {
+    const EXPECTED: &'static str = EXPECTED;
+    type Element = SqlStatePrefix;
+
+    fn schema_of_one() -> Schema {
+        json_schema!({"type": "string", "pattern": r"^(\*|[0-9A-Z]{2}|[0-9A-Z]{5})$"})
     }
 
-    fn json_schema(_: &mut SchemaGenerator) -> Schema {
-        let one = json_schema!({"type": "string", "pattern": r"^(\*|[0-9A-Z]{2}|[0-9A-Z]{5})$"});
-        json_schema!({"description": EXPECTED, "anyOf": [one, {"type": "array", "items": one, "minItems": 1}]})
-    }
-}
-
-impl<'de> Deserialize<'de> for SqlStateSet {
-    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        deserializer.deserialize_any(SqlStateSetVisitor)
-    }
-}
-
-struct SqlStateSetVisitor;
-
-impl<'de> Visitor<'de> for SqlStateSetVisitor {
-    type Value = SqlStateSet;
-
-    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(EXPECTED)
+    fn of_text(text: &str) -> Result<SqlStateSet, String> {
+        Ok(SqlStateSet(vec![text.to_owned().try_into()?]))
     }
 
-    fn visit_str<E: Error>(self, text: &str) -> Result<SqlStateSet, E> {
-        let prefix = SqlStatePrefix::try_from(text.to_owned()).map_err(E::custom)?;
-        Ok(SqlStateSet(vec![prefix]))
-    }
-
-    fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<SqlStateSet, A::Error> {
-        let mut prefixes = Vec::new();
-        while let Some(prefix) = list.next_element::<SqlStatePrefix>()? {
-            prefixes.push(prefix);
-        }
-        if prefixes.is_empty() {
-            return Err(A::Error::custom(format!(
-                "the list is empty; expected {EXPECTED}"
-            )));
-        }
-        Ok(SqlStateSet(prefixes))
+    fn of_list(prefixes: Vec<SqlStatePrefix>) -> SqlStateSet {
+        SqlStateSet(prefixes)
     }
 }
 

@@ -9,7 +9,8 @@ use super::http_operation::{
     HeaderName, HeaderTemplate, HttpCall, HttpOperation, Method, RequestTemplate, UrlTemplate,
 };
 use super::isolation::Isolation;
-use super::promises::{DeliveryOrder, Milliseconds, Redelivery, WorkloadPromises};
+use super::milliseconds::Milliseconds;
+use super::promises::{DeliveryOrder, Redelivery, WorkloadPromises};
 use super::resp_operation::RespOperation;
 use super::sql_operation::{SqlOperation, SqlText};
 use super::steps::StepTemplates;

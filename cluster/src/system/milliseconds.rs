@@ -1,0 +1,72 @@
+//! Times in a descriptor that are checked while they are read, so that an error has the number's own position.
+
+use serde::de::{Deserialize, Deserializer, Error, Visitor};
+use std::fmt;
+use std::time::Duration;
+
+/// Time that a connected majority may need after a fault until it serves requests again, including
+/// failure detection and election: `failover_ms`.
+///
+/// A run uses it to decide how long faults of the primary last, and how soon after a fault operations
+/// must succeed again: see `nemesis/src/schedule/failovers.rs` and
+/// `checker/evidence/src/coverage/progress.rs`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Failover(pub Duration);
+
+impl<'de> Deserialize<'de> for Failover {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        // Ten minutes. The limit catches typing errors, which would switch off the check for progress.
+        let limits = Limits {
+            min: 1,
+            max: 600_000,
+            advice: "; omit it if the system needs no failover",
+        };
+        deserializer.deserialize_i64(limits).map(Failover)
+    }
+}
+
+/// A time of up to an hour, in milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Milliseconds(pub Duration);
+
+impl Milliseconds {
+    /// An hour. The limit catches typing errors, which would make a run wait for ever.
+    pub const MAX: i64 = 3_600_000;
+}
+
+impl<'de> Deserialize<'de> for Milliseconds {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let limits = Limits {
+            min: 0,
+            max: Milliseconds::MAX,
+            advice: "",
+        };
+        deserializer.deserialize_i64(limits).map(Milliseconds)
+    }
+}
+
+/// Reads a number of milliseconds within these limits.
+struct Limits {
+    min: i64,
+    max: i64,
+    /// The end of the error for other numbers.
+    advice: &'static str,
+}
+
+impl Visitor<'_> for Limits {
+    type Value = Duration;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a whole number of milliseconds")
+    }
+
+    fn visit_i64<E: Error>(self, ms: i64) -> Result<Duration, E> {
+        let Limits { min, max, advice } = self;
+        match (min..=max).contains(&ms) {
+            true => Ok(Duration::from_millis(ms.unsigned_abs())),
+            false => Err(E::custom(format!(
+                "{ms} is not from {min} to {max} milliseconds{advice}"
+            ))),
+        }
+    }
+}
