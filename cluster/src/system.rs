@@ -68,13 +68,14 @@ pub use subscription::{Frames, Received, ReceivedEvent, SubscriptionRecipe, Subs
 pub use version::{Version, VersionRecipe, check_name as check_version_name};
 pub use workload::{ClientCommand, Operation, ServedBy, WATCH, WATCH_ALL, WorkloadRecipe};
 
+use crate::error::{Error, failure};
 use crate::maelstrom::{Topology, Workload};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A system under test.
-#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct System {
     /// Name of the system.
@@ -144,40 +145,6 @@ pub enum Operations {
     Maelstrom(Workload),
 }
 
-/// Error of a workload that no client can execute.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum OperationsError {
-    /// A client speaks only one protocol.
-    #[error(
-        "`{first}` uses {first_protocol} and `{second}` uses {second_protocol}; all functions of a workload need the \
-         same protocol"
-    )]
-    Mixed {
-        /// A function.
-        first: String,
-        /// Its protocol.
-        first_protocol: &'static str,
-        /// Another function.
-        second: String,
-        /// Its protocol.
-        second_protocol: &'static str,
-    },
-    /// Statements need a server.
-    #[error(
-        "`{0}` uses `sql`, so the descriptor needs [node.database] with a `url`, such as \
-         \"postgres://postgres@{{ip}}:5432/postgres\" or \"mysql://root@{{ip}}:3306/test\""
-    )]
-    NoDatabase(String),
-    /// The server would execute a part of the operation.
-    #[error("`{function}`: {reason}")]
-    NotAtomic {
-        /// The function.
-        function: String,
-        /// Why, and how to change it.
-        reason: &'static str,
-    },
-}
-
 impl Operations {
     /// Whether the function is defined.
     pub fn has(&self, function: &str) -> bool {
@@ -200,10 +167,7 @@ impl Operations {
         }
     }
 
-    fn new(
-        table: BTreeMap<String, Operation>,
-        database: Option<&Database>,
-    ) -> Result<Operations, OperationsError> {
+    fn new(table: BTreeMap<String, Operation>, database: Option<&Database>) -> Result<Operations, Error> {
         let (mut http, mut resp, mut sql) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
         for (function, operation) in table {
             match operation {
@@ -212,31 +176,29 @@ impl Operations {
                 Operation::Sql(operation) => drop(sql.insert(function, operation)),
             }
         }
-        let used: Vec<(String, &'static str)> = [
-            (http.keys().next(), "HTTP"),
-            (resp.keys().next(), "RESP"),
-            (sql.keys().next(), "SQL"),
-        ]
-        .into_iter()
-        .filter_map(|(function, protocol): (Option<&String>, _)| Some((function?.clone(), protocol)))
-        .collect();
-        if let [first, second, ..] = used.as_slice() {
-            return Err(OperationsError::Mixed {
-                first: first.0.clone(),
-                first_protocol: first.1,
-                second: second.0.clone(),
-                second_protocol: second.1,
-            });
+        let protocols = [
+            http.keys().next().zip(Some("HTTP")),
+            resp.keys().next().zip(Some("RESP")),
+            sql.keys().next().zip(Some("SQL")),
+        ];
+        let used: Vec<_> = protocols.into_iter().flatten().collect();
+        if let [(first, protocol), (second, other_protocol), ..] = used[..] {
+            return Err(failure!(
+                "`{first}` uses {protocol} and `{second}` uses {other_protocol}; all functions of a workload need the \
+                 same protocol"
+            ));
         }
         if let Some(function) = sql.keys().next() {
-            let database = database.ok_or_else(|| OperationsError::NoDatabase(function.clone()))?;
-            let in_dialect = |(function, operation): (String, SqlOperation)| match operation
-                .in_dialect(database.dialect())
-            {
-                Ok(operation) => Ok((function, operation)),
-                Err(reason) => Err(OperationsError::NotAtomic { function, reason }),
+            let Some(database) = database else {
+                return Err(failure!(
+                    "`{function}` uses `sql`, so the descriptor needs [node.database] with a `url`, such as \
+                     \"postgres://postgres@{{ip}}:5432/postgres\" or \"mysql://root@{{ip}}:3306/test\""
+                ));
             };
-            let sql = sql.into_iter().map(in_dialect).collect::<Result<_, _>>()?;
+            for (function, operation) in &mut sql {
+                let set = operation.set_dialect(database.dialect());
+                set.map_err(|reason| failure!("`{function}`: {reason}"))?;
+            }
             return Ok(Operations::Sql(database.clone(), sql));
         }
         Ok(match resp.is_empty() {
@@ -270,20 +232,9 @@ impl System {
         System {
             name: name.to_owned(),
             description: "nodes that speak Maelstrom's protocol".to_owned(),
-            failover: None,
-            text: String::new(),
-            nodes: NodeNames::default(),
             node: NodeRecipe::maelstrom(command),
-            versions: Vec::new(),
-            install: None,
-            needs: Vec::new(),
-            version_args: Vec::new(),
-            settings: BTreeMap::new(),
-            files: &[],
-            workloads: BTreeMap::new(),
-            dir: String::new(),
             maelstrom: Some(workload),
-            topology: Topology::default(),
+            ..System::default()
         }
     }
 
@@ -316,7 +267,7 @@ impl System {
     ///
     /// # Errors
     /// If the functions use different protocols, or SQL without `[node.database]`.
-    pub fn operations(&self, workload: &str) -> Result<Option<Operations>, OperationsError> {
+    pub fn operations(&self, workload: &str) -> Result<Option<Operations>, Error> {
         let Some(recipe) = self.workloads.get(workload) else {
             return Ok(None);
         };
@@ -375,26 +326,20 @@ impl System {
     /// # Errors
     /// As [`System::parse`], and if the descriptor does not have one of the settings.
     pub fn parse_with(text: &str, origin: &str, settings: &Settings) -> Result<System, DescriptorError> {
-        let filled = settings.fill(text).map_err(|(offset, reason)| {
-            let (line, column) = position(text, offset);
-            DescriptorError {
-                origin: origin.to_owned(),
-                line,
-                column,
-                field: String::new(),
-                reason,
-            }
-        })?;
+        let error_at = |(line, column), field, reason| DescriptorError {
+            origin: origin.to_owned(),
+            line,
+            column,
+            field,
+            reason,
+        };
+        let filled = settings.fill(text);
+        let filled =
+            filled.map_err(|(offset, reason)| error_at(position(text, offset), String::new(), reason))?;
         let locate = |field: String, error: &toml::de::Error| {
-            let (line, column) = position(&filled, error.span().map_or(0, |span| span.start));
+            let offset = error.span().map_or(0, |span| span.start);
             let reason = error.message().trim_end().replace('\n', "; ");
-            DescriptorError {
-                origin: origin.to_owned(),
-                line,
-                column,
-                field,
-                reason,
-            }
+            error_at(position(&filled, offset), field, reason)
         };
         let mut document =
             toml::de::DeTable::parse(&filled).map_err(|error| locate(String::new(), &error))?;

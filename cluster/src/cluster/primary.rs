@@ -7,7 +7,6 @@ use super::node::Node;
 use super::readiness::{innermost, send_command};
 use super::{NodeState, Shared};
 use crate::process::describe_status;
-use crate::resp;
 use crate::sql;
 use crate::system::{HttpRequest, PrimaryProbe};
 use history::text::visible;
@@ -93,8 +92,7 @@ impl Shared {
                 expected.check(status, &body).map_err(NotPrimary::Denied)
             }
             PrimaryProbe::Resp(address, words, expected) => {
-                let bytes = resp::command(words.iter().map(String::as_str));
-                let reply = send_command(*address, bytes).await;
+                let reply = send_command(*address, words).await;
                 let reply = reply.map_err(|error| NotPrimary::Silent(short(error)))?;
                 expected.check(&reply).map_err(NotPrimary::Denied)
             }

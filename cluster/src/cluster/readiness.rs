@@ -151,10 +151,12 @@ async fn probe_once(
                 }),
             }
         }
-        command @ ReadyProbe::Command { address, reply, .. } => {
-            let actual = send_command(*address, command.command_bytes())
-                .await
-                .map_err(resp_error)?;
+        ReadyProbe::Command {
+            address,
+            words,
+            reply,
+        } => {
+            let actual = send_command(*address, words).await.map_err(resp_error)?;
             match reply.contains(&actual) {
                 true => Ok(()),
                 false => Err(ReadinessError::UnexpectedAnswer(format!(
@@ -232,9 +234,10 @@ fn resp_error(error: resp::ReplyError) -> ReadinessError {
 /// Sends a RESP command over a new connection and reads the reply.
 pub(super) async fn send_command(
     address: SocketAddrV4,
-    command: Vec<u8>,
+    words: &[String],
 ) -> Result<resp::Reply, resp::ReplyError> {
     let mut stream = TcpStream::connect(address).await?;
+    let command = resp::command(words.iter().map(String::as_str));
     stream.write_all(&command).await?;
     resp::read_reply(&mut BufReader::new(stream)).await
 }

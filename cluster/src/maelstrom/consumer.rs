@@ -4,7 +4,7 @@
 //! `checker::anomalies` expects in a history.
 
 use super::object;
-use super::workload::{Workload, ok, unknown};
+use super::workload::Workload;
 use crate::system::Completion;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
@@ -41,7 +41,7 @@ impl Consumer {
         };
         completion.unwrap_or_else(|| {
             let body = Value::Object(body.clone()).to_string();
-            unknown(format!(
+            Completion::unknown(format!(
                 "unexpected answer to `{function}`: {}",
                 history::text::visible(&body, 200)
             ))
@@ -52,7 +52,7 @@ impl Consumer {
     pub fn seek(&mut self, offsets: &Map<String, Value>) -> Completion {
         let offset = |(log, offset): (&String, &Value)| (log.clone(), offset.as_u64().unwrap_or(0));
         self.next = offsets.iter().map(offset).collect();
-        ok(None)
+        Completion::ok(None)
     }
 
     /// The request that commits the offsets of a poll. `None` if the poll returned no messages.
@@ -86,7 +86,7 @@ impl Consumer {
             .filter(|(_, pairs)| pairs.as_array().is_some_and(|pairs| !pairs.is_empty()))
             .map(|(log, pairs)| (log.clone(), pairs.clone()))
             .collect();
-        Some(ok(Some(json!([["poll", nonempty]]))))
+        Some(Completion::ok(Some(json!([["poll", nonempty]]))))
     }
 
     fn complete_assign(&mut self, argument: &Value, body: &Map<String, Value>) -> Option<Completion> {
@@ -101,14 +101,14 @@ impl Consumer {
             next.insert(log.to_owned(), offset);
         }
         self.next = next;
-        Some(ok(None))
+        Some(Completion::ok(None))
     }
 }
 
 fn complete_send(argument: &Value, body: &Map<String, Value>) -> Option<Completion> {
     let offset = body.get("offset")?.as_u64()?;
     let value = json!([["send", argument[0][1], [offset, argument[0][2]]]]);
-    Some(ok(Some(value)))
+    Some(Completion::ok(Some(value)))
 }
 
 #[cfg(test)]

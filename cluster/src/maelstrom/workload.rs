@@ -160,11 +160,13 @@ impl Workload {
         let request = self.request_type(function);
         if kind != format!("{request}_ok") {
             let kind = visible(kind, TEXT_CHARS_MAX);
-            return unknown(format!("a `{request}` was answered with `{kind}`"));
+            return Completion::unknown(format!("a `{request}` was answered with `{kind}`"));
         }
         let (field, is_valid, expected): (_, fn(&Value) -> bool, _) = match (self, function) {
             // An echo without its text is wrong, and not just unknown: the checker must see it.
-            (Workload::Echo, _) => return ok(Some(body.get("echo").cloned().unwrap_or_default())),
+            (Workload::Echo, _) => {
+                return Completion::ok(Some(body.get("echo").cloned().unwrap_or_default()));
+            }
             (Workload::TxnRwRegister(_), _) => ("txn", |txn| is_transaction(txn, "w"), TRANSACTION),
             (Workload::TxnListAppend, _) => ("txn", |txn| is_transaction(txn, "append"), TRANSACTION),
             (Workload::LinKv, "read") => ("value", |_| true, "value"),
@@ -172,22 +174,22 @@ impl Workload {
             (Workload::Broadcast, "read") => ("messages", Value::is_array, "list"),
             (Workload::GSet, "read") => ("value", Value::is_array, "list"),
             (Workload::GCounter | Workload::PnCounter, "read") => ("value", Value::is_i64, "integer"),
-            _ => return ok(None),
+            _ => return Completion::ok(None),
         };
         match body.get(field).filter(|value| is_valid(value)) {
-            Some(value) => ok(Some(value.clone())),
-            None => unknown(format!("the `{kind}` has no {expected} in `{field}`")),
+            Some(value) => Completion::ok(Some(value.clone())),
+            None => Completion::unknown(format!("the `{kind}` has no {expected} in `{field}`")),
         }
     }
 
     /// Interprets an answer of type `error`.
     pub(super) fn judge_error(self, function: &str, body: &Map<String, Value>) -> Completion {
         let Some(code) = body.get("code").and_then(Value::as_u64) else {
-            return unknown("an error without a code".to_owned());
+            return Completion::unknown("an error without a code".to_owned());
         };
         // A read of a missing key succeeds: its result is null.
         if (self, function, code) == (Workload::LinKv, "read", 20) {
-            return ok(Some(Value::Null));
+            return Completion::ok(Some(Value::Null));
         }
         let text = body.get("text").and_then(Value::as_str).unwrap_or_default();
         let error = format!("error {code} {}", visible(text, TEXT_CHARS_MAX));
@@ -195,13 +197,7 @@ impl Workload {
             true => CompletionKind::Fail,
             false => CompletionKind::Info,
         };
-        Completion {
-            kind,
-            value: None,
-            error: Some(error.trim_end().to_owned()),
-            redelivered: false,
-            revision: None,
-        }
+        Completion::not_ok(kind, error.trim_end().to_owned())
     }
 }
 
@@ -212,28 +208,6 @@ fn is_transaction(value: &Value, update: &str) -> bool {
         _ => false,
     };
     value.as_array().is_some_and(|steps| steps.iter().all(is_step))
-}
-
-/// The completion of a successful operation.
-pub(super) fn ok(value: Option<Value>) -> Completion {
-    Completion {
-        kind: CompletionKind::Ok,
-        value,
-        error: None,
-        redelivered: false,
-        revision: None,
-    }
-}
-
-/// The completion of an operation that may or may not have taken effect.
-pub(super) fn unknown(reason: String) -> Completion {
-    Completion {
-        kind: CompletionKind::Info,
-        value: None,
-        error: Some(reason),
-        redelivered: false,
-        revision: None,
-    }
 }
 
 impl FromStr for Workload {

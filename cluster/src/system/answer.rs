@@ -56,6 +56,31 @@ pub struct Completion {
     pub revision: Option<u64>,
 }
 
+impl Completion {
+    pub(crate) fn ok(value: Option<Value>) -> Completion {
+        Completion {
+            kind: CompletionKind::Ok,
+            value,
+            error: None,
+            redelivered: false,
+            revision: None,
+        }
+    }
+
+    pub(crate) fn not_ok(kind: CompletionKind, error: String) -> Completion {
+        Completion {
+            kind,
+            error: Some(error),
+            ..Completion::ok(None)
+        }
+    }
+
+    /// The completion of an operation that may or may not have taken effect.
+    pub(crate) fn unknown(error: String) -> Completion {
+        Completion::not_ok(CompletionKind::Info, error)
+    }
+}
+
 /// The rules of one operation, in order.
 #[derive(Debug, Clone, serde::Deserialize)]
 #[serde(try_from = "Vec<AnswerRule>")]
@@ -202,24 +227,11 @@ impl TryFrom<RawRule> for AnswerRule {
     type Error = String;
 
     fn try_from(raw: RawRule) -> Result<Self, String> {
-        let RawRule {
-            status,
-            reply,
-            rows,
-            sqlstate,
-            conditions,
-            outcome,
-            value,
-            empty,
-            error,
-            redelivered,
-            revision,
-        } = raw;
         let sets = [
-            status.map(AnswerSet::Status),
-            reply.map(AnswerSet::Reply),
-            rows.map(AnswerSet::Rows),
-            sqlstate.map(AnswerSet::SqlState),
+            raw.status.map(AnswerSet::Status),
+            raw.reply.map(AnswerSet::Reply),
+            raw.rows.map(AnswerSet::Rows),
+            raw.sqlstate.map(AnswerSet::SqlState),
         ];
         let mut sets = sets.into_iter().flatten();
         let matches = match (sets.next(), sets.next()) {
@@ -239,31 +251,31 @@ impl TryFrom<RawRule> for AnswerRule {
                 );
             }
         };
-        if (value.is_some() || empty) && outcome != CompletionKind::Ok {
+        let is_ok = raw.outcome == CompletionKind::Ok;
+        if (raw.value.is_some() || raw.empty) && !is_ok {
             return Err("`value` and `empty` need outcome \"ok\"".to_owned());
         }
-        if redelivered.is_some() && outcome != CompletionKind::Ok {
+        if raw.redelivered.is_some() && !is_ok {
             return Err("`redelivered` needs outcome \"ok\"".to_owned());
         }
-        if revision.is_some() && outcome != CompletionKind::Ok {
+        if raw.revision.is_some() && !is_ok {
             return Err("`revision` needs outcome \"ok\"".to_owned());
         }
-        if value.is_some() && empty {
+        if raw.value.is_some() && raw.empty {
             return Err("`value` and `empty` exclude each other".to_owned());
         }
-        if error.is_some() && outcome == CompletionKind::Ok {
+        if raw.error.is_some() && is_ok {
             return Err("`error` needs outcome \"fail\" or \"info\"".to_owned());
         }
-        let conditions = Conditions::try_from(conditions)?;
         Ok(AnswerRule {
             matches,
-            conditions,
-            outcome,
-            value,
-            empty,
-            error,
-            redelivered,
-            revision,
+            conditions: Conditions::try_from(raw.conditions)?,
+            outcome: raw.outcome,
+            value: raw.value,
+            empty: raw.empty,
+            error: raw.error,
+            redelivered: raw.redelivered,
+            revision: raw.revision,
         })
     }
 }
@@ -349,7 +361,7 @@ impl AnswerRules {
                 Some(index) => self.0[index].complete(parsed.json(), &summary, argument),
                 None => {
                     let excerpt = visible(String::from_utf8_lossy(&body[..body.len().min(200)]).trim(), 120);
-                    unknown(format!(
+                    Completion::unknown(format!(
                         "{summary} matches no answer in the descriptor: {excerpt}"
                     ))
                 }
@@ -365,7 +377,7 @@ impl AnswerRules {
             let document = reply.read_json(reader);
             match self.first_match(matches, &document) {
                 Some(index) => self.0[index].complete(Some(&document), &summary, argument),
-                None => unknown(format!("{summary} matches no answer in the descriptor")),
+                None => Completion::unknown(format!("{summary} matches no answer in the descriptor")),
             }
         })
     }
@@ -375,46 +387,31 @@ impl AnswerRule {
     /// The completion of an operation whose answer matches this rule. `summary` describes the
     /// answer.
     fn complete(&self, document: Option<&Value>, summary: &str, argument: &Value) -> Completion {
+        let find = |pointer: &Option<Pointer>| document?.pointer(&pointer.as_ref()?.0);
         if self.outcome != CompletionKind::Ok {
-            let message = self
-                .error
-                .as_ref()
-                .and_then(|pointer| document?.pointer(&pointer.0));
-            let error = match message {
+            let error = match find(&self.error) {
                 Some(Value::String(text)) => visible(text, ERROR_CHARS_MAX),
                 Some(other) => visible(&other.to_string(), ERROR_CHARS_MAX),
                 None => summary.to_owned(),
             };
-            return Completion {
-                kind: self.outcome,
-                value: None,
-                error: Some(error),
-                redelivered: false,
-                revision: None,
-            };
+            return Completion::not_ok(self.outcome, error);
         }
-        let redelivered = self
-            .redelivered
-            .as_ref()
-            .and_then(|pointer| document?.pointer(&pointer.0));
         let value = match &self.value {
             None => self.empty.then_some(Value::Null),
             Some(location) => match location.read(document, argument) {
                 Ok(value) => Some(value),
-                Err(reason) => return unknown(format!("{summary}, but {reason}")),
+                Err(reason) => return Completion::unknown(format!("{summary}, but {reason}")),
             },
         };
         let revision = match self.revision.as_ref().map(|at| at.read_revision(document)) {
             None => None,
             Some(Ok(revision)) => Some(revision),
-            Some(Err(reason)) => return unknown(format!("{summary}, but {reason}")),
+            Some(Err(reason)) => return Completion::unknown(format!("{summary}, but {reason}")),
         };
         Completion {
-            kind: CompletionKind::Ok,
-            value,
-            error: None,
-            redelivered: redelivered == Some(&Value::Bool(true)),
+            redelivered: find(&self.redelivered) == Some(&Value::Bool(true)),
             revision,
+            ..Completion::ok(value)
         }
     }
 }
@@ -432,19 +429,9 @@ fn unambiguous(summary: &str, judge: impl Fn(&json::Reader) -> Completion) -> Co
         && (&other.value, other.revision) == (&completion.value, completion.revision);
     match is_same {
         true => completion,
-        false => unknown(format!(
+        false => Completion::unknown(format!(
             "{summary}, but the answer has the key \"{}\" twice, with different values",
             visible(&name, 60)
         )),
-    }
-}
-
-fn unknown(error: String) -> Completion {
-    Completion {
-        kind: CompletionKind::Info,
-        value: None,
-        error: Some(error),
-        redelivered: false,
-        revision: None,
     }
 }

@@ -32,7 +32,7 @@ use std::sync::Arc;
 use variables::joins_of;
 
 /// How to start a node and recognize that it is ready.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct NodeRecipe {
     /// The container image that the descriptor names, as `docker pull` takes it, or a path.
     pub image_name: Option<String>,
@@ -89,30 +89,10 @@ impl NodeRecipe {
     /// The recipe for nodes that speak Maelstrom's protocol. `command` is used without variables.
     pub(super) fn maelstrom(command: &[String]) -> NodeRecipe {
         NodeRecipe {
-            image_name: None,
-            image: None,
-            entrypoint: None,
             command: image::literal(command),
-            version_args: Vec::new(),
-            setup: Vec::new(),
-            env: BTreeMap::new(),
-            peers: None,
-            aliases: BTreeMap::new(),
-            ports: Vec::new(),
             directory_sync: default_directory_sync(),
-            companions: Vec::new(),
-            files: Vec::new(),
-            volumes: Vec::new(),
-            working_dir: None,
-            user: None,
-            stop_signal: None,
-            first: None,
-            others: OtherNodes::default(),
-            database: None,
             ready: Readiness::maelstrom(),
-            primary: None,
-            member: None,
-            versions: Vec::new(),
+            ..NodeRecipe::default()
         }
     }
 
@@ -311,7 +291,7 @@ impl NodeRecipe {
     pub fn ready_probe(&self, variables: &NodeVariables<'_>, ip: Ipv4Addr) -> ReadyProbe {
         let variables = NodeVariables { ip, ..*variables };
         let fill = |template: &CommandTemplate| self.fill(template, &variables);
-        let fill_in_node = |words: &[CommandTemplate]| self.fill_command(words, &self.env, &variables).argv;
+        let fill_in_node = |words: &[CommandTemplate]| self.program(words, &variables);
         self.ready
             .probe(variables.node, variables.index, ip, fill, fill_in_node)
     }

@@ -7,7 +7,7 @@ use super::condition::{Body, Conditions, Pointer};
 use super::database::Database;
 use super::http_operation::{HeaderName, HttpRequest, Method, check_header, check_url};
 use super::node::{AddressTemplate, CommandTemplate, fill_address};
-use super::readiness::{check_port, check_question, milliseconds};
+use super::readiness::{check_not_empty, check_port, check_question, milliseconds};
 use super::reply::ReplySet;
 use super::status::StatusSet;
 use super::validated::validated;
@@ -183,9 +183,10 @@ impl TryFrom<RawPrimary> for PrimaryRecipe {
             }
             (None, Some(port), Some(words), Some(reply), None) if !has_http_fields => {
                 check_port("port", port)?;
+                check_not_empty(&words, "its words, such as [\"ROLE\"]")?;
                 ProbeTemplate::Resp {
                     port,
-                    words: check_not_empty(words, "its words, such as [\"ROLE\"]")?,
+                    words,
                     expected: RespCondition { reply, conditions },
                 }
             }
@@ -196,7 +197,8 @@ impl TryFrom<RawPrimary> for PrimaryRecipe {
                 }
             }
             (None, None, Some(words), None, None) if !has_http_fields && conditions.is_empty() => {
-                ProbeTemplate::Program(check_not_empty(words, "the program, then its arguments")?)
+                check_not_empty(&words, "the program, then its arguments")?;
+                ProbeTemplate::Program(words)
             }
             _ => return Err(FORMS.to_owned()),
         };
@@ -217,13 +219,6 @@ fn line_pattern(pattern: &str) -> Result<Regex, String> {
         return Err("log is empty; an example is \"became leader\"".to_owned());
     }
     compile_pattern(pattern).map_err(|error| format!("log: {error}"))
-}
-
-fn check_not_empty(words: Vec<CommandTemplate>, expected: &str) -> Result<Vec<CommandTemplate>, String> {
-    match words.is_empty() {
-        true => Err(format!("command is empty; list {expected}")),
-        false => Ok(words),
-    }
 }
 
 fn check_headers(headers: &BTreeMap<HeaderName, AddressTemplate>) -> Result<(), String> {

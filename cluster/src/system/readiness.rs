@@ -9,7 +9,6 @@ use super::node::{AddressTemplate, CommandTemplate, fill_address};
 use super::reply::ReplySet;
 use super::status::StatusSet;
 use super::validated::validated;
-use crate::resp;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -105,22 +104,6 @@ pub enum ReadyProbe {
     Connect(SocketAddrV4),
 }
 
-impl ReadyProbe {
-    /// The encoded command of a RESP probe. Empty for other probes.
-    pub fn command_bytes(&self) -> Vec<u8> {
-        match self {
-            ReadyProbe::Command { words, .. } => resp::command(words.iter().map(String::as_str)),
-            ReadyProbe::Get { .. }
-            | ReadyProbe::Text { .. }
-            | ReadyProbe::Sql { .. }
-            | ReadyProbe::Program(_)
-            | ReadyProbe::Exec(_)
-            | ReadyProbe::Connect(_)
-            | ReadyProbe::Init => Vec::new(),
-        }
-    }
-}
-
 /// How to recognize that a node is ready: by the answer to an HTTP GET, a RESP command, a text over
 /// TCP or an SQL statement, by a program, or by a port that accepts connections.
 #[derive(Deserialize, JsonSchema)]
@@ -205,21 +188,18 @@ impl TryFrom<RawReadiness> for Readiness {
 impl ProbeTemplate {
     fn new(raw: &RawReadiness) -> Result<ProbeTemplate, String> {
         let is_text = raw.send.is_some() || raw.contains.is_some();
+        let is_request = raw.url.is_some() || raw.port.is_some() || raw.command.is_some();
+        let is_other = is_text || is_request || raw.reply.is_some() || raw.status.is_some();
+        if is_other && (raw.sql.is_some() || raw.exec.is_some()) {
+            return Err(FORMS.to_owned());
+        }
         if let Some(question) = &raw.sql {
-            let is_other = raw.url.is_some() || raw.port.is_some() || raw.command.is_some();
-            if is_other || is_text || raw.reply.is_some() || raw.status.is_some() {
-                return Err(FORMS.to_owned());
-            }
             return Ok(ProbeTemplate::Sql {
                 database: None,
                 question: check_question(question)?,
             });
         }
         if let Some(program) = &raw.exec {
-            let is_other = raw.url.is_some() || raw.port.is_some() || raw.command.is_some();
-            if is_other || is_text || raw.reply.is_some() || raw.status.is_some() {
-                return Err(FORMS.to_owned());
-            }
             if program.is_empty() {
                 return Err("exec is empty; list the program, then its arguments".to_owned());
             }
@@ -234,9 +214,7 @@ impl ProbeTemplate {
                 })
             }
             (None, Some(command), Some(port), Some(reply)) if raw.status.is_none() && !is_text => {
-                if command.is_empty() {
-                    return Err("command is empty; list its words, such as [\"PING\"]".to_owned());
-                }
+                check_not_empty(command, "its words, such as [\"PING\"]")?;
                 check_port("port", port)?;
                 Ok(ProbeTemplate::Command {
                     port,
@@ -245,9 +223,7 @@ impl ProbeTemplate {
                 })
             }
             (None, Some(command), None, None) if raw.status.is_none() && !is_text => {
-                if command.is_empty() {
-                    return Err("command is empty; list the program, then its arguments".to_owned());
-                }
+                check_not_empty(command, "the program, then its arguments")?;
                 Ok(ProbeTemplate::Program(command.clone()))
             }
             (None, None, Some(port), None) if is_text && raw.status.is_none() => {
@@ -295,11 +271,26 @@ pub(super) fn check_port(name: &str, port: u16) -> Result<(), String> {
     }
 }
 
+/// Checks the `command` of a probe, which has to list what is `expected`.
+pub(super) fn check_not_empty(command: &[CommandTemplate], expected: &str) -> Result<(), String> {
+    match command.is_empty() {
+        true => Err(format!("command is empty; list {expected}")),
+        false => Ok(()),
+    }
+}
+
 /// Checks the `sql` of a probe.
 pub(super) fn check_question(question: &str) -> Result<String, String> {
     match question.trim().is_empty() || question.contains('\0') {
         true => Err("sql is not a statement; an example is \"SELECT 1\"".to_owned()),
         false => Ok(question.to_owned()),
+    }
+}
+
+impl Default for Readiness {
+    /// The configuration for nodes in an image that is not known yet; see [`Readiness::complete`].
+    fn default() -> Readiness {
+        Readiness::of(ProbeTemplate::OfImage, PROGRAM_MS)
     }
 }
 
@@ -319,11 +310,6 @@ impl Readiness {
     /// The configuration for nodes that speak Maelstrom's protocol.
     pub(super) fn maelstrom() -> Readiness {
         Readiness::of(ProbeTemplate::Init, REQUEST_MS)
-    }
-
-    /// The configuration for nodes in an image that is not known yet; see [`Readiness::complete`].
-    pub(super) fn of_image() -> Readiness {
-        Readiness::of(ProbeTemplate::OfImage, PROGRAM_MS)
     }
 
     fn of(template: ProbeTemplate, (interval_ms, try_timeout_ms): (u64, u64)) -> Readiness {

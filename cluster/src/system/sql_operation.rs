@@ -71,21 +71,22 @@ impl SqlOperation {
         })
     }
 
-    /// The same operation for servers of this dialect.
+    /// Prepares the operation for servers of this dialect.
     ///
     /// # Errors
     /// If such a server would not execute it as a whole or not at all.
-    pub(super) fn in_dialect(self, dialect: Dialect) -> Result<SqlOperation, &'static str> {
+    pub(super) fn set_dialect(&mut self, dialect: Dialect) -> Result<(), &'static str> {
         let is_call = match &self.statements {
             Statements::One(template) => first_word(&template.0.marked()) == "CALL",
             Statements::Several(_) | Statements::Steps(_) => false,
         };
-        match dialect == Dialect::MySql && is_call && !self.is_transaction() {
-            true => Err(
+        if dialect == Dialect::MySql && is_call && !self.is_transaction() {
+            return Err(
                 "MySQL commits each statement of a procedure by itself; set `isolation` to make it one transaction",
-            ),
-            false => Ok(SqlOperation { dialect, ..self }),
+            );
         }
+        self.dialect = dialect;
+        Ok(())
     }
 
     fn is_transaction(&self) -> bool {

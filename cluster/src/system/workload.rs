@@ -294,60 +294,48 @@ impl TryFrom<RawOperation> for Operation {
     type Error = String;
 
     fn try_from(raw: RawOperation) -> Result<Self, String> {
-        let RawOperation {
-            method,
-            url,
-            headers,
-            body,
-            steps,
-            port,
-            command,
-            sql,
-            isolation,
-            answers,
-        } = raw;
-        if let Some(sql) = sql {
-            let is_other = method.is_some() || url.is_some() || !headers.is_empty() || body.is_some();
-            if is_other || port.is_some() || command.is_some() {
+        let has_http =
+            raw.method.is_some() || raw.url.is_some() || !raw.headers.is_empty() || raw.body.is_some();
+        if let Some(sql) = raw.sql {
+            if has_http || raw.port.is_some() || raw.command.is_some() {
                 return Err(
                     "`sql` excludes `method`, `url`, `headers` and `body` (HTTP), and `port` and `command` (RESP)"
                         .to_owned(),
                 );
             }
-            let answers = answers.unwrap_or_else(AnswerRules::any_rows);
+            let answers = raw.answers.unwrap_or_else(AnswerRules::any_rows);
             answers.check(Protocol::Sql)?;
-            let operation = SqlOperation::new(sql, isolation, steps, answers)?;
+            let operation = SqlOperation::new(sql, raw.isolation, raw.steps, answers)?;
             return Ok(Operation::Sql(operation));
         }
-        if isolation.is_some() {
+        if raw.isolation.is_some() {
             return Err("`isolation` is for SQL and needs `sql`".to_owned());
         }
-        let answers = answers.ok_or("missing field `answers`")?;
-        if let Some(command) = command {
-            if method.is_some() || url.is_some() || !headers.is_empty() || body.is_some() || steps.is_some() {
+        let answers = raw.answers.ok_or("missing field `answers`")?;
+        if let Some(command) = raw.command {
+            if has_http || raw.steps.is_some() {
                 return Err(
                     "`command` (RESP) excludes `method`, `url`, `headers`, `body` and `steps` (HTTP)"
                         .to_owned(),
                 );
             }
-            let port = port.ok_or("missing field `port`, to which the command is sent")?;
+            let missing = "missing field `port`, to which the command is sent";
+            let port = raw.port.ok_or(missing)?;
             answers.check(Protocol::Resp)?;
             return RespOperation::new(port, command, answers).map(Operation::Resp);
         }
-        if port.is_some() {
+        if raw.port.is_some() {
             return Err("`port` is for RESP and needs `command`; for HTTP, put it into `url`".to_owned());
         }
-        let method = method.ok_or("missing field `method` (HTTP), `command` (RESP) or `sql`")?;
-        let url = url.ok_or("missing field `url`")?;
-        answers.check(Protocol::Http)?;
+        let missing = "missing field `method` (HTTP), `command` (RESP) or `sql`";
         let call = HttpCall {
-            method,
-            url,
-            headers,
-            body,
-            steps,
+            method: raw.method.ok_or(missing)?,
+            url: raw.url.ok_or("missing field `url`")?,
+            headers: raw.headers,
+            body: raw.body,
+            steps: raw.steps,
         };
-        let operation = HttpOperation::new(call, answers)?;
-        Ok(Operation::Http(operation))
+        answers.check(Protocol::Http)?;
+        Ok(Operation::Http(HttpOperation::new(call, answers)?))
     }
 }

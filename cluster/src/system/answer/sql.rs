@@ -1,6 +1,6 @@
 //! Interpretation of SQL results and errors. Errors that no rule matches have an outcome by default.
 
-use super::{AnswerRule, AnswerRules, AnswerSet, Completion, CompletionKind, unknown};
+use super::{AnswerRule, AnswerRules, AnswerSet, Completion, CompletionKind};
 use crate::sql::ServerError;
 use crate::system::row_count::RowCount;
 use crate::system::{mysql_error, sqlstate};
@@ -40,7 +40,7 @@ impl AnswerRules {
         };
         match index {
             Some(index) => self.0[index].complete(Some(document), &summary, argument),
-            None => unknown(format!("no answer in the descriptor matches {summary}")),
+            None => Completion::unknown(format!("no answer in the descriptor matches {summary}")),
         }
     }
 
@@ -49,10 +49,7 @@ impl AnswerRules {
         let (index, document) = self.rule_for_error(error);
         match index {
             Some(index) => self.0[index].complete(Some(&document), &error.to_string(), argument),
-            None => Completion {
-                kind: default_outcome(error),
-                ..unknown(error.to_string())
-            },
+            None => Completion::not_ok(default_outcome(error), error.to_string()),
         }
     }
 

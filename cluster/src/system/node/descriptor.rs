@@ -94,107 +94,42 @@ validated!(NodeRecipe from RawNode, "a table");
 impl TryFrom<RawNode> for NodeRecipe {
     type Error = String;
 
-    fn try_from(raw: RawNode) -> Result<Self, String> {
-        let RawNode {
-            image,
-            entrypoint,
-            command,
-            setup,
-            env,
-            volumes,
-            working_dir,
-            user,
-            stop_signal,
-            first,
-            others,
-            peers,
-            aliases,
-            ports,
-            directory_sync,
-            database,
-            ready,
-            mut primary,
-            member,
-            also,
-            file,
-            version,
-        } = raw;
-        if image.is_none() {
-            if command.is_empty() {
-                return Err("command is empty; list the program, then its arguments".to_owned());
-            }
-            if entrypoint.is_some() {
-                return Err(
-                    "`entrypoint` requires `image`; without one, write the whole command in `command`"
-                        .to_owned(),
-                );
-            }
-            if ready.is_none() {
-                return Err("missing field `ready`".to_owned());
-            }
-            if !volumes.is_empty() || working_dir.is_some() {
-                return Err("`volumes` and `working_dir` require `image`".to_owned());
-            }
-            if !aliases.is_empty() {
-                return Err(
-                    "`aliases` requires `image`; without one, nodes know each other by address".to_owned(),
-                );
-            }
+    fn try_from(mut raw: RawNode) -> Result<Self, String> {
+        raw.check_keys()?;
+        let mut ready = raw.ready.unwrap_or_default();
+        ready.set_database(raw.database.as_ref())?;
+        if let Some(primary) = &mut raw.primary {
+            primary.set_database(raw.database.as_ref())?;
         }
-        let working_folder = working_dir.iter().filter(|folder| *folder != "/");
-        for folder in volumes.iter().chain(working_folder) {
-            image::check_folder(folder)?;
-        }
-        aliases.keys().try_for_each(|name| image::check_host_name(name))?;
-        let mut ready = ready.unwrap_or_else(Readiness::of_image);
-        if let Some(name) = env
-            .keys()
-            .chain(others.env.keys())
-            .find(|name| name.is_empty() || name.contains(['=', '\0']))
-        {
-            return Err(format!(
-                "env has an invalid name {name:?}; a name must not be empty or contain ="
-            ));
-        }
-        if user
-            .as_ref()
-            .is_some_and(|user| user.is_empty() || user.contains('\0'))
-        {
-            return Err("user is not the name of a user; an example is postgres".to_owned());
-        }
-        ready.set_database(database.as_ref())?;
-        if let Some(primary) = &mut primary {
-            primary.set_database(database.as_ref())?;
-        }
-        check_ports(&ports)?;
-        companion::check(&also)?;
-        file::check(&file, image.is_some())?;
-        version::check(&version, image.is_some())?;
+        check_ports(&raw.ports)?;
+        companion::check(&raw.also)?;
+        file::check(&raw.file, raw.image.is_some())?;
+        version::check(&raw.version, raw.image.is_some())?;
         let recipe = NodeRecipe {
-            image_name: image,
+            image_name: raw.image,
             image: None,
-            entrypoint,
-            command,
+            entrypoint: raw.entrypoint,
+            command: raw.command,
             version_args: Vec::new(),
-            setup,
-            env,
-            peers,
-            aliases,
-            companions: also,
-            files: file,
-            volumes,
-            working_dir,
-            user,
-            stop_signal,
-            first,
-            others,
-            database,
-            ports,
-            directory_sync,
+            setup: raw.setup,
+            env: raw.env,
+            peers: raw.peers,
+            aliases: raw.aliases,
+            companions: raw.also,
+            files: raw.file,
+            volumes: raw.volumes,
+            working_dir: raw.working_dir,
+            user: raw.user,
+            stop_signal: raw.stop_signal,
+            first: raw.first,
+            others: raw.others,
+            database: raw.database,
+            ports: raw.ports,
+            directory_sync: raw.directory_sync,
             ready,
-            primary,
-            member,
-            versions: version,
+            primary: raw.primary,
+            member: raw.member,
+            versions: raw.version,
         };
         let uses_peers = recipe
             .commands()
@@ -204,6 +139,50 @@ impl TryFrom<RawNode> for NodeRecipe {
             return Err("{peers} is used but not defined; add [node.peers]".to_owned());
         }
         Ok(recipe)
+    }
+}
+
+impl RawNode {
+    /// Checks the keys that describe the program and its surroundings.
+    fn check_keys(&self) -> Result<(), String> {
+        if self.image.is_none() {
+            self.check_without_image()?;
+        }
+        let working_folder = self.working_dir.iter().filter(|folder| *folder != "/");
+        for folder in self.volumes.iter().chain(working_folder) {
+            image::check_folder(folder)?;
+        }
+        for name in self.aliases.keys() {
+            image::check_host_name(name)?;
+        }
+        let mut names = self.env.keys().chain(self.others.env.keys());
+        if let Some(name) = names.find(|name| name.is_empty() || name.contains(['=', '\0'])) {
+            return Err(format!(
+                "env has an invalid name {name:?}; a name must not be empty or contain ="
+            ));
+        }
+        match &self.user {
+            Some(user) if user.is_empty() || user.contains('\0') => {
+                Err("user is not the name of a user; an example is postgres".to_owned())
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn check_without_image(&self) -> Result<(), &'static str> {
+        if self.command.is_empty() {
+            Err("command is empty; list the program, then its arguments")
+        } else if self.entrypoint.is_some() {
+            Err("`entrypoint` requires `image`; without one, write the whole command in `command`")
+        } else if self.ready.is_none() {
+            Err("missing field `ready`")
+        } else if !self.volumes.is_empty() || self.working_dir.is_some() {
+            Err("`volumes` and `working_dir` require `image`")
+        } else if !self.aliases.is_empty() {
+            Err("`aliases` requires `image`; without one, nodes know each other by address")
+        } else {
+            Ok(())
+        }
     }
 }
 

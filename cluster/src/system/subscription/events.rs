@@ -71,40 +71,31 @@ impl TryFrom<RawRule> for EventRule {
     type Error = String;
 
     fn try_from(raw: RawRule) -> Result<Self, String> {
-        let RawRule {
-            each,
-            conditions,
-            event,
-            key,
-            value,
-            previous,
-            revision,
-            error,
-        } = raw;
-        if event == EventMeaning::Write && value.is_none() {
+        let event = raw.event;
+        if event == EventMeaning::Write && raw.value.is_none() {
             return Err("the event of a write needs the location of its `value`".to_owned());
         }
         let needs_revision = matches!(
             event,
             EventMeaning::Write | EventMeaning::Delete | EventMeaning::Progress
         );
-        if needs_revision && revision.is_none() {
+        if needs_revision && raw.revision.is_none() {
             return Err(
                 "the event needs the location of its `revision`, offset or sequence number".to_owned(),
             );
         }
-        if error.is_some() && event != EventMeaning::End {
+        if raw.error.is_some() && event != EventMeaning::End {
             return Err("`error` needs event \"end\"".to_owned());
         }
         Ok(EventRule {
-            each,
-            conditions: Conditions::try_from(conditions)?,
+            each: raw.each,
+            conditions: Conditions::try_from(raw.conditions)?,
             event,
-            key,
-            value,
-            previous,
-            revision,
-            error,
+            key: raw.key,
+            value: raw.value,
+            previous: raw.previous,
+            revision: raw.revision,
+            error: raw.error,
         })
     }
 }
