@@ -26,6 +26,7 @@ pub(crate) use library::Library;
 use crate::error::{Error, failure};
 use crate::sandbox::Missing;
 use crate::system::{CommandLine, SharedFolder};
+use crate::threads::{lock, run_blocking};
 use compatibility::Programs;
 use control::Control;
 use history::fault::ClockEffect;
@@ -156,7 +157,7 @@ impl Clock {
     /// # Errors
     /// When the control file cannot be replaced.
     pub fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
-        let mut strobe = self.strobe.lock().expect("nobody panics while holding this lock");
+        let mut strobe = lock(&self.strobe);
         let jumps = strobe.take().map_or(0, Strobe::stop);
         self.control.change(false, |before, now_ns| match effect {
             ClockEffect::Offset { ms } | ClockEffect::Strobe { ms, .. } => offset(ms),
@@ -189,8 +190,7 @@ impl Clock {
     /// When the program cannot be started or prints no time.
     pub async fn measure(&self) -> Result<ClockReading, Error> {
         let (control, library) = (Arc::clone(&self.control), Arc::clone(&self.library));
-        let measurement = tokio::task::spawn_blocking(move || measure(&control, &library));
-        measurement.await.expect("the task neither panics nor is aborted")
+        run_blocking(move || measure(&control, &library)).await
     }
 
     /// [`Clock::measure`] for callers that may block.

@@ -49,6 +49,7 @@ use crate::network::{Backend, Network};
 use crate::reaper::{self, Reaper};
 use crate::sandbox::Missing;
 use crate::system::{MemberChange, ReadyProbe, System};
+use crate::threads::lock;
 use node::Node;
 use primary::NotPrimary;
 use regex::bytes::Regex as LinePattern;
@@ -453,11 +454,7 @@ impl Cluster {
     /// # Panics
     /// If called twice: there is only one receiver.
     pub fn exits(&self) -> UnboundedReceiver<UnexpectedExit> {
-        let mut exits = self
-            .exits
-            .lock()
-            .expect("no thread panics while holding this lock");
-        exits.take().expect("exits() is called once")
+        lock(&self.exits).take().expect("exits() is called once")
     }
 
     /// Watches a node's stdout and stderr for the next line that matches, also across restarts.

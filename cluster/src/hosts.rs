@@ -20,13 +20,14 @@ mod process;
 pub(crate) mod protocol;
 mod transport;
 
-pub(crate) use connection::{Connection, without_blocking};
+pub(crate) use connection::Connection;
 pub use file::{HostList, HostSpec};
 pub(crate) use process::HostProcess;
 pub use protocol::{Ability, AbilityKind, FoundBy, Healed, Service};
 pub use transport::OwnProgram;
 
 use crate::system::NodeRecipe;
+use crate::threads;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use futures_util::future::select_all;
@@ -189,15 +190,14 @@ impl Hosts {
     }
 
     fn heal_by(&self, call: &Call) -> Vec<(String, Result<Healed, String>)> {
-        let healed = in_parallel(&self.members, |member| {
+        threads::in_parallel(&self.members, |member| {
             let healed = match member.connection.call(call.clone()) {
                 Ok(Answer::Healed(healed)) => Ok(healed),
                 Ok(_) => Err(UNEXPECTED.to_owned()),
                 Err(reason) => Err(reason),
             };
-            Ok((member.connection.node().to_owned(), healed))
-        });
-        healed.expect("no host returns an error here")
+            (member.connection.node().to_owned(), healed)
+        })
     }
 
     /// Waits until a connection is lost, and returns which one and why.
@@ -302,17 +302,7 @@ fn in_parallel<T: Sync, R: Send>(
     items: &[T],
     work: impl Fn(&T) -> Result<R, String> + Sync,
 ) -> Result<Vec<R>, String> {
-    let results: Vec<Result<R, String>> = std::thread::scope(|scope| {
-        let threads: Vec<_> = items.iter().map(|item| scope.spawn(|| work(item))).collect();
-        threads
-            .into_iter()
-            .map(|thread| {
-                thread
-                    .join()
-                    .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-            })
-            .collect()
-    });
+    let results = threads::in_parallel(items, work);
     let errors: Vec<&str> = results
         .iter()
         .filter_map(|result| result.as_ref().err())

@@ -43,6 +43,7 @@ pub mod resp;
 pub mod sandbox;
 pub mod sql;
 pub mod system;
+mod threads;
 pub mod unasked;
 
 pub use clock::{Clock, ClockReading};

@@ -31,6 +31,7 @@ use crate::maelstrom::MESSAGE_BYTES_MAX;
 use crate::network::{HostId, Messages};
 use crate::reaper;
 use crate::system::CommandLine;
+use crate::threads::run_blocking;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::collections::BTreeSet;
@@ -352,9 +353,7 @@ impl Process {
 
     async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&Place) -> T + Send + 'static) -> T {
         let place = self.place.clone();
-        tokio::task::spawn_blocking(move || work(&place))
-            .await
-            .expect("the task neither panics nor is aborted")
+        run_blocking(move || work(&place)).await
     }
 
     /// Waits until it has ended.

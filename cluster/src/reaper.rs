@@ -15,6 +15,7 @@
 use crate::kernel;
 use crate::process::{MARK_VARIABLE, ProcessId, marked};
 use crate::sandbox::{SandboxError, refuse_threads};
+use crate::threads::lock;
 use nix::sched::CloneFlags;
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
@@ -153,8 +154,7 @@ impl Reaper {
     }
 
     fn send(&self, line: &str) {
-        let mut writer = self.writer.lock().expect("nobody panics while holding this lock");
-        if let Err(error) = writer.write_all(line.as_bytes()) {
+        if let Err(error) = lock(&self.writer).write_all(line.as_bytes()) {
             tracing::warn!(
                 "the reaper process is gone ({error}); if the harness is killed, its nodes may survive"
             );

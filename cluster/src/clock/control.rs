@@ -5,6 +5,7 @@ use super::setting::Setting;
 use super::watcher::ClockReadWatcher;
 use crate::error::{Error, failure};
 use crate::sandbox::SHARED_MEMORY;
+use crate::threads::lock;
 use std::fs;
 use std::io;
 use std::path::Path;
@@ -97,6 +98,6 @@ impl Control {
     }
 
     pub fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().expect("nobody panics while holding this lock")
+        lock(&self.state)
     }
 }

@@ -7,6 +7,7 @@ use super::node::{Membership, Node};
 use super::{NodeState, Shared};
 use crate::error::{Error, failure};
 use crate::system::{HttpRequest, MemberChange, MemberRecipe, NodeIdentity};
+use crate::threads::run_blocking;
 use history::text::visible;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -57,11 +58,11 @@ impl Shared {
             .iter()
             .map(|node| (node.name.clone(), node.lock().joins))
             .collect();
-        let reset = tokio::task::spawn_blocking(move || {
+        let reset = run_blocking(move || {
             let joined = Membership { members, joins };
             shared.nodes[index].reset_as_new_member(&shared.spec, &shared.network, joined)
         });
-        reset.await.expect("the task neither panics nor is aborted")
+        reset.await
     }
 
     fn member_recipe(&self) -> Result<&MemberRecipe, Error> {

@@ -17,6 +17,7 @@ use crate::network::{Backend, Network};
 use crate::process::{Exit, Isolation, Process, ProcessSpec, Program, ProgramSpec};
 use crate::sandbox::{self, Root};
 use crate::system::{CommandLine, NodeRecipe, NodeVariables, PrimaryProbe};
+use crate::threads::lock;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io;
@@ -264,8 +265,7 @@ impl Node {
     }
 
     pub fn surroundings(&self) -> Arc<Surroundings> {
-        let surroundings = self.surroundings.lock();
-        Arc::clone(&surroundings.expect("nobody panics while holding this lock"))
+        Arc::clone(&lock(&self.surroundings))
     }
 
     /// How a node that is down starts from now on: with this version, on its old data.
@@ -284,17 +284,12 @@ impl Node {
             let Some(files) = self.files.as_ref().filter(|_| self.version() != index) else {
                 return Ok(());
             };
-            let changes = files
-                .lock()
-                .expect("nobody panics while holding this lock")
-                .next_changes();
+            let changes = lock(files).next_changes();
             let (node, dir) = (&version.node, &self.dir);
             let root = image::root(spec, node, changes, variables, self.clock.as_ref());
             let (isolation, _) =
                 isolation::isolate(spec, node, dir, network, self.number, &[], root.as_ref())?;
-            let mut current = self.surroundings.lock();
-            let current = current.as_mut().expect("nobody panics while holding this lock");
-            **current = Arc::new(Surroundings { isolation, root });
+            *lock(&self.surroundings) = Arc::new(Surroundings { isolation, root });
             Ok(())
         })?;
         self.version.store(index, Ordering::Release);
@@ -522,10 +517,4 @@ fn write_durably(path: &Path, content: &str, data: &Path) -> io::Result<()> {
     parents
         .map(|parent| data.join(parent))
         .try_for_each(|dir| File::open(dir)?.sync_all())
-}
-
-pub fn lock(lifecycle: &Mutex<Lifecycle>) -> MutexGuard<'_, Lifecycle> {
-    lifecycle
-        .lock()
-        .expect("no thread panics while holding this lock")
 }

@@ -5,6 +5,7 @@
 
 use super::readiness::describe_failure;
 use super::{Shared, StartError};
+use crate::threads::lock;
 use history::text::visible;
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
@@ -37,10 +38,7 @@ impl Shared {
                 Ok(exit) => describe_failure(&exit),
                 Err(error) => error.to_string(),
             };
-            *last_failure
-                .0
-                .lock()
-                .expect("nobody panics while holding this lock") = Some(failure);
+            *lock(&last_failure.0) = Some(failure);
             tokio::time::sleep(PAUSE).await;
         }
         self.is_set_up.store(true, Ordering::Release);
@@ -51,11 +49,7 @@ impl Shared {
         let node = &self.nodes[0];
         let command = node.setup.iter().flat_map(|command| command.argv.iter());
         let command: Vec<_> = command.map(String::as_str).collect();
-        let failure = last_failure
-            .0
-            .lock()
-            .expect("nobody panics while holding this lock")
-            .take();
+        let failure = lock(&last_failure.0).take();
         StartError::SetUp {
             node: node.name.clone(),
             command: visible(&command.join(" "), REASON_CHARS_MAX),

@@ -1,12 +1,13 @@
 //! Starting a node: its processes, its companions, and the wait until it is ready.
 
 use super::lifecycle::{Event, Phase};
-use super::node::{Node, lock};
+use super::node::Node;
 use super::setup::LastFailure;
 use super::{Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
 use crate::network::{Backend, Network};
 use crate::process::{End, Exit, Isolation, Process, ProcessSpec};
 use crate::system::ReadyProbe;
+use crate::threads::lock;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use std::collections::BTreeMap;

@@ -5,6 +5,7 @@ use super::{EndedBy, Killed, PowerLost, Shared, Terminated};
 use crate::disk::LossPolicy;
 use crate::error::{Error, failure};
 use crate::process::{self, Process};
+use crate::threads::run_blocking;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -142,11 +143,4 @@ impl Shared {
         });
         killed.collect()
     }
-}
-
-/// Runs disk operations outside the runtime's own threads, which they would block.
-async fn run_blocking<T: Send + 'static>(operation: impl FnOnce() -> T + Send + 'static) -> T {
-    tokio::task::spawn_blocking(operation)
-        .await
-        .expect("the task neither panics nor is aborted")
 }

@@ -8,6 +8,7 @@ use super::readiness::describe_failure;
 use super::{NodeState, Shared, StartError};
 use crate::error::{Error, failure};
 use crate::system::{NodeVariables, Version};
+use crate::threads::run_blocking;
 use history::text::visible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -48,8 +49,7 @@ impl Shared {
         }
         let shared = Arc::clone(self);
         let change = move || shared.nodes[node].change_version(&shared.spec, &shared.network, index);
-        let changed = tokio::task::spawn_blocking(change).await;
-        changed.expect("the task neither panics nor is aborted")
+        run_blocking(change).await
     }
 
     fn find_version(&self, name: &str) -> Result<(usize, &Version), Error> {

@@ -3,6 +3,7 @@
 //!
 //! The file is unlinked right after its creation, so that it never outlives the harness.
 
+use crate::threads::lock;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, openat};
 use nix::sys::stat::Mode;
@@ -99,7 +100,7 @@ impl UndoStore {
         if memory.fetch_update(relaxed, relaxed, fits).is_ok() {
             return Ok(Some(OldBytes::Memory(bytes.into_boxed_slice())));
         }
-        self.overflow().keep(&bytes, self.limits.file)
+        lock(&self.overflow).keep(&bytes, self.limits.file)
     }
 
     /// Reads `len` bytes of a stored piece, starting at `from`.
@@ -110,7 +111,7 @@ impl UndoStore {
             OldBytes::Memory(bytes) => Ok(bytes[start..start + count].to_vec()),
             OldBytes::File { at, .. } => {
                 let mut bytes = vec![0; count];
-                let overflow = self.overflow();
+                let overflow = lock(&self.overflow);
                 let file = overflow.file.as_ref().expect("it has the stored bytes");
                 file.read_exact_at(&mut bytes, at + from)?;
                 Ok(bytes)
@@ -125,14 +126,8 @@ impl UndoStore {
                 self.in_memory
                     .fetch_sub(bytes.len() as u64 + ENTRY_BYTES, Ordering::Relaxed);
             }
-            OldBytes::File { len, .. } => self.overflow().release(len),
+            OldBytes::File { len, .. } => lock(&self.overflow).release(len),
         }
-    }
-
-    fn overflow(&self) -> std::sync::MutexGuard<'_, Overflow> {
-        self.overflow
-            .lock()
-            .expect("nobody panics while holding this lock")
     }
 }
 

@@ -24,6 +24,7 @@ use crate::log::{LogStream, Watches};
 use crate::process::{self, Exit, Isolation, Process, ProcessId, ProcessSpec};
 use crate::reaper::{self, Reaper, TemporaryFolder};
 use crate::system::CommandLine;
+use crate::threads::lock;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use devices::Devices;
@@ -559,8 +560,4 @@ impl Managed {
             Managed::Service(service) => service.process(),
         }
     }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().expect("nobody panics while holding this lock")
 }

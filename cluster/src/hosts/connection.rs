@@ -11,6 +11,7 @@ use super::protocol::{
     self, Answer, Call, Greeting, Message, ProcessNumber, Request, SIGN_INTERVAL, SILENCE_MAX,
 };
 use super::transport::Agent;
+use crate::threads::{lock, without_blocking};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use std::collections::HashMap;
@@ -18,7 +19,7 @@ use std::io::{BufReader, Write};
 use std::process::{Child, ChildStdin, ChildStdout};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
@@ -288,18 +289,4 @@ impl Shared {
         // Fails only if it has ended. Otherwise the reader would wait for it.
         let _ = lock(&self.child).kill();
     }
-}
-
-/// Waits without keeping other tasks from running, if this thread belongs to a runtime.
-pub fn without_blocking<T>(wait: impl FnOnce() -> T) -> T {
-    match tokio::runtime::Handle::try_current() {
-        Ok(runtime) if runtime.runtime_flavor() == tokio::runtime::RuntimeFlavor::MultiThread => {
-            tokio::task::block_in_place(wait)
-        }
-        _ => wait(),
-    }
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().expect("nobody panics while holding this lock")
 }

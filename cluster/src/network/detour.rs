@@ -20,12 +20,13 @@ use super::queue::Link;
 use super::rules::{RuleId, Rules};
 use super::{HostId, LinkRule};
 use crate::hosts::protocol::{Membership, PacketFault};
+use crate::threads::lock;
 use copies::Copies;
 use socket2::{Domain, Protocol, Socket, Type};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
 /// Mark of the packets that return from the detour, by which the rules let them pass.
@@ -191,8 +192,4 @@ impl PacketSink for WayBack {
     }
 
     fn discard(&mut self, _: Link, _: &[u8], _: &[ActionRecord]) {}
-}
-
-fn lock(mover: &Mutex<Mover>) -> MutexGuard<'_, Mover> {
-    mover.lock().expect("nobody panics while holding this lock")
 }

@@ -9,7 +9,8 @@ use super::queue::Link;
 use super::{HostId, LinkRule};
 use crate::error::Error;
 use crate::hosts::protocol::{Answer, Call, PacketCounts, PacketFault};
-use crate::hosts::{Connection, Hosts, UNEXPECTED, without_blocking};
+use crate::hosts::{Hosts, UNEXPECTED};
+use crate::threads::{in_parallel, lock, without_blocking};
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -151,30 +152,17 @@ impl HostRules {
     fn call_all(
         &self,
         hosts: &[HostId],
-        call: impl Fn(HostId) -> Call,
+        call: impl Fn(HostId) -> Call + Sync,
     ) -> Vec<(HostId, Result<PacketCounts, String>)> {
-        let ask = |connection: &Connection, call: Call| match connection.call(call)? {
-            Answer::Packets(counts) => Ok(counts),
-            _ => Err(UNEXPECTED.to_owned()),
+        let ask = |host: HostId| {
+            let connection = self.hosts.connection(&self.names[host]);
+            match connection.expect("every node has a host").call(call(host))? {
+                Answer::Packets(counts) => Ok(counts),
+                _ => Err(UNEXPECTED.to_owned()),
+            }
         };
         // Otherwise the clients would stand still meanwhile.
-        without_blocking(|| {
-            std::thread::scope(|scope| {
-                let threads = hosts.iter().map(|&host| {
-                    let connection = self
-                        .hosts
-                        .connection(&self.names[host])
-                        .expect("every node has a host");
-                    let call = call(host);
-                    (host, scope.spawn(move || ask(connection, call)))
-                });
-                let threads: Vec<_> = threads.collect();
-                let joined = threads.into_iter();
-                joined
-                    .map(|(host, thread)| (host, thread.join().expect("a call does not panic")))
-                    .collect()
-            })
-        })
+        without_blocking(|| in_parallel(hosts, |&host| (host, ask(host))))
     }
 
     fn record(&self, state: &mut State, host: HostId, counts: &PacketCounts) {
@@ -216,6 +204,6 @@ impl HostRules {
 
     fn lock(&self) -> MutexGuard<'_, State> {
         // It is held during calls.
-        without_blocking(|| self.state.lock().expect("nobody panics while holding this lock"))
+        without_blocking(|| lock(&self.state))
     }
 }

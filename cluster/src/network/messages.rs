@@ -25,13 +25,14 @@ use super::queue::Link;
 use super::worker::Worker;
 use crate::error::{Error, failure};
 use crate::maelstrom::{Message, is_client, is_reserved};
+use crate::threads::lock;
 use asking::PendingRequests;
 use history::text::visible;
 use mailbox::Mailbox;
 use std::io::PipeWriter;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex, OnceLock};
 
 /// Largest number of messages that wait for the router.
 const QUEUED_MAX: usize = 4096;
@@ -112,13 +113,13 @@ impl Messages {
     /// When the thread that writes to the process cannot be started.
     pub fn attach(&self, node: HostId, stdin: PipeWriter) -> std::io::Result<()> {
         let mailbox = Mailbox::open(stdin, &self.names[node])?;
-        *self.mailbox(node) = Some(mailbox);
+        *lock(&self.mailboxes[node]) = Some(mailbox);
         Ok(())
     }
 
     /// Notes that a node has no process any more.
     fn detach(&self, node: HostId) {
-        *self.mailbox(node) = None;
+        *lock(&self.mailboxes[node]) = None;
     }
 
     /// Takes output of a node that has no line end yet.
@@ -127,12 +128,12 @@ impl Messages {
         // shown.
         let shown = &beginning[..beginning.len().min(4 * SHOWN_CHARS)];
         let shown = visible(&String::from_utf8_lossy(shown), SHOWN_CHARS);
-        *self.partial_line(from) = (!shown.trim().is_empty()).then_some(shown);
+        *lock(&self.partial_lines[from]) = (!shown.trim().is_empty()).then_some(shown);
     }
 
     /// Takes a line that a node wrote, and sends it if it is a valid message.
     pub fn receive_line(&self, from: HostId, line: &[u8]) {
-        *self.partial_line(from) = None;
+        *lock(&self.partial_lines[from]) = None;
         if line.iter().all(u8::is_ascii_whitespace) {
             return;
         }
@@ -179,8 +180,7 @@ impl Messages {
 
     /// Puts a line into the mailbox of a node. Returns false when it has none, or it is full.
     fn deliver(&self, node: HostId, line: Vec<u8>) -> bool {
-        let is_delivered = self
-            .mailbox(node)
+        let is_delivered = lock(&self.mailboxes[node])
             .as_ref()
             .is_some_and(|mailbox| mailbox.put(line));
         if !is_delivered {
@@ -243,23 +243,11 @@ impl Messages {
 
     /// Describes output without a line end.
     fn missing_line_end(&self, node: HostId) -> Option<String> {
-        let beginning = self.partial_line(node).clone()?;
+        let beginning = lock(&self.partial_lines[node]).clone()?;
         let name = &self.names[node];
         Some(format!(
             "{name} wrote to stdout without a line end (\\n), which every message needs: {beginning}"
         ))
-    }
-
-    fn partial_line(&self, node: HostId) -> MutexGuard<'_, Option<String>> {
-        self.partial_lines[node]
-            .lock()
-            .expect("nobody panics while holding this lock")
-    }
-
-    fn mailbox(&self, node: HostId) -> MutexGuard<'_, Option<Mailbox>> {
-        self.mailboxes[node]
-            .lock()
-            .expect("nobody panics while holding this lock")
     }
 }
 

@@ -7,12 +7,13 @@
 //! the sandbox. It reaps them as soon as they end, because other code may wait until they disappear
 //! from `/proc`.
 
+use crate::threads::lock;
 use nix::sys::wait::{WaitPidFlag, waitpid};
 use nix::unistd::{Pid, getsid};
 use std::collections::BTreeSet;
 use std::io;
 use std::process::ExitStatus;
-use std::sync::{Mutex, MutexGuard};
+use std::sync::Mutex;
 use tokio::process::Child;
 use tokio::signal::unix::{SignalKind, signal};
 
@@ -24,13 +25,13 @@ pub struct Supervised(Pid);
 
 impl Drop for Supervised {
     fn drop(&mut self) {
-        supervised().remove(&self.0);
+        lock(&SUPERVISED).remove(&self.0);
     }
 }
 
 /// Starts and registers a process. The lock is held meanwhile, so nobody else can reap it first.
 pub fn start(spawn: impl FnOnce() -> io::Result<Child>) -> io::Result<(Child, Pid, Supervised)> {
-    let mut supervised = supervised();
+    let mut supervised = lock(&SUPERVISED);
     let child = spawn()?;
     let id = child.id().expect("a child that nobody waited for yet has an id");
     let pid = Pid::from_raw(i32::try_from(id).expect("a process id fits in an i32"));
@@ -40,7 +41,7 @@ pub fn start(spawn: impl FnOnce() -> io::Result<Child>) -> io::Result<(Child, Pi
 
 /// Reaps a process that has ended, if it is an orphan.
 pub fn reap_orphan(pid: Pid) {
-    let supervised = supervised();
+    let supervised = lock(&SUPERVISED);
     if !supervised.contains(&pid) {
         // Fails if it is not our child; then its parent reaps it.
         let _ = waitpid(pid, Some(WaitPidFlag::WNOHANG));
@@ -76,8 +77,4 @@ fn reap_orphans() {
             reap_orphan(child);
         }
     }
-}
-
-fn supervised() -> MutexGuard<'static, BTreeSet<Pid>> {
-    SUPERVISED.lock().expect("nobody panics while holding this lock")
 }

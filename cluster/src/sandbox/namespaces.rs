@@ -15,6 +15,7 @@ use super::private::{self, Needs};
 use super::root::{self, Root};
 use crate::kernel::{self, NamespaceEntry, UserMaps};
 use crate::process::stat::Stat;
+use crate::threads::lock;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open, openat};
 use nix::mount::{MsFlags, mount};
@@ -30,7 +31,7 @@ use std::io::{self, PipeWriter, Read};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 /// Candidates for the distance between the first pids of two nodes, the largest that fits first.
 const PID_DISTANCES: [u32; 3] = [10_000, 1_000, 100];
@@ -116,7 +117,7 @@ impl Namespaces {
 
     /// Path of the node's `/dev/shm` for this process.
     pub fn shared_memory(&self) -> PathBuf {
-        format!("/proc/self/fd/{}", self.lock().shared.as_raw_fd()).into()
+        format!("/proc/self/fd/{}", lock(&self.memory).shared.as_raw_fd()).into()
     }
 
     /// Starts a process of the node through `start`, which must use the [`NamespaceEntry`]. Also
@@ -132,7 +133,7 @@ impl Namespaces {
         let (mut pid_reader, pid_writer) = io::pipe()?;
         let entry = NamespaceEntry {
             network: Arc::clone(&self.network),
-            ipc: Arc::clone(&self.lock().ipc),
+            ipc: Arc::clone(&lock(&self.memory).ipc),
             mounts: Arc::clone(&self.mounts),
             host_name: self.image.as_ref().map(|image| Arc::clone(&image.host_name)),
             dir: CString::new(self.working_dir(dir).as_os_str().as_bytes())?,
@@ -177,12 +178,8 @@ impl Namespaces {
             }
             VolatileMemory::fresh(&own, files)
         })?;
-        *self.lock() = memory;
+        *lock(&self.memory) = memory;
         Ok(())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VolatileMemory> {
-        self.memory.lock().expect("nobody panics while holding this lock")
     }
 }
 

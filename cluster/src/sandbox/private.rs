@@ -8,6 +8,7 @@
 //! and [`crate::clock`], for the sandbox as a whole.
 
 use super::has_own_mounts;
+use crate::threads::lock;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
@@ -263,7 +264,7 @@ fn service_folders(needs: &Needs) -> Vec<PathBuf> {
 /// available, because the store or a program may be in one.
 pub fn mount_own_shared_memory() -> io::Result<()> {
     static MOUNTED: Mutex<bool> = Mutex::new(false);
-    let mut mounted = MOUNTED.lock().expect("nobody panics while holding this lock");
+    let mut mounted = lock(&MOUNTED);
     if *mounted {
         return Ok(());
     }

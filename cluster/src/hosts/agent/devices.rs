@@ -9,6 +9,7 @@ use crate::hosts::protocol::{Answer, DeviceCall};
 use crate::log::compile_pattern;
 use crate::sandbox::{self, Missing, SHARED_MEMORY};
 use crate::system::CommandLine;
+use crate::threads::lock;
 use std::collections::HashMap;
 use std::fs;
 use std::io::{self, Write};
@@ -84,7 +85,7 @@ impl Devices {
         let text = |error: &dyn std::error::Error| error.to_string();
         Ok(match call {
             DeviceCall::MountDisk(spec) => {
-                *super::lock(&self.disk) = Some(Arc::new(self.mount(spec)?));
+                *lock(&self.disk) = Some(Arc::new(self.mount(spec)?));
                 Answer::Done
             }
             DeviceCall::InstallDiskFault { effect, files } => {
@@ -100,11 +101,11 @@ impl Devices {
             } => {
                 let breakpoint = Arc::new(self.disk()?.breakpoint(then_requests, freeze));
                 let number = self.last_breakpoint.fetch_add(1, Ordering::Relaxed);
-                super::lock(&self.breakpoints).insert(number, breakpoint);
+                lock(&self.breakpoints).insert(number, breakpoint);
                 Answer::Breakpoint(number)
             }
             DeviceCall::AwaitBreakpoint(number, progress) => {
-                let breakpoint = super::lock(&self.breakpoints).get(&number).cloned();
+                let breakpoint = lock(&self.breakpoints).get(&number).cloned();
                 let breakpoint = breakpoint.ok_or("the breakpoint was removed")?;
                 let wait = tokio::time::timeout(WAIT_MAX, breakpoint.wait_for(progress));
                 // The answer tells whether the time was up.
@@ -112,7 +113,7 @@ impl Devices {
                 Answer::Progress(breakpoint.progress())
             }
             DeviceCall::RemoveBreakpoint(number) => {
-                super::lock(&self.breakpoints).remove(&number);
+                lock(&self.breakpoints).remove(&number);
                 Answer::Done
             }
             DeviceCall::CutPower => {
@@ -182,7 +183,7 @@ impl Devices {
 
     /// Removes the disk, after which the folder of the node can be deleted.
     pub fn unmount(&self) {
-        super::lock(&self.disk).take();
+        lock(&self.disk).take();
     }
 
     fn mount(&self, spec: DiskSpec) -> Result<Disk, String> {
@@ -198,7 +199,7 @@ impl Devices {
     }
 
     fn disk(&self) -> Result<Arc<Disk>, &'static str> {
-        super::lock(&self.disk)
+        lock(&self.disk)
             .clone()
             .ok_or("the node has no disk that can fail")
     }

@@ -5,10 +5,11 @@ use super::super::HostId;
 use super::super::queue::Link;
 use super::Messages;
 use crate::maelstrom::Message;
+use crate::threads::lock;
 use serde_json::{Map, Value};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::oneshot;
 
@@ -93,7 +94,7 @@ impl Asking {
         body.insert("msg_id".to_owned(), number.into());
         let (sender, answer) = oneshot::channel();
         let key = (self.name.clone(), number);
-        requests.lock().insert(key.clone(), sender);
+        lock(&requests.senders).insert(key.clone(), sender);
         // Removes the request however the waiting ends, also when this future is dropped.
         let _guard = RemoveOnDrop { requests, key };
         let request = Message {
@@ -128,16 +129,10 @@ impl PendingRequests {
         let Some(number) = message.in_reply_to() else {
             return;
         };
-        if let Some(sender) = self.lock().remove(&(message.dest, number)) {
+        if let Some(sender) = lock(&self.senders).remove(&(message.dest, number)) {
             // Fails when the client gave up a moment ago.
             let _ = sender.send(message.body);
         }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, HashMap<RequestKey, oneshot::Sender<Map<String, Value>>>> {
-        self.senders
-            .lock()
-            .expect("nobody panics while holding this lock")
     }
 }
 
@@ -148,6 +143,6 @@ struct RemoveOnDrop<'a> {
 
 impl Drop for RemoveOnDrop<'_> {
     fn drop(&mut self) {
-        self.requests.lock().remove(&self.key);
+        lock(&self.requests.senders).remove(&self.key);
     }
 }
