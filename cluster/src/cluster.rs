@@ -29,6 +29,7 @@ mod readiness;
 mod setup;
 mod start;
 mod stop;
+mod values;
 mod versions;
 
 pub use devices::NodeBreakpoint;
@@ -96,7 +97,6 @@ pub struct ClusterSpec {
 #[derive(Debug)]
 pub struct Cluster {
     shared: Arc<Shared>,
-    names: Vec<String>,
     exits: Mutex<Option<UnboundedReceiver<UnexpectedExit>>>,
 }
 
@@ -134,7 +134,6 @@ impl Cluster {
         let (exit_sender, exits) = unbounded_channel();
         let http = readiness::http_client()
             .map_err(|error| failure!("cannot create the HTTP client for readiness probes: {error}"))?;
-        let names = spec.nodes.clone();
         let shared = Arc::new(Shared {
             spec,
             network,
@@ -145,7 +144,6 @@ impl Cluster {
         });
         Ok(Cluster {
             shared,
-            names,
             exits: Mutex::new(Some(exits)),
         })
     }
@@ -169,16 +167,16 @@ impl Cluster {
         let results = run_to_completion(async move { shared.start_together(indices).await }).await;
         let named = results
             .into_iter()
-            .map(|(index, result)| (self.names[index].clone(), result));
+            .map(|(index, result)| (self.nodes()[index].clone(), result));
         named.collect()
     }
 
     /// The nodes in the order in which they have to become ready for the first time: those of one group
     /// start together.
     pub fn start_groups(&self) -> Vec<&[String]> {
-        match (&self.shared.spec.system.node.first, self.names.split_first()) {
-            (Some(_), Some((_, others))) if !others.is_empty() => vec![&self.names[..1], others],
-            _ => vec![&self.names[..]],
+        match (&self.shared.spec.system.node.first, self.nodes().split_first()) {
+            (Some(_), Some((_, others))) if !others.is_empty() => vec![&self.nodes()[..1], others],
+            _ => vec![self.nodes()],
         }
     }
 
@@ -207,9 +205,7 @@ impl Cluster {
     }
 
     async fn start_with(&self, node: &str, slow: Option<SlowStart>) -> Result<Started, StartError> {
-        let index = self.index_of(node).ok_or_else(|| StartError::Unknown {
-            node: node.to_owned(),
-        })?;
+        let index = self.index_to_start(node)?;
         let shared = Arc::clone(&self.shared);
         let start = async move { shared.start(index, slow).await };
         run_to_completion(start).await.map(|(started, _)| started)
@@ -288,7 +284,7 @@ impl Cluster {
     /// # Panics
     /// If there is no such node.
     pub fn state(&self, node: &str) -> NodeState {
-        self.node(node).lock().phase.state()
+        self.node(node).state()
     }
 
     /// When a node exited unexpectedly, in nanoseconds on the run's clock. `None` if it did not, or was
@@ -325,8 +321,7 @@ impl Cluster {
     /// # Panics
     /// If there is no such node.
     pub async fn ask_if_primary(&self, node: &str) -> Option<bool> {
-        let index = self.index_of(node).unwrap_or_else(|| panic!("no node {node:?}"));
-        match self.shared.is_primary(index).await {
+        match self.shared.is_primary(self.node(node).number - 1).await {
             Ok(()) => Some(true),
             Err(NotPrimary::Denied(_)) => Some(false),
             Err(NotPrimary::Silent(_)) => None,
@@ -356,14 +351,8 @@ impl Cluster {
 
     /// The version that a node has, or starts with next. `None` without versions, or such a node.
     pub fn version(&self, node: &str) -> Option<String> {
-        let index = self.index_of(node)?;
-        let version = self
-            .shared
-            .spec
-            .system
-            .versions
-            .get(self.shared.nodes[index].version())?;
-        Some(version.name.clone())
+        let index = self.shared.nodes[self.index_of(node)?].version();
+        Some(self.shared.spec.system.versions.get(index)?.name.clone())
     }
 
     /// Executes what the descriptor has to be done before the first node changes to a version. Does nothing if
@@ -400,9 +389,7 @@ impl Cluster {
     /// # Errors
     /// If the node is not down, or cannot be started at all.
     pub async fn start_and_kill(&self, node: &str, after: Duration) -> Result<(), StartError> {
-        let index = self.index_of(node).ok_or_else(|| StartError::Unknown {
-            node: node.to_owned(),
-        })?;
+        let index = self.index_to_start(node)?;
         let shared = Arc::clone(&self.shared);
         run_to_completion(async move { shared.start_and_kill(index, after).await }).await
     }
@@ -482,7 +469,7 @@ impl Cluster {
 
     /// The names of the nodes, in order.
     pub fn nodes(&self) -> &[String] {
-        &self.names
+        &self.shared.spec.nodes
     }
 
     /// The address at which clients reach a node.
@@ -502,7 +489,7 @@ impl Cluster {
     }
 
     fn index_of(&self, node: &str) -> Option<usize> {
-        self.names.iter().position(|name| name == node)
+        self.nodes().iter().position(|name| name == node)
     }
 
     fn node(&self, name: &str) -> &Node {
@@ -514,6 +501,11 @@ impl Cluster {
     fn index_for(&self, verb: &str, node: &str) -> Result<usize, Error> {
         let index = self.index_of(node);
         index.ok_or_else(|| failure!("cannot {verb} {node:?}: there is no node of this name"))
+    }
+
+    fn index_to_start(&self, node: &str) -> Result<usize, StartError> {
+        let node = node.to_owned();
+        self.index_of(&node).ok_or(StartError::Unknown { node })
     }
 
     fn known_index(&self, node: &str) -> Result<usize, Error> {

@@ -60,7 +60,7 @@ pub fn isolate(
 ) -> Result<(Isolation, TempDir), Error> {
     let node = &spec.nodes[number - 1];
     if let Some(host) = on_host::connection(network, node) {
-        return Ok((on_host::isolation(host), TempDir::Unset));
+        return Ok((Isolation::Host(Arc::clone(host)), TempDir::Unset));
     }
     let Some(namespace) = network.shared_namespace(node) else {
         refuse_other_user(spec)?;

@@ -70,8 +70,9 @@ pub(super) enum Event {
 }
 
 /// State of a node, with the reason why it is stopping.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Phase {
+    #[default]
     Down,
     Starting,
     Up,

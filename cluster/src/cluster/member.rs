@@ -78,7 +78,7 @@ impl Shared {
         recipe: &MemberRecipe,
     ) -> Result<(u16, Vec<u8>), Error> {
         let node = &self.nodes[index];
-        let state = node.lock().phase.state();
+        let state = node.state();
         if state != NodeState::Up {
             return Err(failure!("{} is {state}", node.name));
         }

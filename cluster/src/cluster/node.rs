@@ -5,9 +5,10 @@
 use super::image::{self, NodeFiles};
 use super::isolation::{self, TempDir};
 use super::lifecycle::{Event, Phase};
-use super::on_host::{self, Places};
+use super::on_host;
 use super::programs::{Programs, make_program_absolute};
 use super::readiness::Probes;
+use super::values::Values;
 use super::{ClusterSpec, NodeState};
 use crate::clock::{Clock, Library};
 use crate::disk::Disk;
@@ -16,7 +17,7 @@ use crate::log::Watches;
 use crate::network::{Backend, Network};
 use crate::process::{Exit, Isolation, Process, ProcessSpec, Program, ProgramSpec};
 use crate::sandbox::{self, Root};
-use crate::system::{CommandLine, NodeRecipe, NodeVariables, PrimaryProbe};
+use crate::system::{CommandLine, NodeRecipe, PrimaryProbe};
 use crate::threads::lock;
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -58,7 +59,8 @@ pub struct Node {
     /// What it leaves in its folder, if it runs in container images. Cleans up after the surroundings.
     files: Option<Mutex<NodeFiles>>,
     pub temp_dir: TempDir,
-    lifecycle: Arc<Mutex<Lifecycle>>,
+    /// Shared with callbacks that may outlive the node.
+    pub lifecycle: Arc<Mutex<Lifecycle>>,
 }
 
 /// What the processes of a node see, and what separates them from those of other nodes.
@@ -70,11 +72,10 @@ pub struct Surroundings {
 }
 
 /// The changing part of a node: its phase, its process, and what is remembered between starts.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Lifecycle {
     pub phase: Phase,
     pub process: Option<Arc<Process>>,
-    pub paused_at: Option<Instant>,
     /// Whether it has ever been ready, also before the last restart.
     pub has_been_ready: bool,
     /// The companion that exited and thereby ended the node, and its exit status.
@@ -155,29 +156,14 @@ impl Node {
             }
             None => None,
         };
-        // With proxies, every node sees the others at different addresses.
-        let hosts: Vec<_> = spec
-            .nodes
-            .iter()
-            .map(|other| (other.clone(), network.address(name, other)))
-            .collect();
         let has_service = host.is_some_and(|host| host.has_service());
-        let places = Places::new(spec, network, name, &dir)?;
-        let variables = NodeVariables {
-            node: name,
-            index: number,
-            ip: network.address(name, name),
-            data: &places.data,
-            harness: &places.harness,
-            dir: &places.dir,
-            hosts: &hosts,
-            joins: &BTreeMap::new(),
-        };
+        let values = Values::new(spec, network, number, &dir, &Membership::all(spec))?;
+        let variables = values.variables();
         let recipe = &spec.system.node;
         match host {
             Some(_) if has_service => {}
             Some(host) => on_host::write_files(host, recipe.files(&variables))?,
-            None => write_initial_files(recipe, &variables, &data)?,
+            None => write_files(recipe, recipe.files(&variables), &data)?,
         }
         // A service that runs already is set up.
         let setup = (number == 1 && !has_service).then(|| recipe.setup(&variables));
@@ -197,7 +183,7 @@ impl Node {
             }
             programs.push(of_version);
         }
-        let working_dir = Path::new(&places.data).parent().unwrap_or(&dir).to_owned();
+        let working_dir = Path::new(variables.data).parent().unwrap_or(&dir).to_owned();
         programs[0].write_file(&dir, &working_dir, spec.network == Backend::Messages)?;
         let ip = network.ip(name);
         let readiness = Probes {
@@ -207,7 +193,7 @@ impl Node {
         let primary = recipe.primary_probe(&variables, ip);
         let commands: Vec<_> = programs.iter().flat_map(Programs::all).chain(&setup).collect();
         if let Some(host) = host.filter(|_| !has_service) {
-            on_host::copy_files(host, spec, &places, commands.iter().copied())?;
+            on_host::copy_files(host, spec, variables.dir, commands.iter().copied())?;
             on_host::create_devices(host, spec, number)?;
         }
         // Also cleans up if the node cannot be isolated.
@@ -217,18 +203,6 @@ impl Node {
         let (isolation, temp_dir) =
             isolation::isolate(spec, recipe, &dir, network, number, &commands, root.as_ref())?;
         let surroundings = Surroundings { isolation, root };
-        let lifecycle = Arc::new(Mutex::new(Lifecycle {
-            phase: Phase::Down,
-            process: None,
-            paused_at: None,
-            has_been_ready: false,
-            companion_exit: None,
-            joins: 0,
-            may_exit: false,
-            unexpected_exit_ns: None,
-            join_command: None,
-            joined: None,
-        }));
         Ok(Node {
             name: name.to_owned(),
             dir,
@@ -245,7 +219,7 @@ impl Node {
             surroundings: Mutex::new(Arc::new(surroundings)),
             files: files.map(Mutex::new),
             temp_dir,
-            lifecycle,
+            lifecycle: Arc::default(),
         })
     }
 
@@ -274,24 +248,20 @@ impl Node {
     /// If its files cannot be written, or its image cannot be mounted.
     pub fn change_version(&self, spec: &ClusterSpec, network: &Network, index: usize) -> Result<(), Error> {
         let (version, joined) = (&spec.system.versions[index], self.lock().joined.clone());
-        let all = Membership::all(spec);
-        let data = self.data();
-        self.with_variables(spec, network, joined.as_ref().unwrap_or(&all), |variables| {
-            if let Some(host) = on_host::connection(network, &self.name) {
-                return on_host::write_files(host, version.files(variables));
-            }
-            write_files(&version.node, version.files(variables), &data)?;
-            let Some(files) = self.files.as_ref().filter(|_| self.version() != index) else {
-                return Ok(());
-            };
+        let values = self.values(spec, network, joined.as_ref().unwrap_or(&Membership::all(spec)))?;
+        let (recipe, variables) = (&version.node, values.variables());
+        match on_host::connection(network, &self.name) {
+            Some(host) => on_host::write_files(host, version.files(&variables))?,
+            None => write_files(recipe, version.files(&variables), &self.data())?,
+        }
+        // Nodes on hosts have no images.
+        if let Some(files) = self.files.as_ref().filter(|_| self.version() != index) {
             let changes = lock(files).next_changes();
-            let (node, dir) = (&version.node, &self.dir);
-            let root = image::root(spec, node, changes, variables, self.clock.as_ref());
+            let root = image::root(spec, recipe, changes, &variables, self.clock.as_ref());
             let (isolation, _) =
-                isolation::isolate(spec, node, dir, network, self.number, &[], root.as_ref())?;
+                isolation::isolate(spec, recipe, &self.dir, network, self.number, &[], root.as_ref())?;
             *lock(&self.surroundings) = Arc::new(Surroundings { isolation, root });
-            Ok(())
-        })?;
+        }
         self.version.store(index, Ordering::Release);
         if let Some(joined) = joined {
             let command = self.joining_command(spec, network, &joined)?;
@@ -313,11 +283,10 @@ impl Node {
     ) -> Result<(), Error> {
         let data = self.data();
         let recipe = recipes(spec)[self.version()];
+        let files = recipe.files(&self.values(spec, network, &joined)?.variables());
         if let Some(host) = on_host::connection(network, &self.name) {
             on_host::clear_data(host)?;
-            self.with_variables(spec, network, &joined, |variables| {
-                on_host::write_files(host, recipe.files(variables))
-            })?;
+            on_host::write_files(host, files)?;
             return self.join_as_new(spec, network, joined);
         }
         let volumes = recipe.image.as_ref().map(|image| image.volumes(&data));
@@ -330,9 +299,7 @@ impl Node {
         if let Some(image) = &recipe.image {
             image::fill_volumes(image, &data).map_err(Error::directory(&data))?;
         }
-        self.with_variables(spec, network, &joined, |variables| {
-            write_initial_files(recipe, variables, &data)
-        })?;
+        write_files(recipe, files, &data)?;
         self.join_as_new(spec, network, joined)
     }
 
@@ -358,9 +325,7 @@ impl Node {
         joined: &Membership,
     ) -> Result<CommandLine, Error> {
         let recipe = recipes(spec)[self.version()];
-        let mut command = self.with_variables(spec, network, joined, |variables| {
-            Ok(recipe.joining_command_line(variables))
-        })?;
+        let mut command = recipe.joining_command_line(&self.values(spec, network, joined)?.variables());
         command.argv.extend(spec.extra_args.iter().cloned());
         make_program_absolute(&mut command)?;
         if let Some(clock) = &self.clock {
@@ -371,28 +336,13 @@ impl Node {
     }
 
     /// The values for templates when the node knows these members.
-    pub fn with_variables<T>(
+    pub fn values(
         &self,
         spec: &ClusterSpec,
         network: &Network,
         joined: &Membership,
-        use_them: impl FnOnce(&NodeVariables<'_>) -> Result<T, Error>,
-    ) -> Result<T, Error> {
-        let members = joined.members.iter();
-        let hosts: Vec<_> = members
-            .map(|other| (other.clone(), network.address(&self.name, other)))
-            .collect();
-        let places = Places::new(spec, network, &self.name, &self.dir)?;
-        use_them(&NodeVariables {
-            node: &self.name,
-            index: self.number,
-            ip: network.address(&self.name, &self.name),
-            data: &places.data,
-            harness: &places.harness,
-            dir: &places.dir,
-            hosts: &hosts,
-            joins: &joined.joins,
-        })
+    ) -> Result<Values, Error> {
+        Values::new(spec, network, self.number, &self.dir, joined)
     }
 
     fn data(&self) -> PathBuf {
@@ -432,28 +382,40 @@ impl Node {
             ..self.programs().command.clone()
         };
         let spec = ProcessSpec {
-            command: &command,
-            dir: &self.dir,
-            isolation: self.surroundings().isolation.clone(),
-            temporary: self.temp_dir.path(),
-            epoch,
-            node: &self.name,
             watches: &Watches::default(),
-            companion: Some(name),
-            messages: None,
+            ..self.process_spec(&command, Some(name), epoch)
         };
         let process = KilledOnDrop(Process::start(&spec, |_| {})?);
         Ok(process.0.ended().await)
     }
 
+    /// How to start the node's own process, or the companion of this name.
+    pub fn process_spec<'a>(
+        &'a self,
+        command: &'a CommandLine,
+        companion: Option<&'a str>,
+        epoch: Instant,
+    ) -> ProcessSpec<'a> {
+        ProcessSpec {
+            command,
+            dir: &self.dir,
+            isolation: self.surroundings().isolation.clone(),
+            temporary: self.temp_dir.path(),
+            epoch,
+            node: &self.name,
+            watches: &self.watches,
+            companion,
+            messages: None,
+        }
+    }
+
+    pub fn state(&self) -> NodeState {
+        self.lock().phase.state()
+    }
+
     /// Locks the lifecycle. Hold it only briefly, and never across an `await`.
     pub fn lock(&self) -> MutexGuard<'_, Lifecycle> {
         lock(&self.lifecycle)
-    }
-
-    /// The lifecycle, for callbacks that may outlive the node.
-    pub fn shared_lifecycle(&self) -> Arc<Mutex<Lifecycle>> {
-        Arc::clone(&self.lifecycle)
     }
 }
 
@@ -473,11 +435,6 @@ pub fn recipes(spec: &ClusterSpec) -> Vec<&NodeRecipe> {
         true => vec![&spec.system.node],
         false => versions.collect(),
     }
-}
-
-/// Writes the files that a node has before its first start.
-fn write_initial_files(recipe: &NodeRecipe, variables: &NodeVariables<'_>, data: &Path) -> Result<(), Error> {
-    write_files(recipe, recipe.files(variables), data)
 }
 
 fn write_files(recipe: &NodeRecipe, files: Vec<(PathBuf, String)>, data: &Path) -> Result<(), Error> {

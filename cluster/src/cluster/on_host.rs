@@ -3,10 +3,8 @@
 use super::ClusterSpec;
 use crate::error::{Error, failure};
 use crate::hosts::Connection;
-use crate::hosts::agent::NODE;
 use crate::hosts::protocol::{Call, DeviceCall};
 use crate::network::Network;
-use crate::process::Isolation;
 use crate::system::CommandLine;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -14,59 +12,29 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The copy of the descriptor's folder there.
-const DESCRIPTOR: &str = "descriptor";
+pub const DESCRIPTOR: &str = "descriptor";
 /// Bytes of a file of the descriptor that a host may get.
 const FILE_BYTES_MAX: u64 = 1 << 30;
 /// What ends a path within a word of a command.
 const PATH_ENDS: [char; 6] = [',', ';', ':', ' ', '"', '\''];
-
-/// The paths that stand for `{data}`, `{harness}` and `{dir}` in the templates of a node.
-#[derive(Debug, Clone)]
-pub struct Places {
-    pub data: String,
-    pub harness: String,
-    pub dir: String,
-}
-
-impl Places {
-    /// Those of a node whose directory on this machine is `dir`.
-    pub fn new(spec: &ClusterSpec, network: &Network, node: &str, dir: &Path) -> Result<Places, Error> {
-        let Some(host) = connection(network, node) else {
-            return Ok(Places {
-                data: utf8(&dir.join("data"))?,
-                harness: utf8(&spec.harness)?,
-                dir: spec.system.dir.clone(),
-            });
-        };
-        let greeting = host.greeting();
-        Ok(Places {
-            data: format!("{}/{NODE}/data", greeting.folder),
-            harness: greeting.program.clone(),
-            dir: match spec.system.dir.is_empty() {
-                true => String::new(),
-                false => format!("{}/{DESCRIPTOR}", greeting.folder),
-            },
-        })
-    }
-}
 
 /// The connection to the host of a node, if it runs on another machine.
 pub fn connection<'a>(network: &'a Network, node: &str) -> Option<&'a Arc<Connection>> {
     network.machines()?.connection(node)
 }
 
-/// Copies the files of the descriptor's folder that these commands name.
+/// Copies the files of the descriptor's folder that these commands name. `there` is its path on the host.
 pub fn copy_files<'a>(
     host: &Connection,
     spec: &ClusterSpec,
-    places: &Places,
+    there: &str,
     commands: impl Iterator<Item = &'a CommandLine>,
 ) -> Result<(), Error> {
-    if places.dir.is_empty() {
+    if there.is_empty() {
         return Ok(());
     }
     let here = PathBuf::from(&spec.system.dir);
-    let prefix = format!("{}/", places.dir);
+    let prefix = format!("{there}/");
     let mut paths: Vec<&str> = commands
         .flat_map(|command| command.argv.iter().chain(command.env.values()))
         .flat_map(|word| word.split(prefix.as_str()).skip(1))
@@ -142,15 +110,4 @@ fn failure_of(host: &Connection) -> impl Fn(String) -> Error + Copy {
 /// Deletes the data of a node, so that it can join as a new member.
 pub fn clear_data(host: &Connection) -> Result<(), Error> {
     host.done(Call::ClearData).map_err(failure_of(host))
-}
-
-/// How its processes are started.
-pub fn isolation(host: &Arc<Connection>) -> Isolation {
-    Isolation::Host(Arc::clone(host))
-}
-
-fn utf8(path: &Path) -> Result<String, Error> {
-    path.to_str()
-        .map(str::to_owned)
-        .ok_or_else(|| failure!("cannot use {path:?} in a node's command: the path must be UTF-8"))
 }

@@ -85,8 +85,6 @@ pub struct Resumed {
     pub pid: u32,
     /// Time from the first signal to the kernel's confirmation.
     pub took: Duration,
-    /// Time from the confirmed stop to the first SIGCONT.
-    pub paused_for: Duration,
     /// Number of resumed processes.
     pub processes: usize,
 }

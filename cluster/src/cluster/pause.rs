@@ -22,15 +22,12 @@ impl Shared {
         let mut lifecycle = node.lock();
         match result {
             // The phase differs if the node was killed meanwhile.
-            Ok(counted) if lifecycle.is_current(&process) && lifecycle.phase == Phase::Paused => {
-                lifecycle.paused_at = Some(Instant::now());
-                Ok(Paused {
-                    pid: process.pid(),
-                    took,
-                    processes: counted.processes,
-                    threads: counted.threads,
-                })
-            }
+            Ok(counted) if lifecycle.is_current(&process) && lifecycle.phase == Phase::Paused => Ok(Paused {
+                pid: process.pid(),
+                took,
+                processes: counted.processes,
+                threads: counted.threads,
+            }),
             Err(reason) if lifecycle.is_current(&process) && lifecycle.apply(Event::Resume).is_ok() => {
                 Err(failure!("cannot pause {name}: {reason}"))
             }
@@ -43,17 +40,13 @@ impl Shared {
         let node = &self.nodes[index];
         let name = &node.name;
         let _signals = node.signal_lock.lock().await;
-        let (process, paused_at) = {
+        let process = {
             let lifecycle = node.lock();
+            let state = lifecycle.phase.state();
             // The phase changes only after the kernel has confirmed that the node runs.
             match (lifecycle.phase.next(Event::Resume), &lifecycle.process) {
-                (Some(_), Some(process)) => (Arc::clone(process), lifecycle.paused_at),
-                _ => {
-                    return Err(failure!(
-                        "cannot resume {name}: it is {}, not paused",
-                        lifecycle.phase.state()
-                    ));
-                }
+                (Some(_), Some(process)) => Arc::clone(process),
+                _ => return Err(failure!("cannot resume {name}: it is {state}, not paused")),
             }
         };
         let begin = Instant::now();
@@ -68,11 +61,9 @@ impl Shared {
             // The node was killed meanwhile.
             return Err(failure!("cannot resume {name}: it ended first"));
         }
-        let paused_at = std::mem::take(&mut lifecycle.paused_at).or(paused_at);
         Ok(Resumed {
             pid: process.pid(),
             took,
-            paused_for: paused_at.map_or_else(Default::default, |at| begin.saturating_duration_since(at)),
             processes: counted.processes,
         })
     }

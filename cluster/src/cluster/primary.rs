@@ -71,7 +71,7 @@ impl Shared {
             let reason = "the descriptor has no [node.primary]";
             return Err(NotPrimary::Silent(reason.to_owned()));
         };
-        let state = node.lock().phase.state();
+        let state = node.state();
         if state != NodeState::Up {
             return Err(NotPrimary::Silent(state.to_string()));
         }

@@ -1,10 +1,11 @@
 //! The commands of a node: one set for each version of the system.
 
+use super::values::utf8;
 use crate::clock::{Clock, Library};
-use crate::error::{Error, failure};
+use crate::error::Error;
 use crate::process;
 use crate::system::{CommandLine, NodeRecipe, NodeVariables};
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// What a node starts in one version of the system.
 #[derive(Debug, Clone)]
@@ -93,12 +94,8 @@ impl Programs {
 /// Makes a relative path to a program absolute, because nodes run in directories of their own.
 pub fn make_program_absolute(command: &mut CommandLine) -> Result<(), Error> {
     if command.inherits && command.argv[0].contains('/') {
-        let program = PathBuf::from(&command.argv[0]);
-        let program = std::path::absolute(&program).map_err(Error::directory(&program))?;
-        let text = program.to_str().map(str::to_owned);
-        command.argv[0] = text.ok_or(failure!(
-            "cannot use {program:?} in a node's command: the path must be UTF-8"
-        ))?;
+        let program = Path::new(&command.argv[0]);
+        command.argv[0] = utf8(&std::path::absolute(program).map_err(Error::directory(program))?)?;
     }
     Ok(())
 }

@@ -47,12 +47,11 @@ impl Shared {
     /// The error of a cluster that could not be set up in time.
     pub(super) fn setup_error(&self, last_failure: &LastFailure) -> StartError {
         let node = &self.nodes[0];
-        let command = node.setup.iter().flat_map(|command| command.argv.iter());
-        let command: Vec<_> = command.map(String::as_str).collect();
+        let command = node.setup.as_ref().map(|command| command.argv.join(" "));
         let failure = lock(&last_failure.0).take();
         StartError::SetUp {
             node: node.name.clone(),
-            command: visible(&command.join(" "), REASON_CHARS_MAX),
+            command: visible(&command.unwrap_or_default(), REASON_CHARS_MAX),
             reason: match failure {
                 Some(failure) => visible(&failure, REASON_CHARS_MAX),
                 None => "it has not ended".to_owned(),

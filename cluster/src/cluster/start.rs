@@ -5,7 +5,7 @@ use super::node::Node;
 use super::setup::LastFailure;
 use super::{Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
 use crate::network::{Backend, Network};
-use crate::process::{End, Exit, Isolation, Process, ProcessSpec};
+use crate::process::{End, Exit, Isolation, Process};
 use crate::system::ReadyProbe;
 use crate::threads::lock;
 use futures_util::StreamExt;
@@ -162,30 +162,13 @@ impl Shared {
                 node: node.name.clone(),
                 state: lifecycle.phase.state(),
             })?;
-        let join_command = lifecycle.join_command.clone();
-        let (programs, surroundings) = (node.programs(), node.surroundings());
-        let first_command = programs
-            .first_command
-            .as_ref()
-            .filter(|_| !lifecycle.has_been_ready);
-        let spec = ProcessSpec {
-            command: join_command
-                .as_ref()
-                .or(first_command)
-                .unwrap_or(&programs.command),
-            dir: &node.dir,
-            isolation: surroundings.isolation.clone(),
-            temporary: node.temp_dir.path(),
-            epoch: self.spec.epoch,
-            node: &node.name,
-            watches: &node.watches,
-            companion: None,
-            messages: self
-                .network
-                .messages()
-                .map(|messages| (Arc::clone(messages), index)),
-        };
-        let renewed = match (&node.clock, &surroundings.isolation) {
+        let programs = node.programs();
+        let first_command = programs.first_command.as_ref();
+        let first_command = first_command.filter(|_| !lifecycle.has_been_ready);
+        let command = lifecycle.join_command.as_ref().or(first_command);
+        let mut spec = node.process_spec(command.unwrap_or(&programs.command), None, self.spec.epoch);
+        spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
+        let renewed = match (&node.clock, &spec.isolation) {
             (Some(clock), Isolation::Namespaces(namespaces)) => {
                 clock.prepare_start(&namespaces.shared_memory())
             }
@@ -211,7 +194,7 @@ impl Shared {
     fn exit_callback(&self, node: &Node) -> impl FnOnce(&Exit) + Send + use<> {
         let name = node.name.clone();
         let exit_sender = self.exit_sender.clone();
-        let lifecycle = node.shared_lifecycle();
+        let lifecycle = Arc::clone(&node.lifecycle);
         // A weak reference: the network must end with the cluster, not with its last process.
         let network = Arc::downgrade(&self.network);
         move |exit: &Exit| {
@@ -227,7 +210,7 @@ impl Shared {
                 || exit.end == End::ConnectionLost
                 || lifecycle.phase.expects_exit(exit.by_sigkill()) && !(is_failed_restart && exit.is_bug());
             lifecycle.phase = lifecycle.phase.next(Event::Exit).unwrap_or(Phase::Down);
-            (lifecycle.process, lifecycle.paused_at) = (None, None);
+            lifecycle.process = None;
             let companion_exit = lifecycle.companion_exit.take();
             if !is_expected {
                 let at_ns = u64::try_from(exit.at.as_nanos()).unwrap_or(u64::MAX);
@@ -246,20 +229,10 @@ impl Shared {
     /// Spawns the companions of a node. The node ends when any of its processes does, and takes the
     /// others with it.
     pub(super) fn spawn_companions(&self, node: &Node, process: &Arc<Process>) -> Result<(), StartError> {
-        let isolation = node.surroundings().isolation.clone();
         for (name, command) in &node.programs().companions {
-            let spec = ProcessSpec {
-                command,
-                dir: &node.dir,
-                isolation: isolation.clone(),
-                temporary: node.temp_dir.path(),
-                epoch: self.spec.epoch,
-                node: &node.name,
-                watches: &node.watches,
-                companion: Some(name),
-                messages: None,
-            };
-            let (lifecycle, process, name) = (node.shared_lifecycle(), Arc::downgrade(process), name.clone());
+            let spec = node.process_spec(command, Some(name), self.spec.epoch);
+            let (lifecycle, process, name) =
+                (Arc::clone(&node.lifecycle), Arc::downgrade(process), name.clone());
             let at_end = move |exit: &Exit| {
                 let Some(process) = process.upgrade() else { return };
                 let mut lifecycle = lock(&lifecycle);

@@ -40,7 +40,7 @@ impl Shared {
 
     pub(super) async fn change_version(self: &Arc<Self>, node: usize, name: &str) -> Result<(), Error> {
         let (index, _) = self.find_version(name)?;
-        let state = self.nodes[node].lock().phase.state();
+        let state = self.nodes[node].state();
         if state != NodeState::Down {
             return Err(failure!(
                 "cannot change the version of {}: it is {state}, not down",
@@ -67,17 +67,10 @@ impl Shared {
     ) -> Result<(), Error> {
         let deadline = Instant::now() + COMMAND_MAX;
         loop {
-            let up = self
-                .nodes
-                .iter()
-                .find(|node| node.lock().phase.state() == NodeState::Up);
+            let up = self.nodes.iter().find(|node| node.state() == NodeState::Up);
             let node = up.unwrap_or(&self.nodes[0]);
-            let argv = node.with_variables(
-                &self.spec,
-                &self.network,
-                &Membership::all(&self.spec),
-                |variables| Ok(command(version, variables)),
-            )?;
+            let values = node.values(&self.spec, &self.network, &Membership::all(&self.spec))?;
+            let argv = command(version, &values.variables());
             if argv.is_empty() {
                 return Ok(());
             }

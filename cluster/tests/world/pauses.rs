@@ -59,7 +59,6 @@ fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
 
         let resumed = cluster.resume("n1").await.unwrap();
         assert_eq!((resumed.pid, resumed.processes), (started.pid, 1));
-        assert!(resumed.paused_for >= Duration::from_millis(200), "{resumed:?}");
         assert_eq!(cluster.state("n1"), NodeState::Up);
         stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
         let mut answer = String::new();
