@@ -45,3 +45,10 @@ impl Error {
         self.missing.as_deref()
     }
 }
+
+/// An agent reports its errors as texts.
+impl From<Error> for String {
+    fn from(error: Error) -> String {
+        error.text
+    }
+}

@@ -541,11 +541,7 @@ pub(crate) fn shell_command(command: &CommandLine, dir: &Path, inherits: bool) -
 
 /// Quotes a word for a POSIX shell where necessary.
 pub(crate) fn shell_quote(word: &str) -> String {
-    let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-_./:=,@%+".contains(&b);
-    if !word.is_empty() && word.bytes().all(is_plain) {
-        return word.to_owned();
-    }
-    format!("'{}'", word.replace('\'', r"'\''"))
+    history::text::command(&[word.to_owned()])
 }
 
 #[cfg(test)]

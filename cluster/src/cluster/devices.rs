@@ -94,11 +94,7 @@ impl Cluster {
     /// If the fault is not installed, or the node's host does not answer.
     pub fn heal_disk_fault(&self, node: &str, id: DiskFaultId) -> Result<DiskFaultCounters, String> {
         match self.shared.ask_host(node, DeviceCall::HealDiskFault(id))? {
-            None => self
-                .disk(node)
-                .ok_or(NO_DISKS)?
-                .heal(id)
-                .map_err(|error| error.to_string()),
+            None => Ok(self.disk(node).ok_or(NO_DISKS)?.heal(id)?),
             Some(Answer::DiskCounters(counters)) => Ok(counters),
             Some(_) => Err(UNEXPECTED.to_owned()),
         }
@@ -114,13 +110,11 @@ impl Cluster {
         then_requests: u32,
         freeze: bool,
     ) -> Result<NodeBreakpoint, String> {
-        let answer = self.shared.ask_host(
-            node,
-            DeviceCall::SetBreakpoint {
-                then_requests,
-                freeze,
-            },
-        )?;
+        let call = DeviceCall::SetBreakpoint {
+            then_requests,
+            freeze,
+        };
+        let answer = self.shared.ask_host(node, call)?;
         let place = match (answer, on_host::connection(self.network(), node)) {
             (None, _) => Place::Here(self.disk(node).ok_or(NO_DISKS)?.breakpoint(then_requests, freeze)),
             (Some(Answer::Breakpoint(number)), Some(host)) => Place::OnHost(Arc::clone(host), number),
@@ -135,11 +129,7 @@ impl Cluster {
     /// If the node has no clock, it cannot be set, or its host does not answer.
     pub fn set_clock(&self, node: &str, effect: ClockEffect) -> Result<u64, String> {
         match self.shared.ask_host(node, DeviceCall::SetClock(effect))? {
-            None => self
-                .clock(node)
-                .ok_or(NO_CLOCKS)?
-                .set(effect)
-                .map_err(|error| error.to_string()),
+            None => Ok(self.clock(node).ok_or(NO_CLOCKS)?.set(effect)?),
             Some(Answer::Jumps(jumps)) => Ok(jumps),
             Some(_) => Err(UNEXPECTED.to_owned()),
         }
@@ -151,10 +141,7 @@ impl Cluster {
     /// If the node has no clock, it cannot be read, or its host does not answer.
     pub async fn measure_clock(&self, node: &str) -> Result<ClockReading, String> {
         match self.shared.ask_host(node, DeviceCall::MeasureClock)? {
-            None => {
-                let reading = self.clock(node).ok_or(NO_CLOCKS)?.measure().await;
-                reading.map_err(|error| error.to_string())
-            }
+            None => Ok(self.clock(node).ok_or(NO_CLOCKS)?.measure().await?),
             Some(Answer::Reading(reading)) => Ok(reading),
             Some(_) => Err(UNEXPECTED.to_owned()),
         }
@@ -176,10 +163,7 @@ impl Shared {
     pub(super) fn lose_disk_power(&self, index: usize, policy: LossPolicy) -> Result<Lost, String> {
         let node = &self.nodes[index];
         match self.ask_host(&node.name, DeviceCall::LosePower(policy))? {
-            None => {
-                let lost = node.disk.as_ref().ok_or(NO_DISKS)?.lose_power(policy);
-                lost.map_err(|error| error.to_string())
-            }
+            None => Ok(node.disk.as_ref().ok_or(NO_DISKS)?.lose_power(policy)?),
             Some(Answer::Lost(lost)) => Ok(lost),
             Some(_) => Err(UNEXPECTED.to_owned()),
         }

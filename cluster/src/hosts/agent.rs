@@ -38,6 +38,7 @@ use std::io::{self, Write};
 use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Component, Path, PathBuf};
+use std::process::{Command, Output, Stdio};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
@@ -157,6 +158,15 @@ fn write_messages(greeting: &Greeting) -> SyncSender<Message> {
     output
 }
 
+/// Runs a program with this input, and collects its output.
+fn run_with_input(command: &mut Command, input: &[u8]) -> io::Result<Output> {
+    let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped());
+    let mut child = piped.stderr(Stdio::piped()).spawn()?;
+    // Fails only if the program ends early, and then its own error says why.
+    let _ = child.stdin.take().expect("it is a pipe").write_all(input);
+    child.wait_with_output()
+}
+
 /// Identifies this machine since it was started, and this network namespace.
 fn machine() -> io::Result<String> {
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
@@ -219,8 +229,8 @@ impl Agent {
                     | Call::Heal
                     | Call::Examine { .. }
                     | Call::Device(_)
-            ) || matches!(call, Call::Start { command: None, .. })
-            {
+                    | Call::Start { command: None, .. }
+            ) {
                 let agent = Arc::clone(self);
                 std::thread::spawn(move || agent.answer(id, call));
             } else {
@@ -256,14 +266,14 @@ impl Agent {
             }
             Call::Start {
                 process,
-                command: Some(command),
+                command,
                 companion,
-            } => return self.start(process, command, companion.as_deref()),
-            Call::Start {
-                process,
-                command: None,
-                ..
-            } => return self.attach(process),
+            } => {
+                return match command {
+                    Some(command) => self.start(process, command, companion.as_deref()),
+                    None => self.attach(process),
+                };
+            }
             Call::Kill(process) => match self.process(process)? {
                 Managed::Own(own) => own.kill(),
                 Managed::Service(service) => {
@@ -294,7 +304,7 @@ impl Agent {
             Call::Listening(process) => {
                 let process = self.process(process)?;
                 let addresses = self.runtime.block_on(process.process().listening());
-                return Ok(Answer::Addresses(addresses.into_iter().collect()));
+                return Ok(Answer::Addresses(addresses));
             }
             Call::Disturb { faults, seed } => {
                 let mut firewall = self.firewall()?;
@@ -369,12 +379,10 @@ impl Agent {
         let ability = |kind, result| Ability { kind, result };
         let Ok(host) = self.host() else { return Vec::new() };
         let packets = Firewall::examine(host).map(|()| "nftables".to_owned());
+        let delay = Firewall::examine_detour(host).map(|()| String::new());
         let mut abilities = vec![
             ability(AbilityKind::Packets, packets),
-            ability(
-                AbilityKind::Delay,
-                Firewall::examine_detour(host).map(|()| String::new()),
-            ),
+            ability(AbilityKind::Delay, delay),
             ability(AbilityKind::Disk, self.devices.examine_disk()),
             ability(AbilityKind::Clock, self.devices.examine_clock(argv)),
         ];
@@ -383,16 +391,13 @@ impl Agent {
         };
         let found = service::find(service);
         let protected = found.as_ref().ok().and_then(service::is_protected);
-        let can_start = service.start.is_some();
-        let kill = match (&protected, can_start) {
+        let kill = match (&protected, &service.start) {
             (Some(reason), _) => Err(reason.clone()),
-            (None, false) => Err("nothing would start the service again; add `start` to `attach`".to_owned()),
-            (None, true) => Ok("the service is started again".to_owned()),
+            (None, None) => Err("nothing would start the service again; add `start` to `attach`".to_owned()),
+            (None, Some(_)) => Ok("the service is started again".to_owned()),
         };
-        abilities.push(ability(
-            AbilityKind::Pause,
-            protected.map_or(Ok(String::new()), Err),
-        ));
+        let pause = protected.map_or(Ok(String::new()), Err);
+        abilities.push(ability(AbilityKind::Pause, pause));
         abilities.push(ability(AbilityKind::Kill, kill));
         let runs = found.map(|tree| format!("process {} runs already", tree.leader));
         abilities.push(ability(AbilityKind::Node, runs));
@@ -535,21 +540,16 @@ impl Agent {
             let paused = service.roots().to_vec();
             self.note(|record| record.paused = paused)?;
         }
-        let paused = self.runtime.block_on(process.process().pause())?;
-        Ok(Answer::Counted {
-            processes: paused.processes,
-            threads: paused.threads,
-        })
+        self.runtime
+            .block_on(process.process().pause())
+            .map(Answer::Counted)
     }
 
     fn resume(&self, number: ProcessNumber) -> Result<Answer, String> {
         let process = self.process(number)?;
         let resumed = self.runtime.block_on(process.process().resume())?;
         self.note(|record| record.paused.clear())?;
-        Ok(Answer::Counted {
-            processes: resumed.processes,
-            threads: resumed.threads,
-        })
+        Ok(Answer::Counted(resumed))
     }
 }
 

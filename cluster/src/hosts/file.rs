@@ -51,7 +51,7 @@ pub struct HostSpec {
     pub service: Option<Service>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
     transport: Option<String>,
@@ -62,7 +62,7 @@ struct File {
     host: Vec<Entry>,
 }
 
-#[derive(Deserialize)]
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Entry {
     name: String,
@@ -86,7 +86,25 @@ impl HostList {
     /// # Errors
     /// The line, and what is wrong there.
     pub fn parse(text: &str) -> Result<HostList, String> {
-        let file: File = toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?;
+        HostList::new(toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?)
+    }
+
+    /// Hosts that SSH reaches by these names.
+    ///
+    /// # Errors
+    /// The first invalid name.
+    pub fn of_names<'a>(names: impl Iterator<Item = &'a str>) -> Result<HostList, String> {
+        let entries = names.map(|name| Entry {
+            name: name.to_owned(),
+            ..Entry::default()
+        });
+        HostList::new(File {
+            host: entries.collect(),
+            ..File::default()
+        })
+    }
+
+    fn new(file: File) -> Result<HostList, String> {
         let transport = file.transport.unwrap_or_else(|| SSH.to_owned());
         let hosts = file.host.into_iter().map(|entry| {
             let attach = entry.attach.or_else(|| file.attach.clone());
@@ -103,26 +121,6 @@ impl HostList {
             program: file.program,
             folder: file.folder,
             hosts: hosts.collect::<Result<_, String>>()?,
-        }
-        .checked()
-    }
-
-    /// Hosts that SSH reaches by these names.
-    ///
-    /// # Errors
-    /// The first invalid name.
-    pub fn of_names<'a>(names: impl Iterator<Item = &'a str>) -> Result<HostList, String> {
-        let hosts = names.map(|name| HostSpec {
-            name: name.to_owned(),
-            node: node_name(name),
-            address: None,
-            service: None,
-        });
-        HostList {
-            transport: SSH.split(' ').map(str::to_owned).collect(),
-            program: None,
-            folder: None,
-            hosts: hosts.collect(),
         }
         .checked()
     }

@@ -118,7 +118,7 @@ impl HostProcess {
 
     fn counted(&self, call: Call) -> Result<ProcessCount, String> {
         match self.host.call(call)? {
-            Answer::Counted { processes, threads } => Ok(ProcessCount { processes, threads }),
+            Answer::Counted(count) => Ok(count),
             _ => Err(UNEXPECTED.to_owned()),
         }
     }
@@ -126,7 +126,7 @@ impl HostProcess {
     /// Empty if they cannot be read.
     pub fn listening(&self) -> BTreeSet<SocketAddr> {
         match self.host.call(Call::Listening(self.number)) {
-            Ok(Answer::Addresses(addresses)) => addresses.into_iter().collect(),
+            Ok(Answer::Addresses(addresses)) => addresses,
             _ => BTreeSet::new(),
         }
     }

@@ -7,10 +7,11 @@
 use crate::clock::ClockReading;
 use crate::disk::{DiskFaultCounters, DiskFaultId, DiskSpec, LossPolicy, Lost, Progress};
 use crate::network::{Effect, RuleLinkCounters, Traffic};
+use crate::process::ProcessCount;
 use crate::system::CommandLine;
 use history::fault::{ClockEffect, DiskEffect, PacketEffect, PacketMatch};
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::io::{self, BufRead, Read};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -229,11 +230,8 @@ pub enum Answer {
     Started {
         pid: u32,
     },
-    Counted {
-        processes: usize,
-        threads: usize,
-    },
-    Addresses(Vec<SocketAddr>),
+    Counted(ProcessCount),
+    Addresses(BTreeSet<SocketAddr>),
     Packets(PacketCounts),
     Abilities(Vec<Ability>),
     Healed(Healed),

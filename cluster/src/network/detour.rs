@@ -101,10 +101,8 @@ impl Detour {
             matching: fault.matching.clone(),
             effect: fault.effect.clone(),
         };
-        let added = self
-            .rules
-            .add(&rule, |rule| lock(&self.mover).pipeline.install(*rule));
-        let (id, ()) = added.map_err(|error| error.to_string())?;
+        let install = |rule: Box<_>| lock(&self.mover).pipeline.install(*rule);
+        let (id, ()) = self.rules.add(&rule, install)?;
         self.installed.insert(fault.number, id);
         Ok(())
     }

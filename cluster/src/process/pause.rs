@@ -20,7 +20,7 @@ pub const CONFIRM_MAX: Duration = Duration::from_secs(2);
 const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 /// Number of processes that were stopped or resumed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ProcessCount {
     pub processes: usize,
     /// Number of their threads.

@@ -12,9 +12,9 @@ use crate::system::CommandLine;
 use crate::threads::lock;
 use std::collections::HashMap;
 use std::fs;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
@@ -82,7 +82,6 @@ impl Devices {
 
     /// Blocks, and has to be called in the context of a runtime.
     pub fn perform(&self, node: &str, call: DeviceCall) -> Result<Answer, String> {
-        let text = |error: &dyn std::error::Error| error.to_string();
         Ok(match call {
             DeviceCall::MountDisk(spec) => {
                 *lock(&self.disk) = Some(Arc::new(self.mount(spec)?));
@@ -92,9 +91,7 @@ impl Devices {
                 let files = files.as_deref().map(compile_pattern).transpose()?;
                 Answer::DiskFault(self.disk()?.install(effect, files))
             }
-            DeviceCall::HealDiskFault(id) => {
-                Answer::DiskCounters(self.disk()?.heal(id).map_err(|error| text(&error))?)
-            }
+            DeviceCall::HealDiskFault(id) => Answer::DiskCounters(self.disk()?.heal(id)?),
             DeviceCall::SetBreakpoint {
                 then_requests,
                 freeze,
@@ -120,22 +117,16 @@ impl Devices {
                 self.disk()?.cut_power();
                 Answer::Done
             }
-            DeviceCall::LosePower(policy) => {
-                Answer::Lost(self.disk()?.lose_power(policy).map_err(|error| text(&error))?)
-            }
+            DeviceCall::LosePower(policy) => Answer::Lost(self.disk()?.lose_power(policy)?),
             DeviceCall::CreateClock => {
-                let clock = Clock::new(node, self.library()?).map_err(|error| text(&error))?;
+                let clock = Clock::new(node, self.library()?).map_err(|error| error.to_string())?;
                 self.clock
                     .set(clock)
                     .map_err(|_| "the node has a clock already")?;
                 Answer::Done
             }
-            DeviceCall::SetClock(effect) => {
-                Answer::Jumps(self.clock()?.set(effect).map_err(|error| text(&error))?)
-            }
-            DeviceCall::MeasureClock => {
-                Answer::Reading(self.clock()?.measure_now().map_err(|error| text(&error))?)
-            }
+            DeviceCall::SetClock(effect) => Answer::Jumps(self.clock()?.set(effect)?),
+            DeviceCall::MeasureClock => Answer::Reading(self.clock()?.measure_now()?),
         })
     }
 
@@ -189,7 +180,7 @@ impl Devices {
     fn mount(&self, spec: DiskSpec) -> Result<Disk, String> {
         self.mounts.clone()?;
         fs::create_dir_all(self.data()).map_err(|error| error.to_string())?;
-        Disk::mount(&self.data(), &self.dir.join("removed"), spec).map_err(|error| error.to_string())
+        Ok(Disk::mount(&self.data(), &self.dir.join("removed"), spec)?)
     }
 
     fn library(&self) -> Result<Arc<Library>, String> {
@@ -215,11 +206,7 @@ impl Devices {
 fn shell<'a>(script: &str, paths: impl IntoIterator<Item = &'a Path>, input: &[u8]) -> io::Result<()> {
     let mut command = Command::new("sh");
     command.args(["-c", script, "sh"]).args(paths);
-    let piped = command.stdin(Stdio::piped()).stderr(Stdio::piped());
-    let mut child = piped.stdout(Stdio::null()).spawn()?;
-    // Fails only if the script ends early, and then its own error says why.
-    let _ = child.stdin.take().expect("it is a pipe").write_all(input);
-    let output = child.wait_with_output()?;
+    let output = super::run_with_input(&mut command, input)?;
     match output.status.success() {
         true => Ok(()),
         false => Err(io::Error::other(String::from_utf8_lossy(&output.stderr).trim())),

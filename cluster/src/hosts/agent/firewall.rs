@@ -13,9 +13,8 @@ use crate::network::Traffic;
 use crate::network::detour::{Detour, RETURNED};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
-use std::io::Write as _;
 use std::net::Ipv4Addr;
-use std::process::{Command, Stdio};
+use std::process::Command;
 use std::time::Duration;
 
 /// Prefix of the names of all tables. The run's number follows.
@@ -340,24 +339,14 @@ pub fn tables() -> Result<Vec<String>, String> {
 fn nft(input: &str, arguments: &[&str]) -> Result<String, String> {
     // Shells over SSH often have no folders for administrators on their PATH.
     let path = std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/sbin";
-    let child = Command::new("nft")
-        .args(arguments)
-        .env("PATH", path)
-        .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn();
-    let mut child = child.map_err(|error| match error.kind() {
+    let output = super::run_with_input(
+        Command::new("nft").args(arguments).env("PATH", path),
+        input.as_bytes(),
+    );
+    let output = output.map_err(|error| match error.kind() {
         std::io::ErrorKind::NotFound => "nft is missing; install the package nftables there".to_owned(),
         _ => format!("cannot run nft: {error}"),
     })?;
-    let mut stdin = child.stdin.take().expect("it is a pipe");
-    // Fails only if nft ends early, and then its own error says why.
-    let _ = stdin.write_all(input.as_bytes());
-    drop(stdin);
-    let output = child
-        .wait_with_output()
-        .map_err(|error| format!("cannot run nft: {error}"))?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
     }
