@@ -370,10 +370,7 @@ impl Network {
         if let Endpoints::Hosts(hosts) = &self.endpoints {
             backend::check_for_hosts(rule)?;
             let (id, ()) = self.rules.add(rule, |_| ())?;
-            if let Err(error) = hosts.install(id.number(), rule, &self.rules.stats(&id)) {
-                self.rules.remove(&id);
-                return Err(error);
-            }
+            hosts.install(id.number(), rule, &self.rules.stats(&id))?;
             return Ok(id);
         }
         let worker = self.worker.as_ref().expect("only other machines do without it");
@@ -430,7 +427,6 @@ impl Network {
             Endpoints::Hosts(hosts) => hosts.heal(rule.number()),
             _ => self.command(Command::Heal(rule.number())),
         }
-        self.rules.remove(&rule);
         stats.snapshot()
     }
 

@@ -318,7 +318,7 @@ impl Counters {
 
     /// Counts a packet that a rule dropped.
     pub fn record_drop(&self, link: Link) {
-        self.dropped[self.index(link.from, link.to)].fetch_add(1, Ordering::Relaxed);
+        self.add_drops(link, 1);
     }
 
     /// Takes over what somebody else has counted since the start.

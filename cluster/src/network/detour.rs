@@ -92,12 +92,13 @@ impl Detour {
     /// If it names an unknown host, or its pattern is invalid.
     pub fn install(&mut self, fault: &PacketFault) -> Result<(), String> {
         let (own, other) = (self.node.clone(), fault.other.clone());
+        let link = if fault.is_outgoing {
+            (own, other)
+        } else {
+            (other, own)
+        };
         let rule = LinkRule {
-            links: vec![if fault.is_outgoing {
-                (own, other)
-            } else {
-                (other, own)
-            }],
+            links: vec![link],
             matching: fault.matching.clone(),
             effect: fault.effect.clone(),
         };
@@ -114,9 +115,7 @@ impl Detour {
             pipeline, way_back, ..
         } = &mut *lock(&self.mover);
         pipeline.heal(id.number(), Instant::now(), way_back);
-        let counters = self.counters_of(&id);
-        self.rules.remove(&id);
-        Some(counters)
+        Some(self.counters_of(&id))
     }
 
     /// The counters of the faults in force, by their number.
@@ -154,10 +153,7 @@ impl Mover {
     fn link_of(&self, packet: &[u8]) -> Option<Link> {
         let host = |address| -> Option<HostId> { self.addresses.iter().position(|known| *known == address) };
         let (source, destination) = addresses(packet)?;
-        Some(Link {
-            from: host(source)?,
-            to: host(destination)?,
-        })
+        Some(Link::new(host(source)?, host(destination)?))
     }
 
     /// Returns the time until the next packet is due.

@@ -180,24 +180,12 @@ impl HostRules {
         let client = self.names.len() - 1;
         for (other, name) in self.names.iter().enumerate().filter(|(other, _)| *other != host) {
             if let Some(arrived) = counts.arrived.get(name) {
-                self.counters.set_delivered(
-                    Link {
-                        from: other,
-                        to: host,
-                    },
-                    *arrived,
-                );
+                self.counters.set_delivered(Link::new(other, host), *arrived);
             }
             if other == client
                 && let Some(sent) = counts.sent.get(name)
             {
-                self.counters.set_delivered(
-                    Link {
-                        from: host,
-                        to: client,
-                    },
-                    *sent,
-                );
+                self.counters.set_delivered(Link::new(host, client), *sent);
             }
         }
     }

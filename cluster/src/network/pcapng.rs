@@ -78,10 +78,7 @@ pub fn add_packet(
     comments: &[String],
 ) {
     let mut packet = Vec::with_capacity(bytes.len() + 256);
-    packet.extend(interface.to_ne_bytes());
-    let time = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
-    packet.extend(((time >> 32) as u32).to_ne_bytes());
-    packet.extend((time as u32).to_ne_bytes());
+    interface_and_time(&mut packet, interface, time);
     let captured = &bytes[..bytes.len().min(CAPTURED_BYTES_MAX)];
     for length in [captured.len(), bytes.len()] {
         let length = u32::try_from(length).expect("messages are far shorter than 4 GiB");
@@ -103,13 +100,17 @@ pub fn add_packet(
 /// Adds the number of packets of an interface that were left out of the file.
 pub fn add_left_out(file: &mut Vec<u8>, interface: u32, time: Duration, packets: u64) {
     let mut statistics = Vec::new();
-    statistics.extend(interface.to_ne_bytes());
-    let time = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
-    statistics.extend(((time >> 32) as u32).to_ne_bytes());
-    statistics.extend((time as u32).to_ne_bytes());
+    interface_and_time(&mut statistics, interface, time);
     option(&mut statistics, STATISTICS_DROPPED, &packets.to_ne_bytes());
     option(&mut statistics, END_OF_OPTIONS, &[]);
     block(file, INTERFACE_STATISTICS, &statistics);
+}
+
+fn interface_and_time(block: &mut Vec<u8>, interface: u32, time: Duration) {
+    let time = u64::try_from(time.as_nanos()).unwrap_or(u64::MAX);
+    for word in [interface, (time >> 32) as u32, time as u32] {
+        block.extend(word.to_ne_bytes());
+    }
 }
 
 fn block(file: &mut Vec<u8>, kind: u32, body: &[u8]) {

@@ -321,13 +321,9 @@ fn forged_packets(resets: Resets, rule: u64, link: Link) -> impl Iterator<Item =
         actions: actions.clone(),
         ..Packet::new(link, bytes)
     });
-    let opposite = Link {
-        from: link.to,
-        to: link.from,
-    };
     let to_sender = Packet {
         actions,
-        ..Packet::new(opposite, resets.to_sender)
+        ..Packet::new(link.opposite(), resets.to_sender)
     };
     to_receiver.into_iter().chain([to_sender])
 }

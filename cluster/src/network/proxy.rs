@@ -27,7 +27,7 @@ mod sockets;
 
 use super::counters::Counters;
 use super::pipeline::Pipeline;
-use super::worker::{Commands, Worker};
+use super::worker::Worker;
 use crate::error::{Error, failure};
 use connection::Connection;
 use listeners::ProxyListener;
@@ -79,7 +79,6 @@ pub fn start(
             block,
             pipeline: Pipeline::new(hosts),
             outbox: Outbox::new(counters),
-            commands,
             listeners,
             connections: HashMap::new(),
             by_key: HashMap::new(),
@@ -91,7 +90,7 @@ pub fn start(
             connections_max,
             read_buffer: vec![0; CHUNK_BYTES_MAX],
         };
-        proxies.run(Events::with_capacity(1024))
+        proxies.run(&commands, Events::with_capacity(1024))
     })
     .map_err(failed)
 }
@@ -133,7 +132,6 @@ struct Proxies {
     block: Arc<Block>,
     pipeline: Pipeline,
     outbox: Outbox,
-    commands: Commands,
     listeners: Vec<ProxyListener>,
     connections: HashMap<u64, Connection>,
     by_key: HashMap<ConnectionKey, u64>,

@@ -14,6 +14,16 @@ pub struct Link {
     pub to: HostId,
 }
 
+impl Link {
+    pub fn new(from: HostId, to: HostId) -> Link {
+        Link { from, to }
+    }
+
+    pub fn opposite(self) -> Link {
+        Link::new(self.to, self.from)
+    }
+}
+
 /// A packet on its way past the rules of its link.
 #[derive(Debug, Clone)]
 pub struct Packet {

@@ -1,4 +1,4 @@
-//! Numbers and registers the rules of a network, and keeps their counters. `pipeline`
+//! Numbers the rules of a network, and creates their counters. `pipeline`
 //! applies them to packets.
 
 use super::HostId;
@@ -9,18 +9,20 @@ use super::matching::Matcher;
 use super::pipeline::ActiveRule;
 use super::queue::Link;
 use crate::error::{Error, failure};
+use crate::threads::lock;
 use history::fault::PacketEffect;
-use std::collections::{BTreeMap, HashSet};
+use std::collections::HashSet;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{Arc, Mutex};
 
 /// Handle of a rule in force. It cannot be copied, and healing consumes it, so that no rule is
 /// healed twice.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Debug)]
 pub struct RuleId {
     network: u64,
     number: u64,
+    stats: Arc<RuleStats>,
 }
 
 impl fmt::Display for RuleId {
@@ -44,13 +46,7 @@ pub struct Rules {
     network: u64,
     names: Arc<[String]>,
     seed: u64,
-    registry: Mutex<Registry>,
-}
-
-#[derive(Debug, Default)]
-struct Registry {
-    next_number: u64,
-    stats: BTreeMap<u64, Arc<RuleStats>>,
+    next_number: Mutex<u64>,
 }
 
 impl Rules {
@@ -60,7 +56,7 @@ impl Rules {
             network: NETWORKS.fetch_add(1, Ordering::Relaxed),
             names,
             seed,
-            registry: Mutex::default(),
+            next_number: Mutex::default(),
         }
     }
 
@@ -82,9 +78,9 @@ impl Rules {
         let links = self.find_links(&rule.links)?;
         let matcher = Matcher::new(rule.matching.as_ref())
             .map_err(|error| failure!("cannot install the rule: invalid regular expression: {error}"))?;
-        let mut registry = self.lock();
-        let (network, number) = (self.network, registry.next_number);
-        registry.next_number += 1;
+        let mut next_number = lock(&self.next_number);
+        let number = *next_number;
+        *next_number += 1;
         // One random stream per rule and link. There are fewer than 2^16 links.
         let stream = |link: &Link| number << 16 | (link.from * self.names.len() + link.to) as u64;
         let effects = links
@@ -92,11 +88,15 @@ impl Rules {
             .map(|link| LinkEffect::new(&rule.effect, self.seed, stream(link)))
             .collect();
         let stats = Arc::new(RuleStats::new(Arc::clone(&self.names), links));
-        registry.stats.insert(number, Arc::clone(&stats));
+        let id = RuleId {
+            network: self.network,
+            number,
+            stats: Arc::clone(&stats),
+        };
         let is_cut = rule.effect == PacketEffect::Drop.into();
         // Still locked, because rules must be installed in the order of their numbers.
         let installed = install(Box::new(ActiveRule::new(number, is_cut, stats, matcher, effects)));
-        Ok((RuleId { network, number }, installed))
+        Ok((id, installed))
     }
 
     /// Live counters of a rule.
@@ -108,29 +108,13 @@ impl Rules {
             rule.network == self.network,
             "the rule belongs to another network"
         );
-        let stats = self.lock().stats.get(&rule.number).map(Arc::clone);
-        stats.expect("a rule that was not healed is in force")
-    }
-
-    /// Removes a rule that is no longer applied.
-    ///
-    /// # Panics
-    /// When the rule belongs to another network.
-    pub fn remove(&self, rule: &RuleId) {
-        assert!(
-            rule.network == self.network,
-            "the rule belongs to another network"
-        );
-        self.lock().stats.remove(&rule.number);
+        Arc::clone(&rule.stats)
     }
 
     fn find_links(&self, names: &[(String, String)]) -> Result<Vec<Link>, Error> {
         let (mut links, mut seen) = (Vec::new(), HashSet::new());
         for (from, to) in names {
-            let link = Link {
-                from: self.find_host(from)?,
-                to: self.find_host(to)?,
-            };
+            let link = Link::new(self.find_host(from)?, self.find_host(to)?);
             if link.from == link.to {
                 return Err(failure!(
                     "{from} has no link to itself: such packets do not leave the host"
@@ -146,12 +130,6 @@ impl Rules {
     fn find_host(&self, name: &str) -> Result<HostId, Error> {
         let host = self.names.iter().position(|known| known == name);
         host.ok_or_else(|| failure!("unknown host {name:?}; the hosts are {}", self.names.join(", ")))
-    }
-
-    fn lock(&self) -> MutexGuard<'_, Registry> {
-        self.registry
-            .lock()
-            .expect("nobody panics while holding this lock")
     }
 }
 
@@ -206,6 +184,6 @@ mod tests {
         let (ours, theirs) = (rules(), rules());
         ours.add(&cut(&[("n1", "n2")]), |_| ()).unwrap();
         let (rule, ()) = theirs.add(&cut(&[("n1", "n2")]), |_| ()).unwrap();
-        ours.remove(&rule);
+        ours.stats(&rule);
     }
 }

@@ -13,7 +13,7 @@ use super::HostId;
 use super::packet::PACKET_BYTES_MAX;
 use super::pipeline::{PacketSink, Pipeline};
 use super::ports::Ports;
-use super::worker::{Command, Commands, Next, Worker};
+use super::worker::{Command, Commands, Worker};
 use nix::errno::Errno;
 use nix::sys::epoll::{Epoll, EpollCreateFlags, EpollEvent, EpollFlags, EpollTimeout};
 use nix::sys::eventfd::{EfdFlags, EventFd};
@@ -63,11 +63,10 @@ pub fn start(ports: Ports) -> io::Result<Worker> {
             packet: vec![0; PACKET_BYTES_MAX],
             epoll,
             signal,
-            commands,
             timer,
             timer_due: None,
         };
-        switch.run().map_err(io::Error::from)
+        switch.run(&commands).map_err(io::Error::from)
     })
 }
 
@@ -78,7 +77,6 @@ struct Switch {
     packet: Vec<u8>,
     epoll: Epoll,
     signal: Arc<EventFd>,
-    commands: Commands,
     timer: TimerFd,
     /// Time that the timer is set to.
     timer_due: Option<Instant>,
@@ -86,7 +84,7 @@ struct Switch {
 
 impl Switch {
     /// Forwards packets until the [`Worker`] is dropped.
-    fn run(&mut self) -> nix::Result<()> {
+    fn run(&mut self, commands: &Commands) -> nix::Result<()> {
         let mut ready = vec![EpollEvent::empty(); self.ports.devices().len() + 2];
         loop {
             let count = match self.epoll.wait(&mut ready, EpollTimeout::NONE) {
@@ -95,7 +93,7 @@ impl Switch {
             };
             let events = &ready[..count];
             // Commands first, so that they apply to the packets of this round.
-            if events.iter().any(|event| event.data() == COMMAND) && !self.run_commands() {
+            if events.iter().any(|event| event.data() == COMMAND) && !self.run_commands(commands) {
                 return Ok(());
             }
             for event in events {
@@ -111,20 +109,11 @@ impl Switch {
     }
 
     /// Executes all waiting commands. Returns false when the thread has to end.
-    fn run_commands(&mut self) -> bool {
+    fn run_commands(&mut self, commands: &Commands) -> bool {
         // Reset before looking for commands. The other way round, the signal of a command that
         // comes in between would be lost.
         let _ = self.signal.read();
-        loop {
-            match self.commands.try_next() {
-                Next::Command(command, completion) => {
-                    self.run_command(command);
-                    completion.notify();
-                }
-                Next::Empty => return true,
-                Next::Closed => return false,
-            }
-        }
+        commands.run_all(|command| self.run_command(command))
     }
 
     fn run_command(&mut self, command: Command) {

@@ -53,35 +53,22 @@ impl PendingCommand {
     }
 }
 
-/// Reports that a command has taken effect.
-pub struct Completion(Sender<()>);
-
-impl Completion {
-    pub fn notify(self) {
-        // The sender of the command may not be waiting.
-        let _ = self.0.send(());
-    }
-}
-
-/// Result of [`Commands::try_next`].
-pub enum Next {
-    Command(Command, Completion),
-    /// No command at present.
-    Empty,
-    /// The [`Worker`] was dropped, and the thread has to end.
-    Closed,
-}
-
 /// The receiving end of the commands.
 pub struct Commands(Receiver<(Command, Sender<()>)>);
 
 impl Commands {
-    /// Returns the next command without waiting.
-    pub fn try_next(&self) -> Next {
-        match self.0.try_recv() {
-            Ok((command, completed)) => Next::Command(command, Completion(completed)),
-            Err(TryRecvError::Empty) => Next::Empty,
-            Err(TryRecvError::Disconnected) => Next::Closed,
+    /// Executes all waiting commands. Returns false when the [`Worker`] was dropped, and the thread has to end.
+    pub fn run_all(&self, mut run: impl FnMut(Command)) -> bool {
+        loop {
+            match self.0.try_recv() {
+                Ok((command, completed)) => {
+                    run(command);
+                    // The sender of the command may not be waiting.
+                    let _ = completed.send(());
+                }
+                Err(TryRecvError::Empty) => return true,
+                Err(TryRecvError::Disconnected) => return false,
+            }
         }
     }
 }

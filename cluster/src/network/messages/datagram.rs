@@ -4,6 +4,7 @@
 //! A message that is too long for the length fields has a length of 0 in them, like a jumbogram
 //! (RFC 2675) and like large packets inside a kernel.
 
+use etherparse::checksum::Sum16BitWords;
 use std::net::Ipv4Addr;
 
 /// Length of the headers: 20 bytes of IP, 8 of UDP.
@@ -25,8 +26,9 @@ pub fn write(addresses: (Ipv4Addr, Ipv4Addr), line: &[u8]) -> Vec<u8> {
     packet.extend([0, 0, 0x40, 0, 64, UDP, 0, 0]);
     packet.extend(addresses.0.octets());
     packet.extend(addresses.1.octets());
-    let sum = checksum(&packet);
-    packet[10..12].copy_from_slice(&sum.to_be_bytes());
+    // The sum is in the byte order of the words.
+    let sum = Sum16BitWords::new().add_slice(&packet).ones_complement();
+    packet[10..12].copy_from_slice(&sum.to_ne_bytes());
     packet.extend(PORT.to_be_bytes());
     packet.extend(PORT.to_be_bytes());
     packet.extend(length(8 + line.len()));
@@ -39,16 +41,6 @@ pub fn write(addresses: (Ipv4Addr, Ipv4Addr), line: &[u8]) -> Vec<u8> {
 /// The line in a datagram from [`write`].
 pub fn read(packet: &[u8]) -> &[u8] {
     packet.get(HEADER_BYTES..).unwrap_or_default()
-}
-
-/// Checksum of an IP header whose checksum field is 0 (RFC 1071).
-fn checksum(header: &[u8]) -> u16 {
-    let words = header
-        .chunks(2)
-        .map(|word| u32::from(word[0]) << 8 | u32::from(word[1]));
-    let sum: u32 = words.sum();
-    let folded = (sum & 0xffff) + (sum >> 16);
-    !((folded & 0xffff) + (folded >> 16)) as u16
 }
 
 #[cfg(test)]

@@ -3,10 +3,10 @@
 
 use super::super::address;
 use super::super::capture::Tap;
-use super::super::counters::{ActionRecord, Counters};
+use super::super::counters::ActionRecord;
 use super::super::pipeline::{PacketSink, Pipeline};
 use super::super::queue::Link;
-use super::super::worker::{Command, Commands, Next};
+use super::super::worker::{Command, Commands};
 use super::{Messages, RouterInput, datagram};
 use crate::maelstrom::{Message, Services, node_not_found};
 use std::collections::VecDeque;
@@ -19,7 +19,6 @@ pub fn run(inputs: &Receiver<RouterInput>, commands: &Commands, messages: Arc<Me
     let mut router = Router {
         pipeline: Pipeline::new(messages.names.len()),
         sink: MessageSink {
-            counters: Arc::clone(&messages.counters),
             services: Services::new(seed),
             answers: VecDeque::new(),
             tap: None,
@@ -33,7 +32,7 @@ pub fn run(inputs: &Receiver<RouterInput>, commands: &Commands, messages: Arc<Me
         };
         match input {
             Ok(RouterInput::Message(link, line)) => router.enter(link, &line),
-            Ok(RouterInput::Command) if !router.run_commands(commands) => return,
+            Ok(RouterInput::Command) if !commands.run_all(|command| router.run_command(command)) => return,
             Ok(RouterInput::Command) | Err(RecvTimeoutError::Timeout) => {}
             Err(RecvTimeoutError::Disconnected) => return,
         }
@@ -62,24 +61,15 @@ impl Router {
         }
     }
 
-    /// Executes all waiting commands. Returns false when the thread has to end.
-    fn run_commands(&mut self, commands: &Commands) -> bool {
-        loop {
-            let (command, completion) = match commands.try_next() {
-                Next::Command(command, completion) => (command, completion),
-                Next::Empty => return true,
-                Next::Closed => return false,
-            };
-            let now = Instant::now();
-            match command {
-                Command::Install(rule) => self.pipeline.install(*rule),
-                Command::Heal(rule) => self.pipeline.heal(rule, now, &mut self.sink),
-                Command::SetTap(tap) => self.sink.tap = tap,
-                // A node can be reached as soon as it has a mailbox.
-                Command::Open(_) => {}
-                Command::Close(node) => self.sink.messages.detach(node),
-            }
-            completion.notify();
+    fn run_command(&mut self, command: Command) {
+        let now = Instant::now();
+        match command {
+            Command::Install(rule) => self.pipeline.install(*rule),
+            Command::Heal(rule) => self.pipeline.heal(rule, now, &mut self.sink),
+            Command::SetTap(tap) => self.sink.tap = tap,
+            // A node can be reached as soon as it has a mailbox.
+            Command::Open(_) => {}
+            Command::Close(node) => self.sink.messages.detach(node),
         }
     }
 }
@@ -87,7 +77,6 @@ impl Router {
 /// Takes the messages that leave the pipeline.
 struct MessageSink {
     messages: Arc<Messages>,
-    counters: Arc<Counters>,
     services: Services,
     /// Answers of services that have yet to enter the pipeline.
     answers: VecDeque<(Link, Vec<u8>)>,
@@ -143,11 +132,11 @@ impl PacketSink for MessageSink {
         } else if !self.messages.deliver(link.to, line.to_vec()) {
             return self.refuse(link, line);
         }
-        self.counters.record_delivery(link, bytes.len());
+        self.messages.counters.record_delivery(link, bytes.len());
     }
 
     fn discard(&mut self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
-        self.counters.record_drop(link);
+        self.messages.counters.record_drop(link);
         if let Some(tap) = &self.tap {
             tap.dropped(link, bytes, actions);
         }

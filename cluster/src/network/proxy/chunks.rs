@@ -107,16 +107,12 @@ impl Proxies {
         let counters = &self.outbox.counters;
         counters.undeliverable.fetch_add(1, Ordering::Relaxed);
         let (from, to) = header.ports;
-        let opposite = Link {
-            from: link.to,
-            to: link.from,
-        };
         let reset = Header {
             kind: Kind::Reset,
             ports: (to, from),
             sequence: 0,
         };
-        self.enter(opposite, reset, header.sequence, &[]);
+        self.enter(link.opposite(), reset, header.sequence, &[]);
     }
 
     /// Handles a chunk from `side` that reaches the other side.

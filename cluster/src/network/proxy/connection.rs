@@ -49,10 +49,7 @@ pub struct Connection {
 impl Connection {
     /// The link on which a side sends.
     pub fn link(&self, side: usize) -> Link {
-        Link {
-            from: self.hosts[side],
-            to: self.hosts[1 - side],
-        }
+        Link::new(self.hosts[side], self.hosts[1 - side])
     }
 
     /// The port of a side, and that of the other.

@@ -5,7 +5,7 @@
 //!
 //! Read next: `chunks` for what travels along links, `sockets` for the data of programs.
 
-use super::super::worker::{Command, Next};
+use super::super::worker::{Command, Commands};
 use super::connection::{Connection, DIALER, DIALLED, ProgramSocket, Stage};
 use super::flow::Flow;
 use super::segment::Kind;
@@ -23,14 +23,15 @@ const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 impl Proxies {
     /// Forwards data until the [`Worker`](super::Worker) is dropped.
-    pub fn run(mut self, mut events: Events) -> io::Result<()> {
+    pub fn run(mut self, commands: &Commands, mut events: Events) -> io::Result<()> {
         loop {
             match self.poll.poll(&mut events, self.poll_timeout()) {
                 Err(why) if why.kind() == ErrorKind::Interrupted => continue,
                 other => other?,
             }
             // Commands first, so that they apply to the data of this round.
-            if events.iter().any(|event| event.token() == Token(COMMAND)) && !self.run_commands() {
+            let has_commands = events.iter().any(|event| event.token() == Token(COMMAND));
+            if has_commands && !commands.run_all(|command| self.run_command(command)) {
                 return Ok(());
             }
             for event in &events {
@@ -56,21 +57,6 @@ impl Proxies {
         due.into_iter().chain(accept).min()
     }
 
-    /// Executes all waiting commands. Returns false when the thread has to end.
-    fn run_commands(&mut self) -> bool {
-        loop {
-            match self.commands.try_next() {
-                Next::Command(command, completion) => {
-                    self.run_command(command);
-                    self.handle_outbox();
-                    completion.notify();
-                }
-                Next::Empty => return true,
-                Next::Closed => return false,
-            }
-        }
-    }
-
     fn run_command(&mut self, command: Command) {
         let now = Instant::now();
         match command {
@@ -88,6 +74,7 @@ impl Proxies {
             Command::Open(host) => self.set_listening(host, true),
             Command::Close(host) => self.set_listening(host, false),
         }
+        self.handle_outbox();
     }
 
     /// Opens or closes all listeners for a host.
@@ -156,7 +143,7 @@ impl Proxies {
     /// Accepts all connections that wait at a listener.
     fn accept(&mut self, index: usize) {
         loop {
-            let listener = &self.listeners[index];
+            let listener = &mut self.listeners[index];
             let (viewer, host, port) = (listener.viewer, listener.host, listener.port);
             let Some(socket) = listener.socket() else { return };
             match socket.accept() {

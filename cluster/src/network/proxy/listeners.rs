@@ -87,10 +87,7 @@ impl ProxyListener {
         };
         socket.listen(BACKLOG)?;
         self.state = State::Open(TcpListener::from_std(socket.into()));
-        match &mut self.state {
-            State::Open(listener) => Ok(Some(listener)),
-            _ => unreachable!("it was opened just now"),
-        }
+        Ok(self.socket())
     }
 
     /// Refuses connections from now on, including those that were not accepted yet.
@@ -104,8 +101,8 @@ impl ProxyListener {
     }
 
     /// The socket that accepts connections, while the listener is open.
-    pub fn socket(&self) -> Option<&TcpListener> {
-        match &self.state {
+    pub fn socket(&mut self) -> Option<&mut TcpListener> {
+        match &mut self.state {
             State::Open(listener) => Some(listener),
             _ => None,
         }
