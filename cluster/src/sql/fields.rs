@@ -1,4 +1,14 @@
-//! The fields of a message or packet from an SQL server. Each protocol adds the kinds of its own.
+//! What both protocols do with the bytes of a server: read them within a budget, and split them into fields
+//! and rows. Each protocol adds the kinds of fields of its own.
+
+use super::{SqlError, to_json};
+use serde_json::{Map, Value};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite};
+
+/// A TCP connection, or a pipe in tests.
+pub trait Stream: AsyncRead + AsyncWrite + Unpin {}
+
+impl<S: AsyncRead + AsyncWrite + Unpin> Stream for S {}
 
 /// The fields that have not been read yet. All functions return `None` at the end.
 pub struct Fields<'a>(pub &'a [u8]);
@@ -17,4 +27,34 @@ impl<'a> Fields<'a> {
         self.bytes(1)?;
         text
     }
+}
+
+/// Fills a buffer.
+pub async fn read_into(stream: &mut impl Stream, buffer: &mut [u8]) -> Result<(), SqlError> {
+    stream.read_exact(buffer).await.map(drop).map_err(SqlError::lost)
+}
+
+/// Reduces the number of bytes that an answer may still have.
+pub fn spend(budget: &mut usize, bytes: usize) -> Result<(), SqlError> {
+    *budget = budget.checked_sub(bytes).ok_or_else(SqlError::too_long)?;
+    Ok(())
+}
+
+/// Converts a row to an object with a value for each column. `next_value` returns `None` for a null.
+pub fn row_to_object<'a>(
+    names: &[String],
+    budget: &mut usize,
+    mut next_value: impl FnMut() -> Result<Option<&'a [u8]>, SqlError>,
+) -> Result<Value, SqlError> {
+    let mut object = Map::new();
+    for name in names {
+        // A server may send a long name once, and repeat it by short rows.
+        spend(budget, name.len())?;
+        let value = match next_value()? {
+            None => Value::Null,
+            Some(text) => to_json(&String::from_utf8_lossy(text))?,
+        };
+        object.insert(name.clone(), value);
+    }
+    Ok(Value::Object(object))
 }

@@ -7,11 +7,10 @@
 
 use super::packet::{END, ERROR, OK, PacketStream, malformed, server_error};
 use crate::sql::SqlError;
-use crate::sql::fields::Fields;
+use crate::sql::fields::{Fields, Stream};
 use crate::sql::url::Login;
 use history::text::visible;
 use sha1::{Digest, Sha1};
-use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Size limit of all packets from the server.
 const BYTES_MAX: usize = 64 * 1024;
@@ -36,10 +35,7 @@ const WITH_DATABASE: u64 = 0x8;
 ///
 /// # Errors
 /// If the server refuses, or asks for another method than the client supports.
-pub async fn log_in<S>(packets: &mut PacketStream<S>, login: &Login) -> Result<(), SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+pub async fn log_in(packets: &mut PacketStream<impl Stream>, login: &Login) -> Result<(), SqlError> {
     let password = login.password.as_deref().unwrap_or_default().as_bytes();
     let mut budget = BYTES_MAX;
     let greeting = packets.read(&mut budget).await?;

@@ -3,12 +3,12 @@
 //! Servers are under test and not trusted: a packet never gets more memory than is left of a budget,
 //! whatever length it announces.
 
-use crate::sql::fields::Fields;
+use crate::sql::fields::{Fields, Stream, read_into, spend};
 use crate::sql::{MESSAGE_CHARS_MAX, ServerError, SqlError};
 use crate::unasked::{Unasked, arrived};
 use history::text::visible;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncWriteExt, BufReader};
 
 /// First byte of a packet that reports success.
 pub const OK: u8 = 0;
@@ -32,7 +32,7 @@ pub struct PacketStream<S> {
     next_number: u8,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> PacketStream<S> {
+impl<S: Stream> PacketStream<S> {
     pub fn new(stream: S) -> PacketStream<S> {
         PacketStream {
             stream: BufReader::new(stream),
@@ -51,23 +51,16 @@ impl<S: AsyncRead + AsyncWrite + Unpin> PacketStream<S> {
     /// If the connection is lost, the budget is exceeded, or packets are missing.
     pub async fn read(&mut self, budget: &mut usize) -> Result<Vec<u8>, SqlError> {
         let mut header = [0; 4];
-        self.stream
-            .read_exact(&mut header)
-            .await
-            .map_err(SqlError::lost)?;
+        read_into(&mut self.stream, &mut header).await?;
         let [low, middle, high, number] = header;
         if number != self.next_number {
             return Err(malformed());
         }
         self.next_number = number.wrapping_add(1);
         let length = usize::from(low) | (usize::from(middle) << 8) | (usize::from(high) << 16);
-        let left = budget.checked_sub(length + header.len());
-        *budget = left.ok_or_else(SqlError::too_long)?;
+        spend(budget, length + header.len())?;
         let mut payload = vec![0; length];
-        self.stream
-            .read_exact(&mut payload)
-            .await
-            .map_err(SqlError::lost)?;
+        read_into(&mut self.stream, &mut payload).await?;
         Ok(payload)
     }
 

@@ -4,10 +4,9 @@
 //! each row, and another end.
 
 use super::packet::{END, ERROR, OK, PacketStream, malformed, server_error};
-use crate::sql::fields::Fields;
-use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError, to_json};
-use serde_json::{Map, Value};
-use tokio::io::{AsyncRead, AsyncWrite};
+use crate::sql::fields::{Fields, Stream, row_to_object};
+use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError};
+use serde_json::Value;
 
 /// Packets that begin with [`END`] and are longer than this are rows.
 const END_BYTES_MAX: usize = 8;
@@ -17,10 +16,7 @@ const END_BYTES_MAX: usize = 8;
 /// # Errors
 /// If the server reports an error, the connection is lost, or the result exceeds
 /// [`RESULT_BYTES_MAX`].
-pub async fn read<S>(packets: &mut PacketStream<S>) -> Result<Answer, SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+pub async fn read(packets: &mut PacketStream<impl Stream>) -> Result<Answer, SqlError> {
     let mut budget = RESULT_BYTES_MAX;
     let first = packets.read(&mut budget).await?;
     match first.first() {
@@ -42,14 +38,11 @@ where
 }
 
 /// Reads the names of the columns. The budget bounds their number, too.
-async fn read_names<S>(
-    packets: &mut PacketStream<S>,
+async fn read_names(
+    packets: &mut PacketStream<impl Stream>,
     columns: u64,
     budget: &mut usize,
-) -> Result<Vec<String>, SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+) -> Result<Vec<String>, SqlError> {
     let mut names = Vec::new();
     for _ in 0..columns {
         let column = packets.read(budget).await?;
@@ -71,14 +64,11 @@ fn column_name(column: &[u8]) -> Option<&[u8]> {
     fields.text()
 }
 
-async fn read_rows<S>(
-    packets: &mut PacketStream<S>,
+async fn read_rows(
+    packets: &mut PacketStream<impl Stream>,
     names: &[String],
     budget: &mut usize,
-) -> Result<Vec<Value>, SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+) -> Result<Vec<Value>, SqlError> {
     let mut rows = Vec::new();
     loop {
         let row = packets.read(budget).await?;
@@ -90,18 +80,7 @@ where
     }
 }
 
-/// Converts a row to an object with a value for each column.
 fn to_object(names: &[String], row: &[u8], budget: &mut usize) -> Result<Value, SqlError> {
     let mut fields = Fields(row);
-    let mut object = Map::new();
-    for name in names {
-        // A server may send a long name once, and repeat it by short rows.
-        *budget = budget.checked_sub(name.len()).ok_or_else(SqlError::too_long)?;
-        let value = match fields.value().ok_or_else(malformed)? {
-            None => Value::Null,
-            Some(text) => to_json(&String::from_utf8_lossy(text))?,
-        };
-        object.insert(name.clone(), value);
-    }
-    Ok(Value::Object(object))
+    row_to_object(names, budget, || fields.value().ok_or_else(malformed))
 }

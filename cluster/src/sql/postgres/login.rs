@@ -5,12 +5,11 @@ use super::message::{
     AUTHENTICATION, ERROR, KEY_DATA, MessageStream, READY_FOR_QUERY, malformed, server_error,
 };
 use crate::sql::SqlError;
-use crate::sql::fields::Fields;
+use crate::sql::fields::{Fields, Stream};
 use crate::sql::url::Login;
 use history::text::visible;
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
-use tokio::io::{AsyncRead, AsyncWrite};
 
 /// Size limit of all messages from the server.
 const BYTES_MAX: usize = 64 * 1024;
@@ -31,10 +30,7 @@ const SASL_FINAL: i32 = 12;
 ///
 /// # Errors
 /// If the server refuses, or asks for another method than the client supports.
-pub async fn log_in<S>(messages: &mut MessageStream<S>, login: &Login) -> Result<(), SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+pub async fn log_in(messages: &mut MessageStream<impl Stream>, login: &Login) -> Result<(), SqlError> {
     if login.encrypted {
         return Err(SqlError::Lost("TLS is not supported".to_owned()));
     }
@@ -72,15 +68,12 @@ fn startup(login: &Login) -> Vec<u8> {
 }
 
 /// Answers a request for a proof.
-async fn authenticate<S>(
-    messages: &mut MessageStream<S>,
+async fn authenticate(
+    messages: &mut MessageStream<impl Stream>,
     login: &Login,
     request: &[u8],
     budget: &mut usize,
-) -> Result<(), SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+) -> Result<(), SqlError> {
     let mut fields = Fields(request);
     let method = fields.long().ok_or_else(malformed)?;
     if method == OK {
@@ -109,15 +102,12 @@ where
 
 /// Proves that the client knows the password, without revealing it. `methods` are those of the
 /// server.
-async fn prove<S>(
-    messages: &mut MessageStream<S>,
+async fn prove(
+    messages: &mut MessageStream<impl Stream>,
     password: &[u8],
     mut methods: Fields<'_>,
     budget: &mut usize,
-) -> Result<(), SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+) -> Result<(), SqlError> {
     let is_known = |method: &[u8]| method == SCRAM_SHA_256.as_bytes();
     if !std::iter::from_fn(|| methods.text_until_zero()).any(is_known) {
         return Err(unsupported("its methods of authentication"));
@@ -135,14 +125,11 @@ where
 }
 
 /// Reads the next step of a proof.
-async fn read_step<S>(
-    messages: &mut MessageStream<S>,
+async fn read_step(
+    messages: &mut MessageStream<impl Stream>,
     step: i32,
     budget: &mut usize,
-) -> Result<Vec<u8>, SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+) -> Result<Vec<u8>, SqlError> {
     let message = messages.read(budget).await?;
     let mut fields = Fields(&message.payload);
     match message.kind {

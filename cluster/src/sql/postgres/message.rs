@@ -3,13 +3,13 @@
 //! Servers are under test and not trusted: a message never gets more memory than is left of a
 //! budget, whatever length it announces.
 
-use crate::sql::fields::Fields;
+use crate::sql::fields::{Fields, Stream, read_into, spend};
 use crate::sql::{MESSAGE_CHARS_MAX, ServerError, SqlError};
 use crate::unasked::{Unasked, arrived};
 use history::text::visible;
 use std::collections::VecDeque;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, BufReader};
+use tokio::io::{AsyncWriteExt, BufReader};
 
 pub const AUTHENTICATION: u8 = b'R';
 pub const COMMAND_COMPLETE: u8 = b'C';
@@ -44,7 +44,7 @@ pub struct MessageStream<S> {
     notifications: Option<VecDeque<Message>>,
 }
 
-impl<S: AsyncRead + AsyncWrite + Unpin> MessageStream<S> {
+impl<S: Stream> MessageStream<S> {
     pub fn new(stream: S) -> MessageStream<S> {
         MessageStream {
             stream: BufReader::new(stream),
@@ -95,10 +95,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MessageStream<S> {
 
     async fn read_any(&mut self, budget: &mut usize) -> Result<Message, SqlError> {
         let mut header = [0; 5];
-        self.stream
-            .read_exact(&mut header)
-            .await
-            .map_err(SqlError::lost)?;
+        read_into(&mut self.stream, &mut header).await?;
         let [kind, length @ ..] = header;
         // The length includes its own four bytes.
         let length = usize::try_from(u32::from_be_bytes(length)).unwrap_or(usize::MAX);
@@ -106,13 +103,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin> MessageStream<S> {
             .checked_sub(4)
             .filter(|length| *length < MESSAGE_BYTES_LIMIT);
         let length = length.ok_or_else(malformed)?;
-        let left = budget.checked_sub(length + header.len());
-        *budget = left.ok_or_else(SqlError::too_long)?;
+        spend(budget, length + header.len())?;
         let mut payload = vec![0; length];
-        self.stream
-            .read_exact(&mut payload)
-            .await
-            .map_err(SqlError::lost)?;
+        read_into(&mut self.stream, &mut payload).await?;
         Ok(Message { kind, payload })
     }
 

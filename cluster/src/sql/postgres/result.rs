@@ -5,11 +5,10 @@ use super::message::{
     COMMAND_COMPLETE, DATA_ROW, EMPTY_QUERY, ERROR, MessageStream, READY_FOR_QUERY, ROW_DESCRIPTION,
     malformed, server_error,
 };
-use crate::sql::fields::Fields;
-use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError, to_json};
+use crate::sql::fields::{Fields, Stream, row_to_object};
+use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError};
 use history::text::visible;
-use serde_json::{Map, Value};
-use tokio::io::{AsyncRead, AsyncWrite};
+use serde_json::Value;
 
 const QUERY: u8 = b'Q';
 /// Number of bytes after the name of a column: its table, type and format.
@@ -22,10 +21,7 @@ const TAG_CHARS_MAX: usize = 80;
 /// # Errors
 /// If the server reports an error, the connection is lost, or the answer exceeds
 /// [`RESULT_BYTES_MAX`].
-pub async fn query<S>(messages: &mut MessageStream<S>, statement: &str) -> Result<Answer, SqlError>
-where
-    S: AsyncRead + AsyncWrite + Unpin,
-{
+pub async fn query(messages: &mut MessageStream<impl Stream>, statement: &str) -> Result<Answer, SqlError> {
     if statement.contains('\0') {
         return Err(SqlError::Lost("the statement contains a zero byte".to_owned()));
     }
@@ -91,21 +87,10 @@ fn column_names(description: &[u8]) -> Option<Vec<String>> {
     (0..count).map(|_| name()).collect()
 }
 
-/// Converts a row to an object with a value for each column.
 fn to_object(names: &[String], row: &[u8], budget: &mut usize) -> Result<Value, SqlError> {
     let mut fields = Fields(row);
     if fields.short().map(usize::from) != Some(names.len()) {
         return Err(malformed());
     }
-    let mut object = Map::new();
-    for name in names {
-        // A server may send a long name once, and repeat it by short rows.
-        *budget = budget.checked_sub(name.len()).ok_or_else(SqlError::too_long)?;
-        let value = match fields.text_or_null().ok_or_else(malformed)? {
-            None => Value::Null,
-            Some(text) => to_json(&String::from_utf8_lossy(text))?,
-        };
-        object.insert(name.clone(), value);
-    }
-    Ok(Value::Object(object))
+    row_to_object(names, budget, || fields.text_or_null().ok_or_else(malformed))
 }
