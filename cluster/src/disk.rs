@@ -51,7 +51,6 @@ use fault::{Faults, changes_reads};
 use filesystem::FuseVolume;
 use fuser::{Config, Notifier, Session, SessionACL};
 use history::fault::DiskEffect;
-use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
 use nix::sys::stat::Mode;
 use power::{LossDraw, PowerSupply};
@@ -115,15 +114,21 @@ impl DiskSpec {
 /// A mounted disk. Dropping it unmounts it.
 #[derive(Debug)]
 pub struct Disk {
-    dir: PathBuf,
+    lasting: Lasting,
     trash_dir: PathBuf,
+    mounted: Mutex<Mounted>,
+    failures: AtomicU64,
+}
+
+/// The parts of a disk that outlast a power failure.
+#[derive(Debug)]
+struct Lasting {
+    dir: PathBuf,
     root: Arc<OwnedFd>,
     trash: Arc<OwnedFd>,
     spec: DiskSpec,
     faults: Arc<Faults>,
     breakpoints: Arc<Breakpoints>,
-    mounted: Mutex<Mounted>,
-    failures: AtomicU64,
 }
 
 #[derive(Debug)]
@@ -147,34 +152,30 @@ impl Disk {
                 "disks need the sandbox: call sandbox::enter first thing in main"
             ));
         }
-        std::fs::create_dir_all(trash)
-            .map_err(|error| failed("create the trash directory of", dir)(error))?;
+        std::fs::create_dir_all(trash).map_err(failed("create the trash directory of", dir))?;
         let open_dir = |path: &Path| {
             let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
             open(path, flags, Mode::empty()).map(Arc::new)
         };
-        let root = open_dir(dir).map_err(|error| failed("open the directory of", dir)(error.into()))?;
-        let trash_fd =
-            open_dir(trash).map_err(|error| failed("open the trash directory of", dir)(error.into()))?;
-        let faults = Arc::new(Faults::new(spec.seed));
-        let breakpoints = Arc::default();
-        let mounted = Mounted::new(dir, [&root, &trash_fd], spec, &faults, &breakpoints)?;
-        Ok(Disk {
+        let lasting = Lasting {
             dir: dir.to_owned(),
-            trash_dir: trash.to_owned(),
-            root,
-            trash: trash_fd,
+            root: open_dir(dir).map_err(failed("open the directory of", dir))?,
+            trash: open_dir(trash).map_err(failed("open the trash directory of", dir))?,
             spec,
-            faults,
-            breakpoints,
-            mounted: Mutex::new(mounted),
+            faults: Arc::new(Faults::new(spec.seed)),
+            breakpoints: Arc::default(),
+        };
+        Ok(Disk {
+            mounted: Mutex::new(lasting.mount()?),
+            lasting,
+            trash_dir: trash.to_owned(),
             failures: AtomicU64::new(0),
         })
     }
 
     /// The mount point.
     pub fn path(&self) -> &Path {
-        &self.dir
+        &self.lasting.dir
     }
 
     /// Cuts the power: from now on every request fails with EIO and nothing changes. Waits for
@@ -183,7 +184,7 @@ impl Disk {
     /// Call it when the node's processes are about to end, so that they neither wait for the disk
     /// nor write anything on their way out. [`Disk::lose_power`] comes next.
     pub fn cut_power(&self) {
-        self.mounted().supply.cut();
+        lock(&self.mounted).supply.cut();
     }
 
     /// Fails and restores the power: unsynced changes are lost according to the policy, and a fresh
@@ -195,23 +196,14 @@ impl Disk {
     /// When the disk cannot be unmounted or mounted again, or unsynced changes cannot be undone.
     /// The disk then stays without power.
     pub fn lose_power(&self, policy: LossPolicy) -> Result<Lost, Error> {
-        let mut mounted = self.mounted();
+        let mut mounted = lock(&self.mounted);
         mounted.supply.cut();
-        mount::unmount(&self.dir).map_err(|error| failed("unmount", &self.dir)(error))?;
-        let mut draw = LossDraw::new(
-            policy,
-            self.spec.seed,
-            self.failures.fetch_add(1, Ordering::Relaxed),
-        );
+        mount::unmount(self.path()).map_err(failed("unmount", self.path()))?;
+        let failure = self.failures.fetch_add(1, Ordering::Relaxed);
+        let mut draw = LossDraw::new(policy, self.lasting.spec.seed, failure);
         let lost = mounted.volume.lose_unsynced(&mut draw);
-        let lost = lost.map_err(|error| failed("undo the unsynced changes of", &self.dir)(error.into()))?;
-        *mounted = Mounted::new(
-            &self.dir,
-            [&self.root, &self.trash],
-            self.spec,
-            &self.faults,
-            &self.breakpoints,
-        )?;
+        let lost = lost.map_err(failed("undo the unsynced changes of", self.path()))?;
+        *mounted = self.lasting.mount()?;
         Ok(lost)
     }
 
@@ -223,13 +215,13 @@ impl Disk {
     /// dropped or the power is cut, for a second at most. The caller must not wait for a process
     /// that may be waiting for the disk.
     pub fn breakpoint(&self, then_requests: u32, freeze: bool) -> Breakpoint {
-        self.breakpoints.add(then_requests, freeze)
+        self.lasting.breakpoints.add(then_requests, freeze)
     }
 
     /// Installs a fault. Wrong blocks are only in files whose path in the data directory matches
     /// `files`. A fault of reads also affects what the kernel had cached.
     pub fn install(&self, effect: DiskEffect, files: Option<Regex>) -> DiskFaultId {
-        let id = self.faults.install(effect, files);
+        let id = self.lasting.faults.install(effect, files);
         if changes_reads(effect) {
             self.invalidate_cache();
         }
@@ -241,7 +233,10 @@ impl Disk {
     /// # Errors
     /// When it is not installed.
     pub fn counters(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
-        self.faults.counters(id).ok_or_else(|| self.unknown_fault())
+        self.lasting
+            .faults
+            .counters(id)
+            .ok_or_else(|| self.unknown_fault())
     }
 
     /// Removes a fault and returns its final counters.
@@ -249,7 +244,7 @@ impl Disk {
     /// # Errors
     /// When it is not installed.
     pub fn heal(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
-        let (effect, counters) = self.faults.heal(id).ok_or_else(|| self.unknown_fault())?;
+        let (effect, counters) = self.lasting.faults.heal(id).ok_or_else(|| self.unknown_fault())?;
         // A sync that fails drops data that the cache still has.
         if changes_reads(effect) || matches!(effect, DiskEffect::SyncError { .. }) {
             self.invalidate_cache();
@@ -257,18 +252,11 @@ impl Disk {
         Ok(counters)
     }
 
-    /// Number of files and directory changes that counted as synced since the last power failure
-    /// because there was no room to track them. The limits are 64 MiB of old bytes in memory plus 1
-    /// GiB in a file, and 16384 directory changes.
-    pub fn written_back(&self) -> u64 {
-        self.mounted().volume.written_back()
-    }
-
     /// Invalidates the kernel's cache of file contents.
     fn invalidate_cache(&self) {
         // Without the lock, because the kernel waits for running reads, which may be slow.
         let (volume, notifier) = {
-            let mounted = self.mounted();
+            let mounted = lock(&self.mounted);
             (Arc::clone(&mounted.volume), Arc::clone(&mounted.notifier))
         };
         for file in volume.files() {
@@ -277,49 +265,49 @@ impl Disk {
         }
     }
 
-    fn mounted(&self) -> MutexGuard<'_, Mounted> {
-        self.mounted.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn unknown_fault(&self) -> Error {
-        failure!("the fault is not installed on the disk at {}", self.dir.display())
+        failure!(
+            "the fault is not installed on the disk at {}",
+            self.path().display()
+        )
     }
 }
 
 impl Drop for Disk {
     fn drop(&mut self) {
-        let mounted = self.mounted();
+        let mounted = lock(&self.mounted);
         mounted.supply.cut();
         // What remains after an error disappears with the sandbox. The directory underneath is
         // complete in any case.
-        let removed = mount::unmount(&self.dir)
+        let removed = mount::unmount(self.path())
             .and_then(|()| Ok(mounted.volume.empty_trash()?))
             .and_then(|()| std::fs::remove_dir(&self.trash_dir));
         if let Err(error) = removed {
-            tracing::warn!("cannot remove the disk at {}: {error}", self.dir.display());
+            tracing::warn!("cannot remove the disk at {}: {error}", self.path().display());
         }
     }
 }
 
-impl Mounted {
-    fn new(
-        dir: &Path,
-        [root, trash]: [&Arc<OwnedFd>; 2],
-        spec: DiskSpec,
-        faults: &Arc<Faults>,
-        breakpoints: &Arc<Breakpoints>,
-    ) -> Result<Mounted, Error> {
+impl Lasting {
+    /// Mounts a fresh disk over the directory.
+    fn mount(&self) -> Result<Mounted, Error> {
+        let (dir, root, trash) = (&*self.dir, &self.root, &self.trash);
         let refused = |missing| Error::lacking(format_args!("mount a disk over {}", dir.display()), missing);
-        let use_directory = |error: Errno| failed("use the directory of", dir)(error.into());
-        let volume = Volume::new(Arc::clone(root), Arc::clone(trash), UndoLimits::default(), spec);
+        let use_directory = failed("use the directory of", dir);
+        let volume = Volume::new(
+            Arc::clone(root),
+            Arc::clone(trash),
+            UndoLimits::default(),
+            self.spec,
+        );
         let volume = Arc::new(volume.map_err(use_directory)?);
         // Leftovers of an earlier harness that was killed.
         volume.empty_trash().map_err(use_directory)?;
         let supply = Arc::new(PowerSupply::default());
         let filesystem = FuseVolume::new(
             Arc::clone(&volume),
-            Arc::clone(faults),
-            Arc::clone(breakpoints),
+            Arc::clone(&self.faults),
+            Arc::clone(&self.breakpoints),
             Arc::clone(&supply),
         );
         let device = mount::open_device().map_err(refused)?;
@@ -346,6 +334,11 @@ impl Mounted {
     }
 }
 
-fn failed(what: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Error {
-    move |source| failure!("cannot {what} the disk at {}: {source}", path.display())
+fn failed<E: Into<io::Error>>(what: &'static str, path: &Path) -> impl Fn(E) -> Error + Copy {
+    move |source| failure!("cannot {what} the disk at {}: {}", path.display(), source.into())
+}
+
+/// Unlike [`crate::threads::lock`], also works after a panic of one request, so that the disk can be removed.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -6,9 +6,10 @@
 //! dropped or the power is cut. The fault then finds the disk in exactly that state, however long
 //! it takes to start.
 
+use super::lock;
 use super::power::PowerSupply;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use tokio::sync::watch;
 
 /// Progress towards a breakpoint.
@@ -45,11 +46,11 @@ impl Breakpoint {
 
 impl Drop for Breakpoint {
     fn drop(&mut self) {
-        let mut all = self.breakpoints.all();
+        let mut all = lock(&self.breakpoints.all);
         all.retain(|other| !Arc::ptr_eq(other, &self.pending));
         self.breakpoints.any.store(!all.is_empty(), Relaxed);
         drop(all);
-        if let Some(supply) = self.pending.remaining().frozen_supply.take() {
+        if let Some(supply) = lock(&self.pending.remaining).frozen_supply.take() {
             supply.thaw();
         }
     }
@@ -70,12 +71,8 @@ struct Remaining {
 }
 
 impl PendingBreakpoint {
-    fn remaining(&self) -> MutexGuard<'_, Remaining> {
-        self.remaining.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn count_request(&self, is_name: bool, supply: &Arc<PowerSupply>) {
-        let mut remaining = self.remaining();
+        let mut remaining = lock(&self.remaining);
         let progress = *self.progress.borrow();
         match progress {
             Progress::Waiting if !is_name => return,
@@ -116,7 +113,7 @@ impl Breakpoints {
             }),
             progress: watch::Sender::new(Progress::Waiting),
         });
-        let mut all = self.all();
+        let mut all = lock(&self.all);
         all.push(Arc::clone(&pending));
         self.any.store(true, Relaxed);
         Breakpoint {
@@ -129,14 +126,10 @@ impl Breakpoints {
     /// changed a name in a directory; `supply` powered the request.
     pub fn count_request(&self, is_name: bool, supply: &Arc<PowerSupply>) {
         if self.any.load(Relaxed) {
-            self.all()
+            lock(&self.all)
                 .iter()
                 .for_each(|pending| pending.count_request(is_name, supply));
         }
-    }
-
-    fn all(&self) -> MutexGuard<'_, Vec<Arc<PendingBreakpoint>>> {
-        self.all.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -173,7 +166,7 @@ mod tests {
             let reached = progress(&breakpoint, &breakpoints, &supply, steps);
             assert_eq!(reached, expected, "{then_requests} after {steps}");
         }
-        assert!(breakpoints.all().is_empty(), "all were removed");
+        assert!(lock(&breakpoints.all).is_empty(), "all were removed");
     }
 
     #[test]

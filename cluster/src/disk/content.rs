@@ -64,9 +64,8 @@ pub struct Content {
     recent: VecDeque<FileChange>,
     /// Size of the file before the first of the recent changes.
     size_before_recent: u64,
-    /// Number of changes and changed bytes since the last sync.
+    /// Number of changes since the last sync.
     changes: u64,
-    bytes: u64,
     /// Unsynced parts of the inode.
     inode: Inode,
 }
@@ -105,7 +104,6 @@ impl Content {
             recent: VecDeque::new(),
             size_before_recent: size,
             changes: 0,
-            bytes: 0,
             inode: Inode::default(),
         }
     }
@@ -120,15 +118,8 @@ impl Content {
         self.dirty.is_empty() && self.size == self.synced_size
     }
 
-    /// Writes data. Returns the number of bytes written, and whether the file had to count as
-    /// written back.
-    pub fn write(
-        &mut self,
-        file: &File,
-        store: &UndoStore,
-        offset: u64,
-        data: &[u8],
-    ) -> io::Result<(usize, bool)> {
+    /// Returns the number of bytes written.
+    pub fn write(&mut self, file: &File, store: &UndoStore, offset: u64, data: &[u8]) -> io::Result<usize> {
         let end = offset.checked_add(data.len() as u64).ok_or(Errno::EFBIG)?;
         // Must be checked before old bytes are read, which turns preallocated blocks into data.
         let is_in_place = self.inode.has_new_layout || is_data(file, offset..end)?;
@@ -137,28 +128,28 @@ impl Content {
         let end = offset + written as u64;
         self.size = self.size.max(end);
         self.inode.has_new_layout |= !is_in_place;
-        Ok((written, self.record_change(store, offset..end, has_room)))
+        self.record_change(store, offset..end, has_room);
+        Ok(written)
     }
 
-    /// Sets the size. Returns whether the file had to count as written back.
-    pub fn truncate(&mut self, file: &File, store: &UndoStore, size: u64) -> io::Result<bool> {
+    pub fn truncate(&mut self, file: &File, store: &UndoStore, size: u64) -> io::Result<()> {
         let cut = size..self.size.max(size);
         let has_room = self.save_old_bytes(file, store, cut.clone(), false)?;
         file.set_len(size)?;
         self.inode.has_new_layout |= size != self.size;
         self.size = size;
-        Ok(self.record_change(store, cut, has_room))
+        self.record_change(store, cut, has_room);
+        Ok(())
     }
 
-    /// Allocates or clears a range. The kernel only passes on modes that move no bytes. Returns
-    /// whether the file had to count as written back.
+    /// Allocates or clears a range. The kernel only passes on modes that move no bytes.
     pub fn allocate(
         &mut self,
         file: &File,
         store: &UndoStore,
         mode: FallocateFlags,
         range: Range<u64>,
-    ) -> io::Result<bool> {
+    ) -> io::Result<()> {
         let clears =
             mode.intersects(FallocateFlags::FALLOC_FL_PUNCH_HOLE | FallocateFlags::FALLOC_FL_ZERO_RANGE);
         let cleared = if clears {
@@ -173,7 +164,8 @@ impl Content {
         if !mode.contains(FallocateFlags::FALLOC_FL_KEEP_SIZE) {
             self.size = self.size.max(range.end);
         }
-        Ok(self.record_change(store, cleared, has_room))
+        self.record_change(store, cleared, has_room);
+        Ok(())
     }
 
     /// Records that times, owner or permissions changed.
@@ -204,7 +196,7 @@ impl Content {
         }
         self.recent.clear();
         self.size_before_recent = self.size;
-        (self.changes, self.bytes) = (self.dropped.iter().count() as u64, 0);
+        self.changes = self.dropped.iter().count() as u64;
     }
 
     /// Handles a failed sync after which no later sync writes the current changes.
@@ -332,10 +324,9 @@ impl Content {
         Ok(true)
     }
 
-    /// Records a completed change. Returns whether the file had to count as written back.
-    fn record_change(&mut self, store: &UndoStore, range: Range<u64>, has_room: bool) -> bool {
+    /// Records a completed change. Without room to track it, the file counts as written back.
+    fn record_change(&mut self, store: &UndoStore, range: Range<u64>, has_room: bool) {
         self.changes += 1;
-        self.bytes += range.end - range.start;
         self.inode.has_new_attributes = true;
         if !range.is_empty() {
             self.dropped.remove(range.clone());
@@ -349,11 +340,9 @@ impl Content {
             size: self.size,
         });
         let too_many = self.old_bytes.len().max(self.dirty.len()) > RANGES_MAX;
-        if has_room && !too_many {
-            return false;
+        if !has_room || too_many {
+            self.sync(store);
         }
-        self.sync(store);
-        true
     }
 
     /// Releases all old bytes except those of dropped ranges.

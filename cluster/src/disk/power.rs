@@ -1,6 +1,7 @@
 //! The power supply of a disk, and the random choice of what a power failure takes.
 
 use super::content::FileChange;
+use super::lock;
 use nix::errno::Errno;
 use rand::{Rng, RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -8,7 +9,7 @@ use rangemap::RangeSet;
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard};
+use std::sync::{Condvar, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 /// Maximum time a disk stays frozen, whatever happens to the breakpoint.
@@ -66,13 +67,13 @@ impl PowerSupply {
     /// Freezes the disk until [`PowerSupply::thaw`] or until the power is cut. Requests that are
     /// already being served continue.
     pub fn freeze(&self) {
-        self.state().freezes += 1;
+        lock(&self.state).freezes += 1;
         self.frozen.store(true, Relaxed);
     }
 
     /// Ends one freeze.
     pub fn thaw(&self) {
-        let mut state = self.state();
+        let mut state = lock(&self.state);
         state.freezes = state.freezes.saturating_sub(1);
         self.frozen.store(state.freezes > 0, Relaxed);
         self.changed.notify_all();
@@ -83,21 +84,17 @@ impl PowerSupply {
         self.frozen.load(Relaxed)
     }
 
-    fn state(&self) -> MutexGuard<'_, SupplyState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
     fn wait_while(&self, longest: Duration, condition: impl Fn(&SupplyState) -> bool) -> Result<(), Errno> {
         let result = self
             .changed
-            .wait_timeout_while(self.state(), longest, |state| condition(state));
+            .wait_timeout_while(lock(&self.state), longest, |state| condition(state));
         let (state, _) = result.unwrap_or_else(PoisonError::into_inner);
         if state.on { Ok(()) } else { Err(Errno::EIO) }
     }
 
     /// Cuts the power. Waits for requests that are being served, but not for sleeping ones.
     pub fn cut(&self) {
-        self.state().on = false;
+        lock(&self.state).on = false;
         self.changed.notify_all();
         *self.on.write().unwrap_or_else(PoisonError::into_inner) = false;
     }

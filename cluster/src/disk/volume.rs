@@ -25,7 +25,7 @@ use nodes::{Body, Node, OpenFile, State};
 
 use super::journal::{Id, Journal};
 use super::undo::{UndoLimits, UndoStore};
-use super::{DirectorySync, DiskSpec};
+use super::{DirectorySync, DiskSpec, lock};
 use nix::dir::Dir;
 use nix::errno::Errno;
 use nix::fcntl::{AtFlags, FallocateFlags, OFlag, openat, readlinkat};
@@ -41,8 +41,7 @@ use std::fs::File;
 use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 
 /// Number of the root directory, required by FUSE.
 pub const ROOT: Id = 1;
@@ -93,7 +92,6 @@ pub struct Volume {
     state: RwLock<State>,
     store: UndoStore,
     spec: DiskSpec,
-    written_back: AtomicU64,
 }
 
 impl Volume {
@@ -126,7 +124,6 @@ impl Volume {
             state: RwLock::new(state),
             store,
             spec,
-            written_back: AtomicU64::new(0),
         })
     }
 
@@ -160,9 +157,10 @@ impl Volume {
     pub fn set_attributes(&self, id: Id, change: &Attributes) -> Result<FileStat, Errno> {
         if let Some(size) = change.size {
             let (file, body) = self.backing_file(id)?;
-            let mut open = lock(&body);
-            let written_back = open.content.truncate(&file, &self.store, size).map_err(errno)?;
-            self.count_written_back(written_back);
+            lock(&body)
+                .content
+                .truncate(&file, &self.store, size)
+                .map_err(errno)?;
         }
         let state = self.read_state();
         if let Ok(body) = state.file(id) {
@@ -220,12 +218,7 @@ impl Volume {
     pub fn list(&self, id: Id) -> Result<Vec<DirEntry>, Errno> {
         let state = self.read_state();
         let dir = state.dir(id)?;
-        let fd = openat(
-            &*dir,
-            ".",
-            OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC,
-            Mode::empty(),
-        )?;
+        let fd = open_dir(&dir, OsStr::new("."))?;
         let mut list = Vec::new();
         for entry in Dir::from_fd(fd)?.iter() {
             let entry = entry?;
@@ -290,13 +283,8 @@ impl Volume {
     /// Writes data. Returns the number of bytes written.
     pub fn write(&self, id: Id, offset: u64, data: &[u8]) -> Result<usize, Errno> {
         let (file, body) = self.backing_file(id)?;
-        let mut open = lock(&body);
-        let (written, written_back) = open
-            .content
-            .write(&file, &self.store, offset, data)
-            .map_err(errno)?;
-        self.count_written_back(written_back);
-        Ok(written)
+        let written = lock(&body).content.write(&file, &self.store, offset, data);
+        written.map_err(errno)
     }
 
     /// Size of a file.
@@ -359,13 +347,10 @@ impl Volume {
     pub fn allocate(&self, id: Id, mode: FallocateFlags, offset: u64, len: u64) -> Result<(), Errno> {
         let end = offset.checked_add(len).ok_or(Errno::EFBIG)?;
         let (file, body) = self.backing_file(id)?;
-        let mut open = lock(&body);
-        let written_back = open
+        let allocated = lock(&body)
             .content
-            .allocate(&file, &self.store, mode, offset..end)
-            .map_err(errno)?;
-        self.count_written_back(written_back);
-        Ok(())
+            .allocate(&file, &self.store, mode, offset..end);
+        allocated.map_err(errno)
     }
 
     /// Finds the next data or hole at or after an offset.
@@ -379,12 +364,6 @@ impl Volume {
     /// Statistics of the underlying file system.
     pub fn statfs(&self) -> Result<Statvfs, Errno> {
         fstatvfs(&*self.read_state().root)
-    }
-
-    /// Number of files and directory changes that counted as written back because there was no room
-    /// to track them.
-    pub fn written_back(&self) -> u64 {
-        self.written_back.load(Relaxed)
     }
 
     /// All files whose content the kernel may have cached.
@@ -408,10 +387,6 @@ impl Volume {
         Ok((file, body))
     }
 
-    fn count_written_back(&self, written_back: bool) {
-        self.written_back.fetch_add(u64::from(written_back), Relaxed);
-    }
-
     fn read_state(&self) -> RwLockReadGuard<'_, State> {
         self.state.read().unwrap_or_else(PoisonError::into_inner)
     }
@@ -421,8 +396,10 @@ impl Volume {
     }
 }
 
-fn lock(body: &Mutex<OpenFile>) -> MutexGuard<'_, OpenFile> {
-    body.lock().unwrap_or_else(PoisonError::into_inner)
+/// Opens a directory for reading, but not through a symbolic link.
+fn open_dir(parent: &OwnedFd, name: &OsStr) -> Result<OwnedFd, Errno> {
+    let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
+    openat(parent, name, flags, Mode::empty())
 }
 
 /// Refuses names that would lead out of their directory. The kernel never sends them.

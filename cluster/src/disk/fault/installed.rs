@@ -1,6 +1,7 @@
 //! An installed fault: its random state, its counters, and its effect on bytes that are read.
 
 use super::{BLOCK_BYTES, DiskFaultCounters, FileId};
+use crate::disk::lock;
 use history::fault::DiskEffect;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
@@ -8,7 +9,7 @@ use regex::bytes::Regex;
 use std::collections::HashMap;
 use std::ops::Range;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
 #[derive(Debug)]
@@ -61,7 +62,7 @@ impl InstalledFault {
     }
 
     pub(super) fn state(&self) -> MutexGuard<'_, FaultState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.state)
     }
 
     pub(super) fn count(&self, affected: bool) {

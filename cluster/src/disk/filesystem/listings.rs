@@ -1,9 +1,10 @@
 //! The entries of open directories, as of the last read from the start.
 
+use crate::disk::lock;
 use crate::disk::volume::DirEntry;
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex};
 
 /// Open directories by handle.
 #[derive(Debug, Default)]
@@ -22,20 +23,17 @@ impl Listings {
 
     /// The entries of an open directory.
     pub fn get(&self, handle: u64) -> Option<Arc<Vec<DirEntry>>> {
-        let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        open.get(&handle).cloned()
+        lock(&self.open).get(&handle).cloned()
     }
 
     /// Replaces the entries of an open directory.
     pub fn replace(&self, handle: u64, listing: Vec<DirEntry>) -> Arc<Vec<DirEntry>> {
         let listing = Arc::new(listing);
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        open.insert(handle, Arc::clone(&listing));
+        lock(&self.open).insert(handle, Arc::clone(&listing));
         listing
     }
 
     pub fn close(&self, handle: u64) {
-        let mut open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
-        open.remove(&handle);
+        lock(&self.open).remove(&handle);
     }
 }

@@ -116,10 +116,8 @@ impl Filesystem for FuseVolume {
         device: u32,
         reply: ReplyEntry,
     ) {
-        answer_entry(
-            self.create_entry(parent, name, Kind::Node(mode, device), owner(request)),
-            reply,
-        );
+        let created = self.create_entry(parent, name, Kind::Node(mode, device), owner(request));
+        answer_entry(created, reply);
     }
 
     fn mkdir(
@@ -131,10 +129,8 @@ impl Filesystem for FuseVolume {
         _umask: u32,
         reply: ReplyEntry,
     ) {
-        answer_entry(
-            self.create_entry(parent, name, Kind::Directory(mode), owner(request)),
-            reply,
-        );
+        let created = self.create_entry(parent, name, Kind::Directory(mode), owner(request));
+        answer_entry(created, reply);
     }
 
     fn symlink(
@@ -145,24 +141,18 @@ impl Filesystem for FuseVolume {
         target: &Path,
         reply: ReplyEntry,
     ) {
-        answer_entry(
-            self.create_entry(parent, name, Kind::Symlink(target), owner(request)),
-            reply,
-        );
+        let created = self.create_entry(parent, name, Kind::Symlink(target), owner(request));
+        answer_entry(created, reply);
     }
 
     fn unlink(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        answer(
-            self.change_name(|volume| volume.remove(parent.0, name, false)),
-            reply,
-        );
+        let removed = self.change_name(|volume| volume.remove(parent.0, name, false));
+        answer(removed, reply);
     }
 
     fn rmdir(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        answer(
-            self.change_name(|volume| volume.remove(parent.0, name, true)),
-            reply,
-        );
+        let removed = self.change_name(|volume| volume.remove(parent.0, name, true));
+        answer(removed, reply);
     }
 
     fn rename(

@@ -1,17 +1,17 @@
 //! Applies a power failure to a volume, and empties its trash.
 
 use super::names::trash_location;
-use super::{Body, Id, State, Volume, errno, lock};
+use super::{Body, Id, State, Volume, errno, lock, open_dir};
 use crate::disk::journal::Change;
 use crate::disk::power::{LossDraw, Lost};
 use crate::disk::undo::UndoStore;
 use nix::dir::Dir;
 use nix::errno::Errno;
-use nix::fcntl::{AtFlags, OFlag, RenameFlags, openat, renameat2};
-use nix::sys::stat::{Mode, SFlag, fstatat};
+use nix::fcntl::{AtFlags, RenameFlags, renameat2};
+use nix::sys::stat::{SFlag, fstatat};
 use nix::unistd::{UnlinkatFlags, unlinkat};
 use std::ffi::{OsStr, OsString};
-use std::os::fd::{AsFd, OwnedFd};
+use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 
 impl Volume {
@@ -108,7 +108,7 @@ impl State {
     }
 
     fn empty_trash(&mut self) -> Result<(), Errno> {
-        for name in names_in(&self.trash, OsStr::new("."))? {
+        for name in names_in(&self.trash)? {
             self.delete_tree(name)?;
         }
         Ok(())
@@ -124,9 +124,8 @@ impl State {
                 unlinkat(&*self.trash, name.as_os_str(), UnlinkatFlags::NoRemoveDir)?;
                 continue;
             }
-            let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-            let dir = openat(self.trash.as_fd(), name.as_os_str(), flags, Mode::empty())?;
-            for inner in names_in(&dir, OsStr::new("."))? {
+            let dir = open_dir(&self.trash, &name)?;
+            for inner in names_in(&dir)? {
                 entries += 1;
                 if is_dir(&dir, &inner)? {
                     self.trash_count += 1;
@@ -154,10 +153,9 @@ fn is_dir(dir: &OwnedFd, name: &OsStr) -> Result<bool, Errno> {
     Ok(SFlag::from_bits_truncate(stat.st_mode) & SFlag::S_IFMT == SFlag::S_IFDIR)
 }
 
-fn names_in(dir: &OwnedFd, name: &OsStr) -> Result<Vec<OsString>, Errno> {
-    let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
+fn names_in(dir: &OwnedFd) -> Result<Vec<OsString>, Errno> {
     let mut names = Vec::new();
-    for entry in Dir::from_fd(openat(dir.as_fd(), name, flags, Mode::empty())?)?.iter() {
+    for entry in Dir::from_fd(open_dir(dir, OsStr::new("."))?)?.iter() {
         let entry = entry?;
         let name = OsStr::from_bytes(entry.file_name().to_bytes());
         if name != "." && name != ".." {

@@ -1,6 +1,6 @@
 //! Changes of directories: create, remove, rename and link, and what happens once they are durable.
 
-use super::{Body, Entry, Id, Node, ROOT, State, TRASH, Volume, check_name, lock};
+use super::{Body, Entry, Id, Node, ROOT, State, TRASH, Volume, check_name, lock, open_dir};
 use crate::disk::journal::{Change, Child, Location, Unlinked};
 use crate::disk::undo::UndoStore;
 use nix::dir::Dir;
@@ -14,7 +14,6 @@ use std::fs::File;
 use std::os::fd::{AsFd, OwnedFd};
 use std::path::Path;
 use std::sync::Arc;
-use std::sync::atomic::Ordering::Relaxed;
 
 /// A file or directory to create.
 #[derive(Debug, Clone, Copy)]
@@ -134,7 +133,6 @@ impl Volume {
 
     fn record(&self, state: &mut State, change: Change) {
         let written_back = state.journal.record(change);
-        self.written_back.fetch_add(written_back.len() as u64, Relaxed);
         state.release_durable(written_back, &self.store);
     }
 }
@@ -431,9 +429,7 @@ fn set_owner_and_mode(dir: &OwnedFd, name: &OsStr, kind: Kind<'_>, owner: Owner)
 
 /// Checks that a directory is empty. Moving it to the trash would not check that, unlike a removal.
 fn refuse_non_empty(dir: &OwnedFd, name: &OsStr) -> Result<(), Errno> {
-    let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-    let fd = openat(dir.as_fd(), name, flags, Mode::empty())?;
-    for entry in Dir::from_fd(fd)?.iter() {
+    for entry in Dir::from_fd(open_dir(dir, name)?)?.iter() {
         let entry = entry?;
         if ![&b"."[..], b".."].contains(&entry.file_name().to_bytes()) {
             return Err(Errno::ENOTEMPTY);
