@@ -2,8 +2,6 @@
 
 use crate::error::Error;
 use std::io;
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
@@ -14,8 +12,8 @@ use std::time::{Duration, Instant};
 pub struct Strobe {
     /// Dropped to stop the thread.
     stop_sender: Option<SyncSender<()>>,
-    thread: Option<JoinHandle<()>>,
-    jumps: Arc<AtomicU64>,
+    /// Returns the number of jumps.
+    thread: Option<JoinHandle<u64>>,
 }
 
 impl Strobe {
@@ -27,24 +25,22 @@ impl Strobe {
         jump: impl Fn(bool) -> Result<(), Error> + Send + 'static,
     ) -> io::Result<Strobe> {
         let (stop_sender, stopped) = sync_channel(0);
-        let jumps = Arc::new(AtomicU64::new(0));
-        let counter = Arc::clone(&jumps);
         let name = node.to_owned();
         let run = move || {
             let mut next = Instant::now() + every;
-            let mut is_second = true;
+            let mut jumps = 0;
             while stopped.recv_timeout(next.saturating_duration_since(Instant::now()))
                 == Err(RecvTimeoutError::Timeout)
             {
-                if let Err(error) = jump(is_second) {
+                if let Err(error) = jump(jumps % 2 == 0) {
                     // The count of jumps shows that it stopped.
                     tracing::warn!("the strobe of {name} has stopped: {error}");
-                    return;
+                    break;
                 }
-                counter.fetch_add(1, Ordering::Relaxed);
-                is_second = !is_second;
+                jumps += 1;
                 next = (next + every).max(Instant::now());
             }
+            jumps
         };
         let thread = std::thread::Builder::new()
             .name(format!("strobe {node}"))
@@ -52,22 +48,18 @@ impl Strobe {
         Ok(Strobe {
             stop_sender: Some(stop_sender),
             thread: Some(thread),
-            jumps,
         })
     }
 
     /// Stops it and returns the number of jumps. No jump follows.
     pub fn stop(mut self) -> u64 {
-        self.join();
-        self.jumps.load(Ordering::Relaxed)
+        self.join()
     }
 
-    fn join(&mut self) {
+    fn join(&mut self) -> u64 {
         self.stop_sender.take();
-        if let Some(thread) = self.thread.take() {
-            // A panic was already reported by the thread itself.
-            let _ = thread.join();
-        }
+        // A panic was already reported by the thread itself.
+        self.thread.take().map_or(0, |thread| thread.join().unwrap_or(0))
     }
 }
 

@@ -5,12 +5,13 @@
 //! leaves two thread wake-ups between the node's write and the waiting task. Notes of the harness
 //! are not matched.
 
+use crate::threads::lock;
 use history::text::visible;
 use regex::bytes::{Regex, RegexBuilder};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::mpsc;
 
 /// Maximum size of a compiled pattern.
 const PATTERN_BYTES_MAX: usize = 1 << 20;
@@ -51,13 +52,13 @@ pub struct LogMatch {
 /// A pending wait for a line. Dropping it cancels the wait.
 #[derive(Debug)]
 pub struct LogWatch {
-    matched: oneshot::Receiver<LogMatch>,
+    matched: mpsc::UnboundedReceiver<LogMatch>,
 }
 
 impl LogWatch {
     /// Waits for the line. Returns `None` if the cluster is dropped first.
-    pub async fn matched(self) -> Option<LogMatch> {
-        self.matched.await.ok()
+    pub async fn matched(mut self) -> Option<LogMatch> {
+        self.matched.recv().await
     }
 }
 
@@ -71,7 +72,7 @@ struct Inner {
     sink: Option<LineSink>,
     /// Whether any wait may be pending, so that unwatched logs need no lock.
     any: AtomicBool,
-    waiting: Mutex<Vec<(Regex, Waiter)>>,
+    waiting: Mutex<Vec<Waiter>>,
 }
 
 /// A callback for every line of a node.
@@ -85,22 +86,12 @@ impl std::fmt::Debug for LineSink {
     }
 }
 
-/// The receiving end of a pattern.
 #[derive(Debug)]
-enum Waiter {
-    /// Wants the next line.
-    Next(oneshot::Sender<LogMatch>),
-    /// Wants all lines.
-    All(mpsc::UnboundedSender<LogMatch>),
-}
-
-impl Waiter {
-    fn is_closed(&self) -> bool {
-        match self {
-            Waiter::Next(sender) => sender.is_closed(),
-            Waiter::All(sender) => sender.is_closed(),
-        }
-    }
+struct Waiter {
+    pattern: Regex,
+    matches: mpsc::UnboundedSender<LogMatch>,
+    /// Whether it wants all lines that match, or only the next one.
+    wants_all: bool,
 }
 
 impl Watches {
@@ -116,23 +107,26 @@ impl Watches {
     /// the line without its newline, at most [`super::LINE_BYTES_MAX`] of them. Matching takes
     /// linear time for any pattern.
     pub fn add(&self, pattern: Regex) -> LogWatch {
-        let (sender, matched) = oneshot::channel();
-        self.push(pattern, Waiter::Next(sender));
+        let matched = self.push(pattern, false);
         LogWatch { matched }
     }
 
     /// Reports all lines that match, starting now, until the receiver is dropped.
     pub fn follow(&self, pattern: Regex) -> mpsc::UnboundedReceiver<LogMatch> {
-        let (sender, matches) = mpsc::unbounded_channel();
-        self.push(pattern, Waiter::All(sender));
-        matches
+        self.push(pattern, true)
     }
 
-    fn push(&self, pattern: Regex, waiter: Waiter) {
-        let mut waiting = self.lock();
-        waiting.retain(|(_, other)| !other.is_closed());
-        waiting.push((pattern, waiter));
+    fn push(&self, pattern: Regex, wants_all: bool) -> mpsc::UnboundedReceiver<LogMatch> {
+        let (matches, receiver) = mpsc::unbounded_channel();
+        let mut waiting = lock(&self.0.waiting);
+        waiting.retain(|other| !other.matches.is_closed());
+        waiting.push(Waiter {
+            pattern,
+            matches,
+            wants_all,
+        });
         self.0.any.store(true, Ordering::Release);
+        receiver
     }
 
     /// Returns a callback that checks every line of a stream.
@@ -154,30 +148,12 @@ impl Watches {
             at_ns: u64::try_from(at.as_nanos()).unwrap_or(u64::MAX),
             line: visible(&String::from_utf8_lossy(line), LINE_CHARS),
         };
-        let mut waiting = self.lock();
-        let finished = waiting.extract_if(.., |(pattern, waiter)| {
-            if waiter.is_closed() {
-                return true;
-            }
-            match waiter {
-                Waiter::Next(_) => pattern.is_match(line),
-                Waiter::All(sender) => pattern.is_match(line) && sender.send(found()).is_err(),
-            }
+        let mut waiting = lock(&self.0.waiting);
+        waiting.retain(|waiter| match waiter.pattern.is_match(line) {
+            true => waiter.matches.send(found()).is_ok() && waiter.wants_all,
+            false => !waiter.matches.is_closed(),
         });
-        for (_, waiter) in finished {
-            if let Waiter::Next(sender) = waiter {
-                // Fails if the wait was cancelled.
-                let _ = sender.send(found());
-            }
-        }
         self.0.any.store(!waiting.is_empty(), Ordering::Release);
-    }
-
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<(Regex, Waiter)>> {
-        self.0
-            .waiting
-            .lock()
-            .expect("nobody panics while holding this lock")
     }
 }
 
@@ -225,7 +201,7 @@ mod tests {
         assert_eq!(lines, expected.map(|(at_ns, line)| (at_ns, line.to_owned())));
         drop(matches);
         observe(b"leader", Duration::ZERO);
-        assert!(watches.lock().is_empty());
+        assert!(lock(&watches.0.waiting).is_empty());
     }
 
     #[test]
@@ -234,13 +210,13 @@ mod tests {
         let mut observe = watches.observer(LogStream::Stdout);
         drop(watches.add(pattern("never")));
         let watch = watches.add(pattern("now"));
-        assert_eq!(watches.lock().len(), 1);
+        assert_eq!(lock(&watches.0.waiting).len(), 1);
         observe(b"now", Duration::ZERO);
-        assert!(watches.lock().is_empty());
+        assert!(lock(&watches.0.waiting).is_empty());
         assert!(!watches.0.any.load(Ordering::Acquire));
         drop(watch);
         drop(watches.add(pattern("never")));
         observe(b"something", Duration::ZERO);
-        assert!(watches.lock().is_empty());
+        assert!(lock(&watches.0.waiting).is_empty());
     }
 }

@@ -7,27 +7,15 @@
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ErrorCode {
     /// The receiver does not exist.
-    NodeNotFound,
+    NodeNotFound = 1,
     /// The receiver does not support this type of request.
-    NotSupported,
+    NotSupported = 10,
     /// The request lacks a required field.
-    MalformedRequest,
+    MalformedRequest = 12,
     /// There is no such key.
-    KeyDoesNotExist,
+    KeyDoesNotExist = 20,
     /// The key does not have the value that the request expects.
-    PreconditionFailed,
-}
-
-impl From<ErrorCode> for u64 {
-    fn from(code: ErrorCode) -> u64 {
-        match code {
-            ErrorCode::NodeNotFound => 1,
-            ErrorCode::NotSupported => 10,
-            ErrorCode::MalformedRequest => 12,
-            ErrorCode::KeyDoesNotExist => 20,
-            ErrorCode::PreconditionFailed => 22,
-        }
-    }
+    PreconditionFailed = 22,
 }
 
 /// Whether an error with this code is definite: all codes of the protocol except 0 (timeout) and 13
@@ -42,7 +30,7 @@ mod tests {
 
     #[test]
     fn timeouts_crashes_and_unknown_codes_are_not_definite() {
-        assert!(is_definite(u64::from(ErrorCode::PreconditionFailed)) && is_definite(11));
+        assert!(is_definite(ErrorCode::PreconditionFailed as u64) && is_definite(11));
         for code in [0, 2, 13, 23, 1000, u64::MAX] {
             assert!(!is_definite(code), "{code}");
         }

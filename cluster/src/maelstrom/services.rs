@@ -91,7 +91,7 @@ impl Services {
 /// The error that the network returns for a node without a process.
 pub(crate) fn node_not_found(node: &str, request: Value) -> Map<String, Value> {
     let text = format!("{node} has no process");
-    let code = u64::from(ErrorCode::NodeNotFound);
+    let code = ErrorCode::NodeNotFound as u64;
     object(json!({"type": "error", "code": code, "text": text, "in_reply_to": request}))
 }
 
@@ -111,7 +111,7 @@ fn error_body(code: ErrorCode, request: &Message) -> Map<String, Value> {
         ErrorCode::KeyDoesNotExist => format!("there is no key {}", field("key")),
         ErrorCode::PreconditionFailed => format!("key {} does not hold {}", field("key"), field("from")),
     };
-    object(json!({"type": "error", "code": u64::from(code), "text": text}))
+    object(json!({"type": "error", "code": code as u64, "text": text}))
 }
 
 #[cfg(test)]
