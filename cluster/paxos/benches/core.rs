@@ -14,7 +14,7 @@ use paxos::instance::{DurableState, Input, Instance, Outcome, Output, Request};
 use paxos::message::{Message, Proposal};
 use paxos::peers::frame::Frame;
 use paxos::storage::batch;
-use paxos::storage::log::{Log, LogError, LogObserver};
+use paxos::storage::log::{Log, LogObserver};
 use paxos::storage::record::Record;
 use paxos::value::Value;
 use std::borrow::Cow;
@@ -140,7 +140,7 @@ struct NoObserver;
 
 impl LogObserver for NoObserver {
     fn synced(&self, _: usize, _: usize, _: Duration) {}
-    fn failed(&self, error: &LogError) {
+    fn failed(&self, error: &paxos::Error) {
         panic!("{error}");
     }
 }

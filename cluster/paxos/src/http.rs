@@ -10,8 +10,8 @@
 
 pub mod routes;
 
+use crate::Error;
 use crate::node::{self, NodeOptions};
-use crate::storage::StorageError;
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
@@ -39,48 +39,12 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum time for each step of a stop, such as the completion of open requests.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The error that prevents or ends the operation of a node.
-#[derive(Debug, thiserror::Error)]
-pub enum NodeError {
-    /// The node's ID is not among the peers.
-    #[error("cannot start node {id}: it is not among the peers")]
-    NotAPeer {
-        /// The ID.
-        id: String,
-    },
-    /// The data directory cannot be used.
-    #[error(transparent)]
-    Storage(#[from] StorageError),
-    /// The node cannot listen on an address.
-    #[error("cannot listen on {address}: {source}")]
-    Listen {
-        /// The address.
-        address: SocketAddr,
-        /// The cause.
-        source: io::Error,
-    },
-    /// The runtime cannot be set up.
-    #[error("cannot {action}: {source}")]
-    Runtime {
-        /// The failed step.
-        action: &'static str,
-        /// The cause.
-        source: io::Error,
-    },
-    /// A task of the node has ended, probably by a panic.
-    #[error("a task of the node has ended: {reason}")]
-    TaskEnded {
-        /// The panic message, or that there was no panic.
-        reason: String,
-    },
-}
-
 /// Runs a node on its own runtime until SIGTERM or SIGINT. Blocks the thread.
 ///
 /// # Errors
-/// See [`NodeError`].
-pub fn run(options: NodeOptions) -> Result<(), NodeError> {
-    let runtime_error = |action| move |source| NodeError::Runtime { action, source };
+/// If the node cannot start, or one of its tasks ends.
+pub fn run(options: NodeOptions) -> Result<(), Error> {
+    let runtime_error = |action| move |cause: io::Error| Error(format!("cannot {action}: {cause}"));
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -106,10 +70,13 @@ pub fn run(options: NodeOptions) -> Result<(), NodeError> {
 /// The node then accepts no more requests, responds to all waiting clients and syncs its log.
 ///
 /// # Errors
-/// See [`NodeError`].
-pub async fn serve(options: NodeOptions, stopped: impl Future<Output = ()> + Send) -> Result<(), NodeError> {
+/// If the node cannot start, or one of its tasks ends.
+pub async fn serve(options: NodeOptions, stopped: impl Future<Output = ()> + Send) -> Result<(), Error> {
     let Some((_, peer_address)) = options.peers.iter().find(|(id, _)| *id == options.id).cloned() else {
-        return Err(NodeError::NotAPeer { id: options.id });
+        return Err(Error(format!(
+            "cannot start node {}: it is not among the peers",
+            options.id
+        )));
     };
     if let Some(bug) = options.bug {
         tracing::warn!("planted bug {}: the node {}", bug.name(), bug.sentence());
@@ -143,20 +110,20 @@ pub async fn serve(options: NodeOptions, stopped: impl Future<Output = ()> + Sen
     Ok(())
 }
 
-async fn listen(address: SocketAddr) -> Result<TcpListener, NodeError> {
+async fn listen(address: SocketAddr) -> Result<TcpListener, Error> {
     TcpListener::bind(address)
         .await
-        .map_err(|source| NodeError::Listen { address, source })
+        .map_err(|cause| Error(format!("cannot listen on {address}: {cause}")))
 }
 
 /// Waits until a task of the node has ended. In normal operation none does.
-async fn ended_task(tasks: &mut [JoinHandle<()>]) -> NodeError {
+async fn ended_task(tasks: &mut [JoinHandle<()>]) -> Error {
     let (result, _, _) = futures_util::future::select_all(tasks).await;
     let reason = match result {
         Err(error) => error.to_string(),
         Ok(()) => "it returned without a panic".to_owned(),
     };
-    NodeError::TaskEnded { reason }
+    Error(format!("a task of the node has ended: {reason}"))
 }
 
 /// The maximum number of client connections that leaves [`RESERVED_DESCRIPTORS`]. Raises the soft
@@ -285,7 +252,6 @@ mod tests {
             tokio::spawn(async { panic!("a decree is lost") }),
         ];
         let error = ended_task(&mut tasks).await;
-        assert!(matches!(error, NodeError::TaskEnded { .. }));
         assert!(error.to_string().contains("a decree is lost"), "{error}");
     }
 }

@@ -16,6 +16,7 @@ pub mod acceptor;
 pub mod ballot;
 pub mod bug;
 pub mod config;
+mod error;
 pub mod http;
 pub mod instance;
 pub mod learner;
@@ -31,6 +32,7 @@ pub mod value;
 mod model;
 
 pub use bug::Bug;
-pub use http::{NodeError, run};
+pub use error::Error;
+pub use http::run;
 pub use node::NodeOptions;
 pub use storage::record::Format;

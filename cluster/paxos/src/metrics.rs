@@ -1,6 +1,7 @@
 //! Metrics of a node for `GET /metrics` (OpenMetrics), and its health for `GET /health`.
 
-use crate::storage::log::{LogError, LogObserver};
+use crate::Error;
+use crate::storage::log::LogObserver;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
@@ -167,7 +168,7 @@ impl LogObserver for LogMetrics {
         self.0.sync_seconds.observe(took.as_secs_f64());
     }
 
-    fn failed(&self, error: &LogError) {
+    fn failed(&self, error: &Error) {
         self.0.stop_as_acceptor(error);
     }
 }

@@ -11,6 +11,7 @@ mod catch_up;
 mod driver;
 mod timers;
 
+use crate::Error;
 use crate::ballot::NodeId;
 use crate::bug::Bug;
 use crate::config::Config;
@@ -18,8 +19,8 @@ use crate::instance::{Outcome, Request};
 use crate::metrics::{LogMetrics, Metrics, RequestLabels};
 use crate::peers::frame::{Dialect, Frame};
 use crate::peers::{self, Peers};
+use crate::storage::Storage;
 use crate::storage::record::Format;
-use crate::storage::{Storage, StorageError};
 use driver::Driver;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -196,7 +197,7 @@ impl Drop for WaitingGuard<'_> {
 pub fn start(
     options: &NodeOptions,
     listener: TcpListener,
-) -> Result<(NodeHandle, Vec<JoinHandle<()>>), StorageError> {
+) -> Result<(NodeHandle, Vec<JoinHandle<()>>), Error> {
     let metrics = Metrics::new();
     let planted = options.bug.into();
     let observer = LogMetrics(Arc::clone(&metrics));

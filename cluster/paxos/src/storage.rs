@@ -20,88 +20,16 @@ pub mod record;
 mod rewrite;
 pub mod table;
 
+use crate::Error;
 use crate::bug::{Bug, PlantedBug};
 use crate::instance::DurableState;
-use log::{Log, LogError, LogObserver};
+use log::{Log, LogObserver};
 use record::Record;
 use std::collections::HashMap;
 use std::fs::{File, TryLockError};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, mpsc};
 use table::{Checkpoint, PeerProgress, Table, TableWriter};
-
-/// An error of the log, the table or the data directory.
-#[derive(Debug, thiserror::Error)]
-pub enum StorageError {
-    /// A file operation failed.
-    #[error("cannot {action} {path}: {source}")]
-    Io {
-        /// The operation, as a verb.
-        action: &'static str,
-        /// The file or directory.
-        path: PathBuf,
-        /// The cause.
-        source: io::Error,
-    },
-    /// An operation on the table failed.
-    #[error("cannot {action} {path}: {problem}")]
-    Table {
-        /// The operation, as a verb.
-        action: &'static str,
-        /// The file of the table.
-        path: PathBuf,
-        /// The cause.
-        problem: String,
-    },
-    /// Another process has locked the data directory.
-    #[error("cannot use {path}: it is in use by another process; give every node its own data directory")]
-    InUse {
-        /// The data directory.
-        path: PathBuf,
-    },
-    /// A log file is damaged.
-    #[error(
-        "cannot read {path}: corrupt at offset {offset}: {problem}; restore the file from an exact copy, or start this node under a new ID"
-    )]
-    Corrupt {
-        /// The log file.
-        path: PathBuf,
-        /// The offset of the damaged batch or record.
-        offset: usize,
-        /// The kind of damage.
-        problem: &'static str,
-    },
-    /// A log file is missing, although later ones or the table exist.
-    #[error(
-        "cannot read {path}: it is missing, but later data exists; restore the file from an exact copy, or start this node under a new ID"
-    )]
-    Missing {
-        /// The log file.
-        path: PathBuf,
-    },
-    /// The log has failed.
-    #[error(transparent)]
-    Log(#[from] LogError),
-}
-
-impl StorageError {
-    fn io<'a>(action: &'static str, path: &'a Path) -> impl Fn(io::Error) -> StorageError + use<'a> {
-        move |source| StorageError::Io {
-            action,
-            path: path.to_owned(),
-            source,
-        }
-    }
-
-    fn table(action: &'static str, path: &Path, error: &dyn std::error::Error) -> StorageError {
-        StorageError::Table {
-            action,
-            path: path.to_owned(),
-            problem: error.to_string(),
-        }
-    }
-}
 
 /// The state that a node recovers when it starts.
 #[derive(Debug, Default)]
@@ -139,14 +67,14 @@ impl Storage {
     /// Opens a data directory, or creates it if it does not exist.
     ///
     /// # Errors
-    /// See [`StorageError`].
+    /// If the directory is in use, or its files are damaged, missing or cannot be written.
     pub fn open(
         directory: &Path,
         cache_bytes: usize,
         planted: PlantedBug,
         observer: impl LogObserver,
-    ) -> Result<(Storage, Recovered), StorageError> {
-        std::fs::create_dir_all(directory).map_err(StorageError::io("create", directory))?;
+    ) -> Result<(Storage, Recovered), Error> {
+        std::fs::create_dir_all(directory).map_err(Error::at("create", directory))?;
         let lock = lock(directory)?;
         // Opening the table writes to it. So first check the log, whose errors must leave the disk
         // unchanged.
@@ -155,8 +83,7 @@ impl Storage {
         rewrite::renew_if_marked(directory, &directory.join(table::FILE))?;
         let table = Table::open(directory, cache_bytes)?;
         if recovered.files == 0 && !table.is_empty() {
-            let path = log::path(directory, 1);
-            return Err(StorageError::Missing { path });
+            return Err(missing_log(directory, 1));
         }
         recovered.start += 1;
         recovered.peer_progress = table.peer_progress()?;
@@ -198,7 +125,7 @@ impl Storage {
 pub struct CheckpointWriter {
     directory: PathBuf,
     /// Receives the number of the new log file.
-    rotated: mpsc::Receiver<Result<u64, LogError>>,
+    rotated: mpsc::Receiver<Result<u64, Error>>,
     table: TableWriter,
     planted: PlantedBug,
 }
@@ -210,8 +137,8 @@ impl CheckpointWriter {
     ///
     /// # Errors
     /// If the checkpoint cannot be made durable. The old log files then still exist.
-    pub fn write(self, checkpoint: &Checkpoint) -> Result<(), StorageError> {
-        let writer_stopped = |_| LogError("the writer has stopped".to_owned());
+    pub fn write(self, checkpoint: &Checkpoint) -> Result<(), Error> {
+        let writer_stopped = |_| Error::of_log("the writer has stopped");
         let current = self.rotated.recv().map_err(writer_stopped)??;
         if self.planted.is(Bug::ReplaceNotAtomically) {
             delete_older(&self.directory, current)?;
@@ -225,45 +152,51 @@ impl CheckpointWriter {
 }
 
 /// Deletes all log files before `current`.
-fn delete_older(directory: &Path, current: u64) -> Result<(), StorageError> {
+fn delete_older(directory: &Path, current: u64) -> Result<(), Error> {
     for number in log::files(directory)? {
         if number < current {
             let path = log::path(directory, number);
-            std::fs::remove_file(&path).map_err(StorageError::io("delete", &path))?;
+            std::fs::remove_file(&path).map_err(Error::at("delete", &path))?;
         }
     }
     sync_directory(directory)
 }
 
 /// Locks a data directory against other processes.
-fn lock(directory: &Path) -> Result<File, StorageError> {
-    let file = File::open(directory).map_err(StorageError::io("open", directory))?;
+fn lock(directory: &Path) -> Result<File, Error> {
+    let file = File::open(directory).map_err(Error::at("open", directory))?;
     match file.try_lock() {
         Ok(()) => Ok(file),
-        Err(TryLockError::WouldBlock) => Err(StorageError::InUse {
-            path: directory.to_owned(),
-        }),
-        Err(TryLockError::Error(source)) => Err(StorageError::io("lock", directory)(source)),
+        Err(TryLockError::WouldBlock) => Err(Error::at("use", directory)(
+            "it is in use by another process; give every node its own data directory",
+        )),
+        Err(TryLockError::Error(source)) => Err(Error::at("lock", directory)(source)),
     }
 }
 
 /// Reads all log files in order, without changing anything.
-fn read_log(directory: &Path) -> Result<Recovered, StorageError> {
+fn read_log(directory: &Path) -> Result<Recovered, Error> {
     let mut recovered = Recovered::default();
     let numbers = log::files(directory)?;
     for (index, number) in numbers.iter().enumerate() {
         if index > 0 && numbers[index - 1] + 1 != *number {
-            let path = log::path(directory, number - 1);
-            return Err(StorageError::Missing { path });
+            return Err(missing_log(directory, number - 1));
         }
         let path = log::path(directory, *number);
-        let bytes = std::fs::read(&path).map_err(StorageError::io("read", &path))?;
+        let bytes = std::fs::read(&path).map_err(Error::at("read", &path))?;
         let is_last = index + 1 == numbers.len();
         let end = batch::read(&bytes, &path, is_last, |record| recovered.apply(record))?;
         recovered.torn_bytes = bytes.len() - end;
     }
     recovered.files = numbers.len();
     Ok(recovered)
+}
+
+fn missing_log(directory: &Path, number: u64) -> Error {
+    Error::damaged(
+        &log::path(directory, number),
+        "it is missing, but later data exists",
+    )
 }
 
 impl Recovered {
@@ -286,19 +219,19 @@ impl Recovered {
 
 /// Rewrites the last log file without its torn end, because its contents may not be on disk.
 /// Earlier files are durable: each was complete before the next one began.
-fn rewrite_last(directory: &Path, torn_bytes: usize) -> Result<(), StorageError> {
+fn rewrite_last(directory: &Path, torn_bytes: usize) -> Result<(), Error> {
     let Some(last) = log::files(directory)?.pop() else {
         return Ok(());
     };
     let path = log::path(directory, last);
-    let bytes = std::fs::read(&path).map_err(StorageError::io("read", &path))?;
+    let bytes = std::fs::read(&path).map_err(Error::at("read", &path))?;
     rewrite::rewrite(&path, &bytes[..bytes.len() - torn_bytes])
 }
 
 /// Makes created, renamed and deleted files durable: a sync of a file does not cover its name.
-fn sync_directory(directory: &Path) -> Result<(), StorageError> {
-    let file = File::open(directory).map_err(StorageError::io("open", directory))?;
-    file.sync_all().map_err(StorageError::io("sync", directory))
+fn sync_directory(directory: &Path) -> Result<(), Error> {
+    let file = File::open(directory).map_err(Error::at("open", directory))?;
+    file.sync_all().map_err(Error::at("sync", directory))
 }
 
 #[cfg(test)]

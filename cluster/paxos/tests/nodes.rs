@@ -13,7 +13,7 @@ use tokio::task::JoinHandle;
 
 struct RunningNode {
     stop: oneshot::Sender<()>,
-    task: JoinHandle<Result<(), paxos::NodeError>>,
+    task: JoinHandle<Result<(), paxos::Error>>,
 }
 
 /// A cluster of three nodes.

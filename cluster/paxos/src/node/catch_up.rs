@@ -10,9 +10,9 @@
 //!
 //! `driver/catch_up.rs` sends and handles the frames.
 
+use crate::Error;
 use crate::ballot::NodeId;
 use crate::peers::frame::NAMES_MAX;
-use crate::storage::StorageError;
 use crate::storage::table::{PeerProgress, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -95,12 +95,7 @@ impl CatchUp {
     ///
     /// # Errors
     /// If the table cannot be read.
-    pub fn names_from(
-        &self,
-        start: u64,
-        from: u64,
-        table: &Table,
-    ) -> Result<(u64, Vec<Arc<str>>), StorageError> {
+    pub fn names_from(&self, start: u64, from: u64, table: &Table) -> Result<(u64, Vec<Arc<str>>), Error> {
         // Numbers of earlier starts are valid for the decisions recovered at this start.
         let valid = if start == self.start {
             self.learned_count()

@@ -17,6 +17,7 @@ mod logging;
 use super::catch_up::CatchUp;
 use super::timers::{Timer, Timers};
 use super::{Event, NodeOptions};
+use crate::Error;
 use crate::ballot::NodeId;
 use crate::config::Config;
 use crate::instance::{Input, Instance, Outcome, Output, Request, RequestId};
@@ -26,7 +27,7 @@ use crate::peers::Peers;
 use crate::peers::frame::Frame;
 use crate::storage::record::Format;
 use crate::storage::table::PeerProgress;
-use crate::storage::{Recovered, Storage, StorageError};
+use crate::storage::{Recovered, Storage};
 use checkpoints::{PendingCheckpoint, checkpoint_finished};
 use decrees::{Decree, StoredIn};
 use flush::Deferred;
@@ -101,7 +102,7 @@ impl Driver {
         recovered: Recovered,
         peers: Peers,
         metrics: Arc<Metrics>,
-    ) -> Result<Driver, StorageError> {
+    ) -> Result<Driver, Error> {
         let mut progress: BTreeMap<NodeId, PeerProgress> = peers
             .names()
             .map(|peer| (peer.clone(), PeerProgress::default()))

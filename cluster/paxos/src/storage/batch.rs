@@ -11,8 +11,8 @@
 //! beginning, because disks reorder writes; nothing in it was acknowledged. An incomplete batch
 //! before a complete one is corruption.
 
-use super::StorageError;
 use super::record::{self, Record};
+use crate::Error;
 use std::path::Path;
 
 const HEADER_BYTES: usize = 20;
@@ -36,17 +36,15 @@ pub fn header(number: u64, records: &[u8]) -> [u8; HEADER_BYTES] {
 /// failure.
 ///
 /// # Errors
-/// [`StorageError::Corrupt`] with the offset of the damage.
+/// Names the offset of the damage.
 pub fn read(
     bytes: &[u8],
     path: &Path,
     may_be_torn: bool,
     mut on_record: impl FnMut(Record<'_>),
-) -> Result<usize, StorageError> {
-    let corrupt = |offset: usize, problem: &'static str| StorageError::Corrupt {
-        path: path.to_owned(),
-        offset,
-        problem,
+) -> Result<usize, Error> {
+    let corrupt = |offset: usize, problem: &'static str| {
+        Error::damaged(path, &format!("corrupt at offset {offset}: {problem}"))
     };
     let mut offset = 0;
     let mut next_number = 0;

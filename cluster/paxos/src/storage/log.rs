@@ -6,7 +6,8 @@
 //! `paxos-00000001.log`. Every start and every checkpoint begins a new one; a checkpoint deletes
 //! the old ones once the [`super::table`] has their contents.
 
-use super::{StorageError, batch, sync_directory};
+use super::{batch, sync_directory};
+use crate::Error;
 use crate::bug::{Bug, PlantedBug};
 use crate::storage::record::Record;
 use std::fs::File;
@@ -19,13 +20,8 @@ use std::time::{Duration, Instant};
 /// The number of unfinished appends at which [`Log::has_room`] returns false.
 const PENDING_MAX: usize = 64;
 
-/// A failure to make a record durable. It is permanent: the node has to stop as an acceptor.
-#[derive(Clone, Debug, thiserror::Error)]
-#[error("cannot write the log: {0}")]
-pub struct LogError(pub String);
-
 /// Called on the writer's thread when records are durable, or have failed to become so.
-type Callback = Box<dyn FnOnce(Result<(), LogError>) + Send>;
+type Callback = Box<dyn FnOnce(Result<(), Error>) + Send>;
 
 /// A handle to the log's writer thread.
 #[derive(Debug)]
@@ -41,7 +37,7 @@ enum Command {
         callback: Callback,
     },
     /// Begin a new file and return its number.
-    Rotate(mpsc::Sender<Result<u64, LogError>>),
+    Rotate(mpsc::Sender<Result<u64, Error>>),
 }
 
 /// Observes the writer, for metrics.
@@ -50,7 +46,7 @@ pub trait LogObserver: Send + 'static {
     /// `took`.
     fn synced(&self, appends: usize, bytes: usize, took: Duration);
     /// The log has failed.
-    fn failed(&self, error: &LogError);
+    fn failed(&self, error: &Error);
 }
 
 impl Log {
@@ -64,7 +60,7 @@ impl Log {
         start: u64,
         planted: PlantedBug,
         observer: impl LogObserver,
-    ) -> Result<Log, StorageError> {
+    ) -> Result<Log, Error> {
         let mut writer = Writer {
             file: create_file(directory, number, start, planted)?,
             batches: 1,
@@ -78,7 +74,7 @@ impl Log {
         std::thread::Builder::new()
             .name("log".into())
             .spawn(move || run_writer(&mut writer, &commands, &observer))
-            .map_err(StorageError::io("start the log writer of", directory))?;
+            .map_err(Error::at("start the log writer of", directory))?;
         Ok(Log::new(sender))
     }
 
@@ -105,7 +101,7 @@ impl Log {
 
     /// Appends encoded records. They become durable in the order of the calls; `callback` gets the
     /// result.
-    pub fn append(&self, records: Vec<u8>, callback: impl FnOnce(Result<(), LogError>) + Send + 'static) {
+    pub fn append(&self, records: Vec<u8>, callback: impl FnOnce(Result<(), Error>) + Send + 'static) {
         self.pending.fetch_add(1, Ordering::Relaxed);
         let pending = Arc::clone(&self.pending);
         let callback = move |result| {
@@ -117,12 +113,12 @@ impl Log {
             callback: Box::new(callback),
         };
         if let Err(mpsc::SendError(Command::Append { callback, .. })) = self.commands.send(command) {
-            callback(Err(LogError("the writer has stopped".to_owned())));
+            callback(Err(Error::of_log("the writer has stopped")));
         }
     }
 
     /// Begins a new file for all later records. The receiver gets its number.
-    pub fn rotate(&self) -> mpsc::Receiver<Result<u64, LogError>> {
+    pub fn rotate(&self) -> mpsc::Receiver<Result<u64, Error>> {
         let (reply, number) = mpsc::channel();
         // If the writer has stopped, the receiver gets an error because `reply` is dropped.
         let _ = self.commands.send(Command::Rotate(reply));
@@ -133,7 +129,7 @@ impl Log {
 /// The destination of the writer: files, or a simulated disk in tests.
 trait Sink {
     fn write_durably(&mut self, records: &[u8]) -> io::Result<()>;
-    fn rotate(&mut self) -> Result<u64, LogError>;
+    fn rotate(&mut self) -> Result<u64, Error>;
 }
 
 struct Writer {
@@ -162,10 +158,9 @@ impl Sink for Writer {
         self.file.sync_data()
     }
 
-    fn rotate(&mut self) -> Result<u64, LogError> {
+    fn rotate(&mut self) -> Result<u64, Error> {
         let next = self.number + 1;
-        self.file = create_file(&self.directory, next, self.start, self.planted)
-            .map_err(|error| LogError(error.to_string()))?;
+        self.file = create_file(&self.directory, next, self.start, self.planted).map_err(Error::of_log)?;
         (self.number, self.batches) = (next, 1);
         Ok(next)
     }
@@ -174,7 +169,7 @@ impl Sink for Writer {
 /// Executes commands until all [`Log`] handles are dropped. Waiting appends share one write and one
 /// sync.
 fn run_writer(sink: &mut impl Sink, commands: &mpsc::Receiver<Command>, observer: &impl LogObserver) {
-    let mut failure: Option<LogError> = None;
+    let mut failure: Option<Error> = None;
     let (mut batch, mut callbacks) = (Vec::new(), Vec::<Callback>::new());
     let mut next = commands.recv().ok();
     while let Some(command) = next.take() {
@@ -201,7 +196,7 @@ fn run_writer(sink: &mut impl Sink, commands: &mpsc::Receiver<Command>, observer
                 if failure.is_none()
                     && let Err(error) = sink.write_durably(&batch)
                 {
-                    let error = LogError(error.to_string());
+                    let error = Error::of_log(error);
                     observer.failed(&error);
                     failure = Some(error);
                 }
@@ -239,10 +234,10 @@ pub fn path(directory: &Path, number: u64) -> PathBuf {
 ///
 /// # Errors
 /// If the directory cannot be read.
-pub fn files(directory: &Path) -> Result<Vec<u64>, StorageError> {
+pub fn files(directory: &Path) -> Result<Vec<u64>, Error> {
     let mut numbers = Vec::new();
-    for entry in std::fs::read_dir(directory).map_err(StorageError::io("list", directory))? {
-        let name = entry.map_err(StorageError::io("list", directory))?.file_name();
+    for entry in std::fs::read_dir(directory).map_err(Error::at("list", directory))? {
+        let name = entry.map_err(Error::at("list", directory))?.file_name();
         let digits = name
             .to_str()
             .and_then(|name| name.strip_prefix("paxos-")?.strip_suffix(".log"));
@@ -253,18 +248,18 @@ pub fn files(directory: &Path) -> Result<Vec<u64>, StorageError> {
 }
 
 /// Creates a log file with its first record. The file and its name are durable when this returns.
-fn create_file(directory: &Path, number: u64, start: u64, planted: PlantedBug) -> Result<File, StorageError> {
+fn create_file(directory: &Path, number: u64, start: u64, planted: PlantedBug) -> Result<File, Error> {
     let path = path(directory, number);
     let mut file = File::options()
         .append(true)
         .create_new(true)
         .open(&path)
-        .map_err(StorageError::io("create", &path))?;
+        .map_err(Error::at("create", &path))?;
     let mut records = Vec::new();
     Record::Start(start).encode(&mut records);
     let batch = [&batch::header(0, &records)[..], &records].concat();
-    file.write_all(&batch).map_err(StorageError::io("write", &path))?;
-    file.sync_all().map_err(StorageError::io("sync", &path))?;
+    file.write_all(&batch).map_err(Error::at("write", &path))?;
+    file.sync_all().map_err(Error::at("sync", &path))?;
     if !planted.is(Bug::NoDirectorySync) {
         sync_directory(directory)?;
     }
@@ -280,7 +275,7 @@ mod tests {
 
     impl LogObserver for NoObserver {
         fn synced(&self, _: usize, _: usize, _: Duration) {}
-        fn failed(&self, _: &LogError) {}
+        fn failed(&self, _: &Error) {}
     }
 
     /// A disk whose second write fails. Counts the writes.
@@ -295,7 +290,7 @@ mod tests {
             }
         }
 
-        fn rotate(&mut self) -> Result<u64, LogError> {
+        fn rotate(&mut self) -> Result<u64, Error> {
             unreachable!("a failed log begins no new file")
         }
     }
@@ -334,7 +329,7 @@ mod tests {
                 self.0.push(String::from_utf8_lossy(bytes).into_owned());
                 Ok(())
             }
-            fn rotate(&mut self) -> Result<u64, LogError> {
+            fn rotate(&mut self) -> Result<u64, Error> {
                 self.0.push("rotate".to_owned());
                 Ok(2)
             }

@@ -7,7 +7,8 @@
 //! before a node relies on such data, it writes them to a new file, syncs that and renames it over
 //! the old one.
 
-use super::{StorageError, sync_directory};
+use super::sync_directory;
+use crate::Error;
 use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -19,22 +20,22 @@ const MARK: &str = "paxos.table.changing";
 ///
 /// # Errors
 /// If the new contents cannot be written. The file is then unchanged.
-pub fn rewrite(path: &Path, bytes: &[u8]) -> Result<(), StorageError> {
+pub fn rewrite(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     replace(path, |file| file.write_all(bytes))
 }
 
 /// Replaces a file by a durable copy of itself.
-fn renew(path: &Path) -> Result<(), StorageError> {
-    let mut old = File::open(path).map_err(StorageError::io("open", path))?;
+fn renew(path: &Path) -> Result<(), Error> {
+    let mut old = File::open(path).map_err(Error::at("open", path))?;
     replace(path, |file| io::copy(&mut old, file).map(drop))
 }
 
-fn replace(path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> Result<(), StorageError> {
+fn replace(path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> Result<(), Error> {
     let new = new_path(path);
-    let mut file = File::create(&new).map_err(StorageError::io("create", &new))?;
-    write(&mut file).map_err(StorageError::io("write", &new))?;
-    file.sync_all().map_err(StorageError::io("sync", &new))?;
-    std::fs::rename(&new, path).map_err(StorageError::io("replace", path))?;
+    let mut file = File::create(&new).map_err(Error::at("create", &new))?;
+    write(&mut file).map_err(Error::at("write", &new))?;
+    file.sync_all().map_err(Error::at("sync", &new))?;
+    std::fs::rename(&new, path).map_err(Error::at("replace", path))?;
     sync_directory(path.parent().unwrap_or(Path::new(".")))
 }
 
@@ -48,9 +49,9 @@ fn new_path(path: &Path) -> PathBuf {
 ///
 /// # Errors
 /// If the mark cannot be created.
-pub fn mark(directory: &Path) -> Result<(), StorageError> {
+pub fn mark(directory: &Path) -> Result<(), Error> {
     let path = directory.join(MARK);
-    File::create(&path).map_err(StorageError::io("create", &path))?;
+    File::create(&path).map_err(Error::at("create", &path))?;
     sync_directory(directory)
 }
 
@@ -58,12 +59,10 @@ pub fn mark(directory: &Path) -> Result<(), StorageError> {
 ///
 /// # Errors
 /// If the mark cannot be deleted.
-pub fn unmark(directory: &Path) -> Result<(), StorageError> {
+pub fn unmark(directory: &Path) -> Result<(), Error> {
     let path = directory.join(MARK);
     match std::fs::remove_file(&path) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => {
-            Err(StorageError::io("delete", &path)(error))
-        }
+        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(Error::at("delete", &path)(error)),
         _ => Ok(()),
     }
 }
@@ -72,7 +71,7 @@ pub fn unmark(directory: &Path) -> Result<(), StorageError> {
 ///
 /// # Errors
 /// If the table cannot be rewritten.
-pub fn renew_if_marked(directory: &Path, table: &Path) -> Result<(), StorageError> {
+pub fn renew_if_marked(directory: &Path, table: &Path) -> Result<(), Error> {
     let is_marked = directory.join(MARK).exists();
     if is_marked && table.exists() {
         renew(table)?;

@@ -3,7 +3,7 @@
 //! An embedded B-tree (redb) with checksums. It copies pages on write, and so survives a crash at
 //! any time.
 
-use super::StorageError;
+use crate::Error;
 use crate::instance::DurableState;
 use redb::{
     Database, Durability, ReadOnlyTable, ReadableDatabase, ReadableTable, TableDefinition, TableError,
@@ -60,12 +60,12 @@ impl Table {
     ///
     /// # Errors
     /// If the table cannot be opened or is damaged.
-    pub fn open(directory: &Path, cache_bytes: usize) -> Result<Table, StorageError> {
+    pub fn open(directory: &Path, cache_bytes: usize) -> Result<Table, Error> {
         let path = directory.join(FILE);
         let database = Database::builder()
             .set_cache_size(cache_bytes)
             .create(&path)
-            .map_err(|error| StorageError::table("open", &path, &error))?;
+            .map_err(Error::at("open", &path))?;
         let mut table = Table {
             path,
             database: Arc::new(database),
@@ -88,7 +88,7 @@ impl Table {
     ///
     /// # Errors
     /// If the table cannot be read.
-    pub fn refresh(&mut self) -> Result<(), StorageError> {
+    pub fn refresh(&mut self) -> Result<(), Error> {
         let snapshot = self.read(|| Ok(self.database.begin_read()?))?;
         self.decrees = self.read(|| if_exists(snapshot.open_table(DECREES)))?;
         self.learned = self.read(|| if_exists(snapshot.open_table(LEARNED)))?;
@@ -104,7 +104,7 @@ impl Table {
     ///
     /// # Errors
     /// If the table cannot be read.
-    pub fn get(&self, decree: &str) -> Result<Option<DurableState>, StorageError> {
+    pub fn get(&self, decree: &str) -> Result<Option<DurableState>, Error> {
         let Some(decrees) = &self.decrees else {
             return Ok(None);
         };
@@ -113,14 +113,14 @@ impl Table {
         };
         serde_json::from_slice(json.value())
             .map(Some)
-            .map_err(|error| StorageError::table("decode a record of", &self.path, &error))
+            .map_err(Error::at("decode a record of", &self.path))
     }
 
     /// The number of learned decisions.
     ///
     /// # Errors
     /// If the table cannot be read.
-    pub fn learned_count(&self) -> Result<u64, StorageError> {
+    pub fn learned_count(&self) -> Result<u64, Error> {
         let Some(learned) = &self.learned else {
             return Ok(0);
         };
@@ -132,7 +132,7 @@ impl Table {
     ///
     /// # Errors
     /// If the table cannot be read.
-    pub fn learned_from(&self, first: u64, count: usize) -> Result<Vec<String>, StorageError> {
+    pub fn learned_from(&self, first: u64, count: usize) -> Result<Vec<String>, Error> {
         let Some(learned) = &self.learned else {
             return Ok(Vec::new());
         };
@@ -146,7 +146,7 @@ impl Table {
     ///
     /// # Errors
     /// If the table cannot be read.
-    pub fn peer_progress(&self) -> Result<Vec<(String, PeerProgress)>, StorageError> {
+    pub fn peer_progress(&self) -> Result<Vec<(String, PeerProgress)>, Error> {
         self.read(|| {
             let Some(table) = if_exists(self.database.begin_read()?.open_table(PEER_PROGRESS))? else {
                 return Ok(Vec::new());
@@ -161,8 +161,8 @@ impl Table {
         })
     }
 
-    fn read<T>(&self, read: impl FnOnce() -> Result<T, redb::Error>) -> Result<T, StorageError> {
-        read().map_err(|error| StorageError::table("read", &self.path, &error))
+    fn read<T>(&self, read: impl FnOnce() -> Result<T, redb::Error>) -> Result<T, Error> {
+        read().map_err(Error::at("read", &self.path))
     }
 }
 
@@ -179,9 +179,8 @@ impl TableWriter {
     ///
     /// # Errors
     /// If the table cannot be written.
-    pub fn write(&self, checkpoint: &Checkpoint) -> Result<(), StorageError> {
-        self.write_all(checkpoint)
-            .map_err(|error| StorageError::table("write", &self.path, &error))
+    pub fn write(&self, checkpoint: &Checkpoint) -> Result<(), Error> {
+        self.write_all(checkpoint).map_err(Error::at("write", &self.path))
     }
 
     fn write_all(&self, checkpoint: &Checkpoint) -> Result<(), redb::Error> {

@@ -2,6 +2,7 @@ use super::*;
 use crate::acceptor::Acceptor;
 use crate::ballot::{Ballot, NodeId};
 use crate::value::Value;
+use std::io;
 use std::time::Duration;
 
 const PROGRESS: PeerProgress = PeerProgress { start: 3, known: 70 };
@@ -10,10 +11,10 @@ struct NoObserver;
 
 impl LogObserver for NoObserver {
     fn synced(&self, _: usize, _: usize, _: Duration) {}
-    fn failed(&self, _: &LogError) {}
+    fn failed(&self, _: &Error) {}
 }
 
-fn open(directory: &Path) -> Result<(Storage, Recovered), StorageError> {
+fn open(directory: &Path) -> Result<(Storage, Recovered), Error> {
     Storage::open(directory, 1 << 20, PlantedBug::NONE, NoObserver)
 }
 
@@ -186,10 +187,8 @@ fn an_error_in_the_log_leaves_the_disk_unchanged() {
             .collect()
     };
     let before = contents();
-    assert!(matches!(
-        open(directory.path()),
-        Err(StorageError::Corrupt { .. })
-    ));
+    let error = open(directory.path()).unwrap_err().to_string();
+    assert!(error.contains("corrupt at offset"), "{error}");
     assert!(contents() == before);
 }
 
@@ -220,10 +219,8 @@ fn a_torn_batch_in_a_file_that_is_not_the_last_is_corruption() {
     drop(open(directory.path()).unwrap());
     let bytes = std::fs::read(&first).unwrap();
     std::fs::write(&first, &bytes[..bytes.len() - 3]).unwrap();
-    assert!(matches!(
-        open(directory.path()),
-        Err(StorageError::Corrupt { .. })
-    ));
+    let error = open(directory.path()).unwrap_err().to_string();
+    assert!(error.contains("corrupt at offset"), "{error}");
 }
 
 #[test]
@@ -244,10 +241,8 @@ fn a_table_without_its_log_is_an_error() {
     checkpoint(&storage, &[("a", learned(17))]).unwrap();
     drop(storage);
     std::fs::remove_file(newest_log(directory.path())).unwrap();
-    assert!(matches!(
-        open(directory.path()),
-        Err(StorageError::Missing { .. })
-    ));
+    let error = open(directory.path()).unwrap_err().to_string();
+    assert!(error.contains("it is missing"), "{error}");
 }
 
 #[test]
@@ -265,7 +260,7 @@ fn a_damaged_table_is_an_error() {
 }
 
 /// Writes a checkpoint of these decrees.
-fn checkpoint(storage: &Storage, decrees: &[(&str, DurableState)]) -> Result<(), StorageError> {
+fn checkpoint(storage: &Storage, decrees: &[(&str, DurableState)]) -> Result<(), Error> {
     let is_learned = |state: &DurableState| state.learned.is_some();
     let names = decrees
         .iter()

@@ -1,12 +1,12 @@
 //! The messages of [`crate::node::catch_up`]: requests for peers' decisions, and their responses.
 
 use super::Driver;
+use crate::Error;
 use crate::ballot::NodeId;
 use crate::instance::Input;
 use crate::message::Message;
 use crate::node::catch_up::PageSummary;
 use crate::peers::frame::Frame;
-use crate::storage::StorageError;
 use std::sync::Arc;
 
 impl Driver {
@@ -25,7 +25,7 @@ impl Driver {
     }
 
     /// Handles a frame that is not about a single decree.
-    pub(super) fn on_catch_up_frame(&mut self, peer: &NodeId, frame: Frame) -> Result<(), StorageError> {
+    pub(super) fn on_catch_up_frame(&mut self, peer: &NodeId, frame: Frame) -> Result<(), Error> {
         match frame {
             Frame::Paxos { .. } => unreachable!("handled by the caller"),
             Frame::ListLearned { start, from } => {
@@ -47,13 +47,7 @@ impl Driver {
     }
 
     /// Queries the unknown decisions of a page, and requests the next page if there may be more.
-    fn on_page(
-        &mut self,
-        peer: &NodeId,
-        start: u64,
-        from: u64,
-        names: &[Arc<str>],
-    ) -> Result<(), StorageError> {
+    fn on_page(&mut self, peer: &NodeId, start: u64, from: u64, names: &[Arc<str>]) -> Result<(), Error> {
         let mut unknown = Vec::new();
         let mut known = 0;
         for name in names {
@@ -82,7 +76,7 @@ impl Driver {
         Ok(())
     }
 
-    fn has_learned(&self, name: &Arc<str>) -> Result<bool, StorageError> {
+    fn has_learned(&self, name: &Arc<str>) -> Result<bool, Error> {
         if let Some(decree) = self.decrees.get(name) {
             return Ok(decree.instance.chosen().is_some());
         }

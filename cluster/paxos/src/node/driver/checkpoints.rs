@@ -3,14 +3,14 @@
 
 use super::Driver;
 use super::decrees::StoredIn;
-use crate::storage::StorageError;
+use crate::Error;
 use crate::storage::table::Checkpoint;
 use std::sync::Arc;
 use tokio::task::JoinHandle;
 
 /// A checkpoint in progress.
 pub struct PendingCheckpoint {
-    task: JoinHandle<Result<(), StorageError>>,
+    task: JoinHandle<Result<(), Error>>,
     /// The decrees in the checkpoint.
     decrees: Vec<Arc<str>>,
     /// The number of learned decisions in the checkpoint.
@@ -59,7 +59,7 @@ impl Driver {
     }
 
     /// Completes the checkpoint in progress and drops idle decrees from memory.
-    pub(super) fn end_checkpoint(&mut self, result: Result<(), StorageError>) {
+    pub(super) fn end_checkpoint(&mut self, result: Result<(), Error>) {
         let Some(checkpoint) = self.checkpoint.take() else {
             return;
         };
@@ -92,7 +92,7 @@ impl Driver {
 }
 
 /// Waits for the checkpoint in progress, forever if there is none.
-pub async fn checkpoint_finished(checkpoint: &mut Option<PendingCheckpoint>) -> Result<(), StorageError> {
+pub async fn checkpoint_finished(checkpoint: &mut Option<PendingCheckpoint>) -> Result<(), Error> {
     match checkpoint {
         None => std::future::pending().await,
         Some(checkpoint) => (&mut checkpoint.task)

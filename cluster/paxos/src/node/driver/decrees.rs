@@ -5,12 +5,12 @@
 
 use super::flush::Deferred;
 use super::{Driver, Timer};
+use crate::Error;
 use crate::ballot::NodeId;
 use crate::bug::Bug;
 use crate::instance::{Delay, Input, Instance, Outcome, Output};
 use crate::message::Message;
 use crate::peers::frame::{Dialect, Frame};
-use crate::storage::StorageError;
 use bytes::Bytes;
 use rand::RngExt;
 use std::sync::Arc;
@@ -67,7 +67,7 @@ impl Driver {
     }
 
     /// Loads a decree into memory unless it is there.
-    fn load(&mut self, name: &Arc<str>) -> Result<(), StorageError> {
+    fn load(&mut self, name: &Arc<str>) -> Result<(), Error> {
         if !self.decrees.contains_key(name) {
             let state = self.storage.table.get(name)?;
             let decree = Decree {
@@ -81,11 +81,7 @@ impl Driver {
     }
 
     /// Reads a decree's instance without loading the decree into memory.
-    pub(super) fn inspect<T>(
-        &self,
-        name: &str,
-        read: impl FnOnce(&Instance) -> T,
-    ) -> Result<T, StorageError> {
+    pub(super) fn inspect<T>(&self, name: &str, read: impl FnOnce(&Instance) -> T) -> Result<T, Error> {
         if let Some(decree) = self.decrees.get(name) {
             return Ok(read(&decree.instance));
         }
