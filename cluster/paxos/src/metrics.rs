@@ -7,7 +7,7 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::metrics::histogram::{Histogram, exponential_buckets};
-use prometheus_client::registry::{Registry, Unit};
+use prometheus_client::registry::{Metric, Registry, Unit};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -61,79 +61,28 @@ pub struct RequestLabels {
 impl Metrics {
     /// Creates and registers all metrics.
     pub fn new() -> Arc<Metrics> {
-        let mut metrics = Metrics {
-            registry: Registry::with_prefix("paxos"),
-            requests: Family::default(),
-            waiting: Gauge::default(),
-            attempts: Counter::default(),
-            overtaken: Counter::default(),
-            promises: Counter::default(),
-            acceptances: Counter::default(),
-            refusals: Counter::default(),
-            decided: Gauge::default(),
-            in_memory: Gauge::default(),
-            syncs: Counter::default(),
-            log_bytes: Counter::default(),
-            sync_seconds: Histogram::new(exponential_buckets(50e-6, 2.0, 14)),
-            checkpoints: Counter::default(),
-            peers_connected: Gauge::default(),
-            peer_frames_dropped: Counter::default(),
+        let mut registry = Registry::with_prefix("paxos");
+        let all = &mut registry;
+        let metrics = Metrics {
+            requests: register(all, "requests", "Client requests by outcome"),
+            waiting: register(all, "requests_waiting", "Client requests in progress"),
+            attempts: register(all, "attempts", "Attempts started (rule 1a)"),
+            overtaken: register(all, "attempts_overtaken", "Attempts overtaken by a higher ballot"),
+            promises: register(all, "promises", "Promises given (rule 1b)"),
+            acceptances: register(all, "acceptances", "Proposals accepted (rule 2b)"),
+            refusals: register(all, "refusals", "Prepares and accepts refused"),
+            decided: register(all, "decrees_decided", "Decrees whose value is learned"),
+            in_memory: register(all, "decrees_in_memory", "Decrees in memory"),
+            syncs: register(all, "log_syncs", "Syncs of the log"),
+            log_bytes: register(all, "log_written_bytes", "Bytes written to the log"),
+            checkpoints: register(all, "checkpoints", "Checkpoints completed"),
+            peers_connected: register(all, "peers_connected", "Outgoing connections to other nodes"),
+            peer_frames_dropped: register(all, "peer_frames_dropped", "Messages to other nodes dropped"),
+            sync_seconds: register_sync_seconds(all),
             failure: OnceLock::new(),
+            registry,
         };
-        metrics.register();
         Arc::new(metrics)
-    }
-
-    fn register(&mut self) {
-        let registry = &mut self.registry;
-        registry.register("requests", "Client requests by outcome", self.requests.clone());
-        registry.register(
-            "requests_waiting",
-            "Client requests in progress",
-            self.waiting.clone(),
-        );
-        registry.register("attempts", "Attempts started (rule 1a)", self.attempts.clone());
-        registry.register(
-            "attempts_overtaken",
-            "Attempts overtaken by a higher ballot",
-            self.overtaken.clone(),
-        );
-        registry.register("promises", "Promises given (rule 1b)", self.promises.clone());
-        registry.register(
-            "acceptances",
-            "Proposals accepted (rule 2b)",
-            self.acceptances.clone(),
-        );
-        registry.register("refusals", "Prepares and accepts refused", self.refusals.clone());
-        registry.register(
-            "decrees_decided",
-            "Decrees whose value is learned",
-            self.decided.clone(),
-        );
-        registry.register("decrees_in_memory", "Decrees in memory", self.in_memory.clone());
-        registry.register("log_syncs", "Syncs of the log", self.syncs.clone());
-        registry.register(
-            "log_written_bytes",
-            "Bytes written to the log",
-            self.log_bytes.clone(),
-        );
-        registry.register("checkpoints", "Checkpoints completed", self.checkpoints.clone());
-        registry.register(
-            "peers_connected",
-            "Outgoing connections to other nodes",
-            self.peers_connected.clone(),
-        );
-        registry.register(
-            "peer_frames_dropped",
-            "Messages to other nodes dropped",
-            self.peer_frames_dropped.clone(),
-        );
-        registry.register_with_unit(
-            "log_sync",
-            "Duration of a log write with its sync",
-            Unit::Seconds,
-            self.sync_seconds.clone(),
-        );
     }
 
     /// All metrics in OpenMetrics text format.
@@ -156,6 +105,19 @@ impl Metrics {
             tracing::error!("stopped as an acceptor: {error}");
         }
     }
+}
+
+fn register<M: Metric + Clone + Default>(registry: &mut Registry, name: &str, help: &str) -> M {
+    let metric = M::default();
+    registry.register(name, help, metric.clone());
+    metric
+}
+
+fn register_sync_seconds(registry: &mut Registry) -> Histogram {
+    let histogram = Histogram::new(exponential_buckets(50e-6, 2.0, 14));
+    let help = "Duration of a log write with its sync";
+    registry.register_with_unit("log_sync", help, Unit::Seconds, histogram.clone());
+    histogram
 }
 
 /// Records the events of the log in the metrics.

@@ -51,7 +51,7 @@ impl Driver {
         let mut unknown = Vec::new();
         let mut known = 0;
         for name in names {
-            if !self.has_learned(name)? {
+            if !self.inspect(name, |instance| instance.chosen().is_some())? {
                 unknown.push(Arc::clone(name));
             } else if unknown.is_empty() {
                 known += 1;
@@ -74,13 +74,5 @@ impl Driver {
             self.request_page(peer, start, from);
         }
         Ok(())
-    }
-
-    fn has_learned(&self, name: &Arc<str>) -> Result<bool, Error> {
-        if let Some(decree) = self.decrees.get(name) {
-            return Ok(decree.instance.chosen().is_some());
-        }
-        let state = self.storage.table.get(name)?;
-        Ok(state.is_some_and(|state| state.learned.is_some()))
     }
 }
