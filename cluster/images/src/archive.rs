@@ -67,7 +67,7 @@ impl Archive {
             return Ok(Archive { place });
         }
         let file = File::open(path).map_err(|error| match error.kind() {
-            io::ErrorKind::NotFound => Problem::NoSuchFile,
+            io::ErrorKind::NotFound => Problem::other("there is no such file; check the path"),
             _ => Problem::at(path)(error),
         })?;
         Archive::read(&mut &file, temporary, limits, progress)
@@ -144,17 +144,15 @@ impl Archive {
         images.retain(|image| wanted.accepts(&image.file.platform));
         match (images.len(), first) {
             (0, None) => Err(no_image("it has no complete image")),
-            (0, Some(actual)) => Err(Problem::OtherPlatform {
-                wanted: wanted.to_string(),
-                actual: visible(&actual.to_string(), 100),
-            }),
+            (0, Some(actual)) => Err(wanted.mismatch(&actual)),
             (1, _) => Ok(images.remove(0)),
             _ => {
                 let text = |image: &Found| format!("{} {}", image.tags.join(" "), image.id).trim().to_owned();
                 let images: Vec<String> = images.iter().map(text).collect();
-                Err(Problem::SeveralImages {
-                    images: visible(&images.join(", "), 1000),
-                })
+                Err(Problem::Other(format!(
+                    "the archive has several images; add the ID of one to the path, as `@sha256:…`: {}",
+                    visible(&images.join(", "), 1000)
+                )))
             }
         }
     }
@@ -236,18 +234,8 @@ impl Archive {
         let Some(path) = self.path(name) else {
             return Ok(None);
         };
-        let mut content = Vec::new();
-        let file = File::open(&path).map_err(Problem::at(&path))?;
-        file.take(manifest::SIZE_MAX + 1)
-            .read_to_end(&mut content)
-            .map_err(Problem::at(&path))?;
-        match content.len() as u64 > manifest::SIZE_MAX {
-            true => Err(Problem::TooLarge {
-                what: "bytes in its manifest",
-                limit: manifest::SIZE_MAX,
-            }),
-            false => Ok(Some(content)),
-        }
+        let content = File::open(&path).and_then(manifest::read);
+        manifest::check_size(content.map_err(Problem::at(&path))?).map(Some)
     }
 
     fn path(&self, name: &str) -> Option<PathBuf> {

@@ -71,14 +71,10 @@ fn read(answer: &str, name: &Name, wanted: &Platform) -> Option<(Digest, Digest)
 impl Local {
     /// Lets the engine write an archive of the image, and `read` read it.
     pub fn save<T>(&self, read: impl FnOnce(&mut dyn Read) -> Result<T, Problem>) -> Result<T, Problem> {
-        let failed = |message: &str| Problem::Engine {
-            program: self
-                .program
-                .file_name()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned(),
-            message: visible(message.trim(), 200),
+        let failed = |message: &str| {
+            let program = self.program.file_name().unwrap_or_default().to_string_lossy();
+            let message = visible(message.trim(), 200);
+            Problem::Other(format!("`{program} save` failed: {message}"))
         };
         let errors = tempfile::tempfile().map_err(Problem::at(Path::new("/tmp")))?;
         let stderr = errors.try_clone().map_err(Problem::at(Path::new("/tmp")))?;

@@ -1,5 +1,7 @@
 //! Manifests, which list the parts of an image, and indexes, which list manifests by platform.
 
+use std::io::{self, Read};
+
 use history::text::visible;
 use serde::Deserialize;
 
@@ -7,7 +9,7 @@ use crate::digest::Digest;
 use crate::{Platform, error::Problem};
 
 /// The largest manifest, index or config that is read, in bytes.
-pub const SIZE_MAX: u64 = 4 << 20;
+const SIZE_MAX: u64 = 4 << 20;
 
 /// Digest and size of a part.
 #[derive(Debug, Clone, Deserialize)]
@@ -54,6 +56,20 @@ impl Document {
     }
 }
 
+/// Reads a manifest, index or config, up to the first byte that [`check_size`] refuses.
+pub fn read(file: impl Read) -> io::Result<Vec<u8>> {
+    let mut content = Vec::new();
+    file.take(SIZE_MAX + 1).read_to_end(&mut content)?;
+    Ok(content)
+}
+
+pub fn check_size(content: Vec<u8>) -> Result<Vec<u8>, Problem> {
+    match content.len() as u64 > SIZE_MAX {
+        true => Err(Problem::too_large(SIZE_MAX, "bytes in its manifest")),
+        false => Ok(content),
+    }
+}
+
 /// The manifest for a platform: of several, the one without a variant or else the first.
 pub fn choose<'a>(manifests: &'a [Descriptor], wanted: &Platform) -> Result<&'a Descriptor, Problem> {
     let platforms = manifests
@@ -66,21 +82,18 @@ pub fn choose<'a>(manifests: &'a [Descriptor], wanted: &Platform) -> Result<&'a 
     let plain = suitable
         .iter()
         .find(|(offered, _)| offered.variant == wanted.variant);
-    plain
-        .or(suitable.first())
-        .map(|(_, manifest)| *manifest)
-        .ok_or_else(|| {
-            // Attestations are listed as `unknown/unknown`.
-            let known = platforms.filter(|(offered, _)| offered.os != "unknown");
-            let available: Vec<String> = known.map(|(offered, _)| offered.to_string()).collect();
-            Problem::NoSuchPlatform {
-                wanted: wanted.to_string(),
-                available: match available.is_empty() {
-                    true => "no platform".to_owned(),
-                    false => visible(&available.join(", "), 300),
-                },
-            }
-        })
+    if let Some((_, manifest)) = plain.or(suitable.first()) {
+        return Ok(manifest);
+    }
+    // Attestations are listed as `unknown/unknown`.
+    let known = platforms.filter(|(offered, _)| offered.os != "unknown");
+    let available: Vec<String> = known.map(|(offered, _)| offered.to_string()).collect();
+    let available = match available.is_empty() {
+        true => "no platform".to_owned(),
+        false => visible(&available.join(", "), 300),
+    };
+    let text = format!("there is no image for {wanted}, only for {available}");
+    Err(Problem::Other(text))
 }
 
 #[cfg(test)]

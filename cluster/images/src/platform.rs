@@ -6,6 +6,7 @@ use std::str::FromStr;
 use serde::{Deserialize, Serialize};
 
 use crate::{ImageError, error::Problem};
+use history::text::visible;
 
 /// Operating system and processor, such as `linux/amd64` or `linux/arm/v7`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,6 +28,14 @@ impl Platform {
             architecture: architecture(std::env::consts::ARCH).to_owned(),
             variant: None,
         }
+    }
+
+    /// The problem of an image for another platform.
+    pub(crate) fn mismatch(&self, actual: &Platform) -> Problem {
+        let actual = visible(&actual.to_string(), 100);
+        Problem::Other(format!(
+            "the image is for {actual}, not for {self}; build or pull it for {self}"
+        ))
     }
 
     /// Whether an image for `offered` suits. A missing variant suits any.
@@ -65,8 +74,7 @@ impl FromStr for Platform {
         let plain =
             |part: &str| !part.is_empty() && part.bytes().all(|b| b.is_ascii_alphanumeric() || b == b'_');
         if !(plain(os) && plain(name) && variant.is_none_or(plain)) {
-            let reason = "a platform looks like `linux/arm64`".to_owned();
-            return Err(Problem::BadName { reason }.of(text));
+            return Err(Problem::other("a platform looks like `linux/arm64`").of(text));
         }
         Ok(Platform {
             os: os.to_owned(),

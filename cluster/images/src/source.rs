@@ -76,16 +76,11 @@ impl FromStr for Source {
             Some((typed, digits)) => (typed, Some(format!("sha256:{digits}"))),
             None => (text, None),
         };
+        let invalid = |reason: &str| Problem::other(reason).of(text);
         if !is_path(typed, Path::new("")) {
-            return text.parse().map(Source::Name).map_err(|reason: &str| {
-                let reason = reason.to_owned();
-                Problem::BadName { reason }.of(text)
-            });
+            return text.parse().map(Source::Name).map_err(invalid);
         }
-        let id = id.map(Digest::try_from).transpose().map_err(|reason| {
-            let reason = reason.to_owned();
-            Problem::BadName { reason }.of(text)
-        })?;
+        let id = id.map(Digest::try_from).transpose().map_err(invalid)?;
         let path = match (typed.strip_prefix("~/"), std::env::home_dir()) {
             (Some(rest), Some(home)) => home.join(rest),
             _ => PathBuf::from(typed),

@@ -74,7 +74,9 @@ impl Store {
         let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
         let cache = cache.filter(|folder| folder.is_absolute());
         let cache = cache.or_else(|| Some(std::env::home_dir()?.join(".cache")));
-        let cache = cache.ok_or_else(|| Problem::NoHome.of("the cache of images"))?;
+        let cache = cache.ok_or_else(|| {
+            Problem::other("no home folder is known; set HOME or XDG_CACHE_HOME").of("the cache of images")
+        })?;
         Ok(Store::at(&cache.join("harness/images")))
     }
 

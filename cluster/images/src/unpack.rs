@@ -42,7 +42,7 @@ impl Limits {
     pub(crate) fn add_file(&mut self, bytes: u64, limits: Limits) -> Result<(), Problem> {
         self.files += 1;
         self.bytes = self.bytes.saturating_add(bytes);
-        let too_large = |what, limit| Err(Problem::TooLarge { what, limit });
+        let too_large = |what, limit| Err(Problem::too_large(limit, what));
         match limits {
             Limits { files, .. } if self.files > files => too_large("files", files),
             Limits { bytes, .. } if self.bytes > bytes => too_large("bytes", bytes),
@@ -107,7 +107,8 @@ impl<'a> Unpacker<'a> {
             kind,
             EntryType::Regular | EntryType::Continuous | EntryType::GNUSparse
         );
-        self.count(if is_file { entry.size() } else { 0 })?;
+        let bytes = if is_file { entry.size() } else { 0 };
+        self.unpacked.add_file(bytes, self.limits)?;
         let name = path.file_name().unwrap_or_default().as_bytes();
         if let Some(hidden) = name.strip_prefix(b".wh.") {
             return self
@@ -158,10 +159,6 @@ impl<'a> Unpacker<'a> {
         let done = file.set_permissions(Permissions::from_mode(mode & 0o777 | 0o400));
         let done = done.and_then(|()| file.set_modified(modified.unwrap_or(SystemTime::UNIX_EPOCH)));
         done.map_err(Problem::at(self.folder))
-    }
-
-    fn count(&mut self, bytes: u64) -> Result<(), Problem> {
-        self.unpacked.add_file(bytes, self.limits)
     }
 
     /// Fills in the owners of the volumes, and creates those that no layer has.

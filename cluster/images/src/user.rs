@@ -22,8 +22,11 @@ pub struct User {
 /// Finds `redis`, `999`, `999:999` or `redis:redis`, by the rules of Docker: a number needs no entry
 /// in the files, and an empty name is root.
 pub fn find(root: &Path, name: &str) -> Result<User, Problem> {
-    let missing = || Problem::NoSuchUser {
-        user: visible(name, 100),
+    let missing = || {
+        let user = visible(name, 100);
+        Problem::Other(format!(
+            "the image has no user `{user}`; use one of its /etc/passwd, or a number"
+        ))
     };
     let (user, group) = match name.split_once(':') {
         Some((user, group)) => (user, Some(group).filter(|group| !group.is_empty())),

@@ -12,7 +12,7 @@ use ureq::{Agent, Body, ResponseExt};
 use super::{logins, token};
 use crate::digest::Digest;
 use crate::error::Problem;
-use crate::manifest::SIZE_MAX;
+use crate::manifest;
 use crate::progress::Progress;
 use crate::source::{Name, is_local};
 use crate::store::Options;
@@ -69,19 +69,10 @@ impl<'a> Client<'a> {
     ) -> Result<Vec<u8>, Problem> {
         let headers: Vec<(&str, &str)> = accept.map(|types| ("accept", types)).into_iter().collect();
         let content = self.patiently(|| {
-            let response = self.get(path, &headers)?;
-            let mut content = Vec::new();
-            let mut body = response.into_body().into_reader().take(SIZE_MAX + 1);
-            body.read_to_end(&mut content)
-                .map_err(|error| self.broken(&error.to_string()))?;
-            Ok(content)
+            let body = self.get(path, &headers)?.into_body().into_reader();
+            manifest::read(body).map_err(|error| self.broken(&error.to_string()))
         })?;
-        if content.len() as u64 > SIZE_MAX {
-            return Err(Problem::TooLarge {
-                what: "bytes in its manifest",
-                limit: SIZE_MAX,
-            });
-        }
+        let content = manifest::check_size(content)?;
         if let Some(expected) = expected {
             expected.check(&Digest::of(&content), "its manifest")?;
         }
@@ -165,15 +156,17 @@ impl<'a> Client<'a> {
             StatusCode::NOT_FOUND => Problem::NotFound { registry }.into(),
             StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Problem::LoginNeeded { registry }.into(),
             StatusCode::TOO_MANY_REQUESTS => {
-                Failure::Temporary(Problem::TooManyRequests { registry, wait }, wait)
+                let text = format!(
+                    "{registry} limits the rate of requests; try again {}, or run `docker login {registry}` for a higher \
+                     limit",
+                    later(wait)
+                );
+                Failure::Temporary(Problem::Other(text), wait)
             }
             _ => {
                 let (status, message) = (status.as_u16(), message(response));
-                let problem = Problem::Refused {
-                    registry,
-                    status,
-                    message,
-                };
+                let text = format!("{registry} answered with status {status}{message}; try again later");
+                let problem = Problem::Other(text);
                 if status >= 500 {
                     Failure::Temporary(problem, wait)
                 } else {
@@ -231,6 +224,14 @@ fn agent(local: bool) -> Agent {
         .timeout_per_read(Some(Duration::from_secs(60)));
     let config = if local { config.proxy(None) } else { config };
     config.build().new_agent()
+}
+
+fn later(wait: Option<Duration>) -> String {
+    match wait.map(|wait| wait.as_secs()) {
+        None => "later".to_owned(),
+        Some(seconds) if seconds <= 120 => format!("in {seconds} seconds"),
+        Some(seconds) => format!("in {} minutes", seconds.div_ceil(60)),
+    }
 }
 
 /// The text of a small answer.

@@ -40,10 +40,7 @@ pub fn download(
         .values()
         .fold(0u64, |sum, layer| sum.saturating_add(layer.size));
     if bytes > limits.bytes {
-        return Err(Problem::TooLarge {
-            what: "bytes",
-            limit: limits.bytes,
-        });
+        return Err(Problem::too_large(limits.bytes, "bytes"));
     }
     if !missing.is_empty() {
         client.progress.begin(Step::Downloading, Some(bytes));
@@ -77,7 +74,7 @@ fn download_layer(client: &Client, layer: &Descriptor, blobs: &Path) -> Result<(
     let complete = blobs.join(layer.digest.hex());
     let partial = complete.with_extension("partial");
     let waiting = || client.progress.begin(Step::Waiting, None);
-    let file = lock::exclusive(&partial, waiting).map_err(Problem::at(&partial))?;
+    let file = lock::exclusive(&partial, waiting)?;
     if fs::metadata(&complete).is_ok_and(|blob| blob.len() == layer.size) {
         return fs::remove_file(&partial).map_err(Problem::at(&partial));
     }

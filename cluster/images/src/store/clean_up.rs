@@ -31,14 +31,10 @@ impl Store {
     }
 
     /// Deletes an image, with the layers and half-finished files that no other image needs. Fails
-    /// with [`Problem::InUse`] if a process has the [`Image`](crate::Image), or fetches one.
+    /// if a process has the [`Image`](crate::Image), or fetches one.
     pub fn remove(&self, id: &str) -> Result<(), ImageError> {
-        let removed = match Digest::try_from(id.to_owned()) {
-            Ok(id) => self.delete(&id),
-            Err(reason) => Err(Problem::BadName {
-                reason: reason.to_owned(),
-            }),
-        };
+        let digest = Digest::try_from(id.to_owned()).map_err(Problem::other);
+        let removed = digest.and_then(|digest| self.delete(&digest));
         removed.map_err(|problem| problem.of(id))
     }
 
@@ -47,9 +43,7 @@ impl Store {
         let mut images = Vec::new();
         for (id, record) in self.images()? {
             let lock = self.image_folder(&id).with_extension("lock");
-            let size = |blob: &Digest| {
-                fs::metadata(self.folder.join("blobs").join(blob.hex())).map_or(0, |file| file.len())
-            };
+            let size = |blob: &Digest| fs::metadata(self.blob_file(blob)).map_or(0, |file| file.len());
             let own = names.iter().map(|(_, name)| name).filter(|name| name.id == id);
             let (pinned, mut own): (Vec<_>, Vec<_>) = own.partition(|name| name.name == name.pinned);
             if own.is_empty() {
@@ -76,13 +70,9 @@ impl Store {
         }
         let folder = self.image_folder(id);
         let (fetches, users) = (self.folder.join("fetches.lock"), folder.with_extension("lock"));
-        let _fetches = lock::try_exclusive(&fetches)
-            .map_err(Problem::at(&fetches))?
-            .ok_or(Problem::InUse)?;
+        let _fetches = lock::unused(&fetches)?;
         if folder.exists() {
-            let _users = lock::try_exclusive(&users)
-                .map_err(Problem::at(&users))?
-                .ok_or(Problem::InUse)?;
+            let _users = lock::unused(&users)?;
             for (file, name) in self.names()? {
                 if name.id == *id {
                     delete(&file)?;
@@ -103,10 +93,7 @@ impl Store {
             .iter()
             .flat_map(|(id, record)| {
                 let folder = self.image_folder(id);
-                let blobs = record
-                    .blobs
-                    .iter()
-                    .map(|blob| self.folder.join("blobs").join(blob.hex()));
+                let blobs = record.blobs.iter().map(|blob| self.blob_file(blob));
                 blobs.chain([folder.with_extension("lock"), folder])
             })
             .collect();
@@ -142,6 +129,10 @@ impl Store {
             }
         }
         Ok(images)
+    }
+
+    fn blob_file(&self, blob: &Digest) -> PathBuf {
+        self.folder.join("blobs").join(blob.hex())
     }
 
     fn names(&self) -> Result<Vec<(PathBuf, NameRecord)>, Problem> {

@@ -16,7 +16,6 @@ use crate::registry::{self, Client};
 use crate::source::{ImagePath, Name};
 use crate::unpack::Unpacker;
 use crate::{Image, ImageError, Platform, Source, engine};
-use history::text::visible;
 
 impl Store {
     /// Fetches an image anew, unpacks it and remembers its name. Layers and images that are stored
@@ -109,10 +108,7 @@ impl Store {
         let remote = registry::find(&client, wanted)?;
         let file = ConfigFile::parse(&remote.config)?;
         if !wanted.accepts(&file.platform) {
-            return Err(Problem::OtherPlatform {
-                wanted: wanted.to_string(),
-                actual: visible(&file.platform.to_string(), 100),
-            });
+            return Err(wanted.mismatch(&file.platform));
         }
         let blobs = self.folder.join("blobs");
         let layers: Vec<Digest> = remote.layers.iter().map(|layer| layer.digest.clone()).collect();
@@ -148,7 +144,7 @@ impl Store {
         // Not the lock of the image's users, which they keep as long as their tests run.
         let lock_file = self.folder.join("unfinished").join(id.hex());
         let waiting = || progress.begin(Step::Waiting, None);
-        let _lock = lock::exclusive(&lock_file, waiting).map_err(Problem::at(&lock_file))?;
+        let _lock = lock::exclusive(&lock_file, waiting)?;
         if self.has(id)? {
             return Ok(());
         }
@@ -181,9 +177,7 @@ impl Store {
         if folder.exists() {
             // Of another version, or deleted only in part.
             let users = folder.with_extension("lock");
-            let _users = lock::try_exclusive(&users)
-                .map_err(Problem::at(&users))?
-                .ok_or(Problem::InUse)?;
+            let _users = lock::unused(&users)?;
             fs::remove_dir_all(&folder).map_err(Problem::at(&folder))?;
         }
         // After a power failure, an image must not look whole without being so.

@@ -5,20 +5,28 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 
+use crate::error::Problem;
+
 /// Waits until nobody holds the file exclusively.
 pub fn shared(path: &Path) -> io::Result<File> {
     lock(path, File::lock_shared)
 }
 
 /// Waits until nobody else holds the file. `waiting` is called first if somebody does.
-pub fn exclusive(path: &Path, waiting: impl FnOnce()) -> io::Result<File> {
-    match try_exclusive(path)? {
+pub fn exclusive(path: &Path, waiting: impl FnOnce()) -> Result<File, Problem> {
+    match try_exclusive(path).map_err(Problem::at(path))? {
         Some(file) => Ok(file),
         None => {
             waiting();
-            lock(path, File::lock)
+            lock(path, File::lock).map_err(Problem::at(path))
         }
     }
+}
+
+/// Locks a file that no running test may hold.
+pub fn unused(path: &Path) -> Result<File, Problem> {
+    let file = try_exclusive(path).map_err(Problem::at(path))?;
+    file.ok_or_else(|| Problem::other("a running test uses it; try again afterwards"))
 }
 
 /// The file, if nobody else holds it.

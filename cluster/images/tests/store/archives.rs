@@ -78,7 +78,7 @@ fn images_are_listed_and_deleted() {
     assert!(stored[0].bytes > 0 && stored[0].last_used.elapsed().unwrap().as_secs() < 600);
 
     let error = store.remove(&fetched.id).unwrap_err();
-    assert!(matches!(error.problem, Problem::InUse), "{error}");
+    assert!(error.to_string().contains("a running test uses it"), "{error}");
     let root = fetched.root.clone();
     drop(fetched);
     store.remove(&stored[0].id).unwrap();
@@ -103,17 +103,15 @@ fn files_that_are_no_image_are_named_as_such() {
             "{error}"
         );
     }
-    assert!(matches!(
-        fetch(&folder.path().join("missing")).problem,
-        Problem::NoSuchFile
-    ));
+    let error = fetch(&folder.path().join("missing"));
+    assert!(error.to_string().contains("there is no such file"), "{error}");
 
     let mut other = image("run");
     other.platform = "linux/s390x".parse().unwrap();
     let archive = folder.path().join("other.tar");
     other.save(&archive).unwrap();
     let error = fetch(&archive);
-    assert!(matches!(error.problem, Problem::OtherPlatform { .. }), "{error}");
+    assert!(error.to_string().contains("build or pull it for"), "{error}");
     let asked = store(folder.path())
         .fetch(&source(&archive), Some(&other.platform), &())
         .unwrap();

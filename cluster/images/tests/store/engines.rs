@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use images::testing::{Layer, TestImage};
-use images::{Options, Problem, Source, Store};
+use images::{Options, Source, Store};
 use serde_json::json;
 
 use super::{options, store};
@@ -66,7 +66,6 @@ fn the_error_of_the_engine_is_shown() {
     let error = with_engine(folder.path(), program)
         .fetch(&"myapp".parse().unwrap(), None, &())
         .unwrap_err();
-    assert!(matches!(error.problem, Problem::Engine { .. }), "{error}");
     assert_eq!(
         error.to_string(),
         "myapp: `docker save` failed: no space\\u{1b}[2J"

@@ -76,7 +76,7 @@ fn bombs_are_refused_before_they_are_unpacked() {
                 .fetch(&source(&layout), None, &())
         };
         let error = fetch(small).unwrap_err();
-        assert!(matches!(error.problem, Problem::TooLarge { .. }), "{error}");
+        assert!(error.to_string().contains("the image has more than"), "{error}");
         fetch(enough).unwrap();
     }
 }

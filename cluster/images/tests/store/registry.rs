@@ -3,7 +3,6 @@
 use std::fs;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
-use std::time::Duration;
 
 use images::testing::{Layer, TestImage, descriptor, gzip};
 use images::{ImageError, Options, Problem, Source};
@@ -137,10 +136,7 @@ fn an_interrupted_download_continues() {
         });
         let store = store(folder.path());
         let error = store.fetch(&source(&server), None, &()).unwrap_err();
-        assert!(
-            matches!(error.problem, Problem::Refused { status: 503, .. }),
-            "{error}"
-        );
+        assert!(error.to_string().contains("answered with status 503"), "{error}");
         store.fetch(&source(&server), None, &()).unwrap();
         let requests = server.requests(&large);
         assert_eq!(requests[0].headers.get("range"), None);
@@ -211,11 +207,7 @@ fn errors_name_the_way_out() {
     assert!(matches!(denied.problem, Problem::LoginNeeded { .. }), "{denied}");
 
     let busy = error(|_| Answer::new(429, b"").header("retry-after", 3600));
-    let hour = Some(Duration::from_secs(3600));
-    assert!(
-        matches!(busy.problem, Problem::TooManyRequests { wait, .. } if wait == hour),
-        "{busy}"
-    );
+    assert!(busy.to_string().contains("limits the rate of requests"), "{busy}");
     assert!(busy.to_string().contains("again in 60 minutes"), "{busy}");
 
     let message = json!({ "errors": [{ "message": "\u{1b}[2Jno".repeat(100) }] }).to_string();
@@ -227,7 +219,7 @@ fn errors_name_the_way_out() {
     assert!(refused.to_string().len() < 500);
 
     let huge = error(|_| Answer::new(200, &vec![b' '; 5 << 20]));
-    assert!(matches!(huge.problem, Problem::TooLarge { .. }), "{huge}");
+    assert!(huge.to_string().contains("bytes in its manifest"), "{huge}");
 
     // Nothing listens on the port of a server that never started.
     let free = std::net::TcpListener::bind("127.0.0.1:0")
