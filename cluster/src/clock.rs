@@ -136,14 +136,9 @@ impl Clock {
         let (library, _) = self.library.moved_to(LIBRARY_IN_IMAGE);
         let control = Path::new(&self.control.file).parent().unwrap_or(Path::new("/"));
         [
-            (library, LIBRARY_IN_IMAGE),
-            (control.to_owned(), CONTROL_IN_IMAGE),
+            SharedFolder::read_only(library, LIBRARY_IN_IMAGE),
+            SharedFolder::read_only(control, CONTROL_IN_IMAGE),
         ]
-        .map(|(machine, image)| SharedFolder {
-            machine,
-            image: image.into(),
-            read_only: true,
-        })
     }
 
     /// Prepares the next start of the node, given the directory of its shared memory.

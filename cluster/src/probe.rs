@@ -21,6 +21,9 @@ use std::io::{PipeReader, PipeWriter, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
 
+/// The nodes of a network that is tried.
+const NODES: [&str; 2] = ["n1", "n2"];
+
 /// A capability that runs need, and whether this machine has it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Capability {
@@ -39,6 +42,16 @@ struct Step {
     required: bool,
     /// Returns a detail about the capability.
     run: fn() -> Result<String, Missing>,
+}
+
+impl Step {
+    fn capability(&self, ok: Result<String, Missing>) -> Capability {
+        Capability {
+            name: self.name,
+            required: self.required,
+            ok,
+        }
+    }
 }
 
 /// Everything to try inside the namespaces. Each step depends on those before it.
@@ -63,13 +76,8 @@ const STEPS: [Step; 5] = [
         name: "virtual network",
         required: true,
         run: || {
-            let nodes = ["n1", "n2"].map(str::to_owned);
-            let network = Network::start(&nodes, 0).map_err(diagnose)?;
-            Ok(format!(
-                "two nodes, {} and {}, through /dev/net/tun",
-                network.ip("n1"),
-                network.ip("n2")
-            ))
+            let network = Network::start(&NODES.map(str::to_owned), 0).map_err(diagnose)?;
+            Ok(format!("{}, through /dev/net/tun", describe_nodes(&network)))
         },
     },
     Step {
@@ -77,13 +85,8 @@ const STEPS: [Step; 5] = [
         required: true,
         run: || {
             let network = File::open("/proc/thread-self/ns/net").map_err(no_namespaces)?;
-            Namespaces::new(
-                1,
-                1,
-                Arc::new(network.into()),
-                &Files::Machine(Needs::default()),
-                None,
-            )?;
+            let files = Files::Machine(Needs::default());
+            Namespaces::new(1, 1, Arc::new(network.into()), &files, None)?;
             Ok("each with its own processes, shared memory and /tmp".to_owned())
         },
     },
@@ -132,33 +135,24 @@ fn last_of(steps: &[Step; 2]) -> Result<Capability, SandboxError> {
     let last = try_all(steps)?
         .pop()
         .expect("the namespaces are always in the list");
-    Ok(Capability {
-        name: steps[1].name,
-        required: steps[1].required,
-        ok: last.ok,
-    })
+    Ok(steps[1].capability(last.ok))
 }
 
 /// Probes the network that works without namespaces: TCP proxies on loopback addresses. They are
 /// gone when this returns.
 pub fn proxies() -> Capability {
-    let nodes = ["n1", "n2"].map(str::to_owned);
-    let free_port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))
-        .and_then(|listener| listener.local_addr())
-        .map(|address| address.port())
-        .map_err(|error| error.to_string());
-    let network = free_port
-        .and_then(|port| Network::start_proxies(&nodes, &[port], 0).map_err(|error| error.to_string()));
-    let ok = match network {
-        Ok(network) => Ok(format!(
-            "two nodes, {} and {}",
-            network.ip("n1"),
-            network.ip("n2")
-        )),
-        Err(reason) => Err(Missing {
-            reason,
-            fix: "enable the loopback interface: `sudo ip link set lo up`".to_owned(),
-        }),
+    let start = || -> Result<Network, Box<dyn std::error::Error>> {
+        let free_port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
+        Ok(Network::start_proxies(
+            &NODES.map(str::to_owned),
+            &[free_port],
+            0,
+        )?)
+    };
+    let fix = "enable the loopback interface: `sudo ip link set lo up`";
+    let ok = match start() {
+        Ok(network) => Ok(describe_nodes(&network)),
+        Err(error) => Err(Missing::new(error.to_string(), fix)),
     };
     Capability {
         name: "proxy network",
@@ -253,10 +247,7 @@ fn try_steps(steps: &[Step], mut may_proceed: PipeReader, mut results: PipeWrite
     mark_inside();
     for step in steps {
         let result = (step.run)();
-        let line = match &result {
-            Ok(detail) => serde_json::json!({ "detail": detail }),
-            Err(missing) => serde_json::json!({ "reason": missing.reason, "fix": missing.fix }),
-        };
+        let line = serde_json::json!(result);
         // Fails only if the parent is gone, and then the kernel kills us.
         let _ = writeln!(results, "{line}");
         if result.is_err() {
@@ -281,7 +272,7 @@ fn collect(
     drop(proceed);
     let mut text = String::new();
     let read = results.read_to_string(&mut text);
-    waitpid(child, None).map_err(SandboxError::call("wait for the probe process"))?;
+    waitpid(child, None).map_err(SandboxError::io("wait for the probe process"))?;
     let ok = mapped
         .map(|()| describe_user())
         .map_err(|error| diagnose_mapping(&error));
@@ -292,28 +283,23 @@ fn collect(
     }];
     read.map_err(SandboxError::io("read the results of the probe process"))?;
     for (step, line) in steps.iter().zip(text.lines()) {
-        let Some(ok) = parse_result(line) else { break };
-        capabilities.push(Capability {
-            name: step.name,
-            required: step.required,
-            ok,
-        });
+        // The last line may be incomplete.
+        let Ok(ok) = serde_json::from_str(line) else { break };
+        capabilities.push(step.capability(ok));
     }
     let all_ok = capabilities.iter().all(|capability| capability.ok.is_ok());
     if all_ok && capabilities.len() <= steps.len() {
         // The child died during a step, for example because seccomp kills processes that make a
         // forbidden system call.
-        let step = &steps[capabilities.len() - 1];
-        capabilities.push(Capability {
-            name: step.name,
-            required: step.required,
-            ok: Err(Missing {
-                reason: "the probe process was killed".to_owned(),
-                fix: "check the kernel log".to_owned(),
-            }),
-        });
+        let killed = Missing::new("the probe process was killed", "check the kernel log");
+        capabilities.push(steps[capabilities.len() - 1].capability(Err(killed)));
     }
     Ok(capabilities)
+}
+
+fn describe_nodes(network: &Network) -> String {
+    let [first, second] = NODES.map(|node| network.ip(node));
+    format!("two nodes, {first} and {second}")
 }
 
 fn describe_user() -> String {
@@ -325,27 +311,14 @@ fn describe_user() -> String {
     }
 }
 
-/// Parses a line that [`try_steps`] wrote. Returns `None` if it is incomplete.
-fn parse_result(line: &str) -> Option<Result<String, Missing>> {
-    let result: serde_json::Value = serde_json::from_str(line).unwrap_or_default();
-    let field = |name: &str| result[name].as_str().map(str::to_owned);
-    match (field("detail"), field("reason"), field("fix")) {
-        (Some(detail), _, _) => Some(Ok(detail)),
-        (None, Some(reason), Some(fix)) => Some(Err(Missing { reason, fix })),
-        _ => None,
-    }
-}
-
 fn no_namespaces(error: std::io::Error) -> Missing {
-    Missing {
-        reason: format!("cannot open the namespaces in /proc ({error})"),
-        fix: "mount /proc".to_owned(),
-    }
+    Missing::new(
+        format!("cannot open the namespaces in /proc ({error})"),
+        "mount /proc",
+    )
 }
 
 fn diagnose(error: Error) -> Missing {
-    error.missing().cloned().unwrap_or_else(|| Missing {
-        reason: error.to_string(),
-        fix: "check the kernel log".to_owned(),
-    })
+    let missing = error.missing().cloned();
+    missing.unwrap_or_else(|| Missing::new(error, "check the kernel log"))
 }

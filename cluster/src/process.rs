@@ -19,7 +19,6 @@ pub(crate) mod stat;
 mod supervised;
 mod tree;
 
-pub(crate) use marked::MARK_VARIABLE;
 pub(crate) use pause::ProcessCount;
 pub use program::{LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle, ProgramSpec};
 pub(crate) use tree::{Isolation, ProcessId, ProcessTree};
@@ -358,13 +357,14 @@ impl Process {
 
     /// Waits until it has ended.
     pub async fn ended(&self) -> Exit {
-        let mut receiver = self.exit.clone();
-        let exit = receiver
-            .wait_for(Option::is_some)
-            .await
-            .expect("the supervisor sends the exit before it ends");
-        exit.clone().expect("`wait_for` returned it")
+        wait_for_exit(&mut self.exit.clone()).await
     }
+}
+
+async fn wait_for_exit(receiver: &mut watch::Receiver<Option<Exit>>) -> Exit {
+    let exit = receiver.wait_for(Option::is_some).await;
+    let exit = exit.expect("the supervisor sends the exit before it ends");
+    exit.clone().expect("`wait_for` returned it")
 }
 
 /// Copies stdout into its log. Each line also goes to the log watches and, where stdout carries
@@ -422,8 +422,7 @@ fn spawn(
         }
         Isolation::Host(_) | Isolation::Service(_) => unreachable!("these are not started here"),
         Isolation::Mark(mark) => {
-            let (name, value) = reaper::mark_variable(mark);
-            command.env(name, value);
+            command.env(marked::MARK_VARIABLE, &**mark);
             kernel::isolate(&mut command, None, Some(Pid::this()));
             spawner::run(move || {
                 let _in_the_runtime = runtime.enter();

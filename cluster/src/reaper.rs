@@ -13,7 +13,7 @@
 //! A process escapes if it left its session and its parents and overwrote its environment.
 
 use crate::kernel;
-use crate::process::{MARK_VARIABLE, ProcessId, marked};
+use crate::process::{ProcessId, marked};
 use crate::sandbox::{SandboxError, refuse_threads};
 use crate::threads::lock;
 use nix::sched::CloneFlags;
@@ -68,9 +68,9 @@ pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
     let run = format!("{}-{}", std::process::id(), since_epoch.as_nanos());
     let temporary_root = temporary_root(&run);
     let (reader, writer) = std::io::pipe().map_err(SandboxError::io("create a pipe"))?;
-    prctl::set_child_subreaper(true).map_err(SandboxError::call("become a subreaper"))?;
+    prctl::set_child_subreaper(true).map_err(SandboxError::io("become a subreaper"))?;
     let child = kernel::clone_process(CloneFlags::empty());
-    let Some(pid) = child.map_err(SandboxError::call("start the reaper"))? else {
+    let Some(pid) = child.map_err(SandboxError::io("start the reaper"))? else {
         drop(writer);
         // The child must never return to the caller's program, not even by a panic.
         let _ = catch_unwind(AssertUnwindSafe(|| {
@@ -228,9 +228,4 @@ fn detach(reader: PipeReader) -> PipeReader {
         let _ = dup2_stderr(&null);
     }
     kernel::close_all_but(reader.into()).into()
-}
-
-/// The environment variable that marks a process: name and value.
-pub(crate) fn mark_variable(mark: &str) -> (String, String) {
-    (MARK_VARIABLE.to_owned(), mark.to_owned())
 }

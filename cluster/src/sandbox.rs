@@ -29,6 +29,7 @@ pub(crate) use private::{Needs, SHARED_MEMORY, hidden_path, mount_own_shared_mem
 pub(crate) use root::{Root, path_in_image, write_in};
 
 use crate::kernel::{self, Interface};
+use nix::mount::{MsFlags, mount};
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::signal::{SigSet, Signal};
@@ -46,6 +47,9 @@ pub(crate) const NAMESPACES: CloneFlags = CloneFlags::CLONE_NEWUSER
     .union(CloneFlags::CLONE_NEWPID)
     .union(CloneFlags::CLONE_NEWNS)
     .union(CloneFlags::CLONE_NEWNET);
+
+/// An argument that a call of `mount` does not need.
+const NONE: Option<&str> = None;
 
 static INSIDE: AtomicBool = AtomicBool::new(false);
 static HAS_SEPARATE_MOUNTS: AtomicBool = AtomicBool::new(false);
@@ -85,15 +89,15 @@ pub fn enter_as(ids: Ids) -> Result<Side, SandboxError> {
         .read(true)
         .write(true)
         .open(TUN_DEVICE)
-        .map_err(|error| SandboxError::Tun(diagnose_tun(&error)))?;
+        .map_err(|error| SandboxError::Refused(diagnose_tun(&error)))?;
     let identity = Identity::current().map_err(SandboxError::io("read /proc/self/uid_map"))?;
     let (may_proceed, start_signal) = std::io::pipe().map_err(SandboxError::io("create a pipe"))?;
     remember_privilege();
-    let previous_signals = outside::block_signals().map_err(SandboxError::call("block signals"))?;
+    let previous_signals = outside::block_signals().map_err(SandboxError::io("block signals"))?;
     match kernel::clone_process(NAMESPACES) {
         Err(error) => {
             restore_signals(&previous_signals)?;
-            Err(SandboxError::Namespaces(diagnose_namespaces(error)))
+            Err(SandboxError::Refused(diagnose_namespaces(error)))
         }
         Ok(Some(child)) => {
             drop(may_proceed);
@@ -124,7 +128,6 @@ pub fn is_inside() -> bool {
 ///
 /// An ordinary user needs a user namespace for that, and keeps the same id in it.
 pub(crate) fn separate_mounts() -> std::io::Result<()> {
-    use nix::mount::{MsFlags, mount};
     let (user, group) = (geteuid(), getegid());
     if !user.is_root() {
         unshare(CloneFlags::CLONE_NEWUSER)?;
@@ -133,9 +136,8 @@ pub(crate) fn separate_mounts() -> std::io::Result<()> {
         std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
     }
     unshare(CloneFlags::CLONE_NEWNS)?;
-    let none: Option<&str> = None;
     // The machine's mounts still come and go here, but none of ours goes there.
-    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_SLAVE, none)?;
+    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     HAS_SEPARATE_MOUNTS.store(true, Ordering::Release);
     Ok(())
 }
@@ -155,11 +157,11 @@ fn set_up_inside(may_proceed: OwnedFd) -> Result<(), SandboxError> {
     }
     // Not earlier, because a change of user or group clears this setting.
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)
-        .map_err(SandboxError::call("tie the sandbox to its parent"))?;
+        .map_err(SandboxError::io("tie the sandbox to its parent"))?;
     // The outside may have died before that call. While it lives, it keeps its end of the pipe open
     // and writes nothing more.
     let mut pipe = [PollFd::new(may_proceed.as_fd(), PollFlags::empty())];
-    poll(&mut pipe, PollTimeout::ZERO).map_err(SandboxError::call("poll a pipe"))?;
+    poll(&mut pipe, PollTimeout::ZERO).map_err(SandboxError::io("poll a pipe"))?;
     if pipe[0]
         .revents()
         .is_some_and(|events| events.contains(PollFlags::POLLHUP))
@@ -167,22 +169,20 @@ fn set_up_inside(may_proceed: OwnedFd) -> Result<(), SandboxError> {
         kernel::exit_now(255);
     }
     let own_group = nix::unistd::Pid::from_raw(0);
-    nix::unistd::setpgid(own_group, own_group).map_err(SandboxError::call("create a process group"))?;
-    set_up_mounts().map_err(|error| SandboxError::Namespaces(diagnose_namespaces(error)))?;
-    bring_up_loopback().map_err(|error| SandboxError::Namespaces(diagnose_namespaces(error)))
+    nix::unistd::setpgid(own_group, own_group).map_err(SandboxError::io("create a process group"))?;
+    set_up_mounts().map_err(|error| SandboxError::Refused(diagnose_namespaces(error)))?;
+    bring_up_loopback().map_err(|error| SandboxError::Refused(diagnose_namespaces(error)))
 }
 
 /// Detaches the mounts from the machine's, and mounts a `/proc` for the sandbox.
 pub(crate) fn set_up_mounts() -> nix::Result<()> {
-    use nix::mount::{MsFlags, mount};
-    let none: Option<&str> = None;
-    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_PRIVATE, none)?;
+    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NONE)?;
     // Disks that are mounted here later must also appear in the mount namespaces of nodes.
-    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_SHARED, none)?;
+    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
     // Refused where parts of /proc are hidden, as in most containers. Then the machine's /proc
     // stays, and the harness copes with both.
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
-    if let Err(error) = mount(Some("proc"), "/proc", Some("proc"), flags, none) {
+    if let Err(error) = mount(Some("proc"), "/proc", Some("proc"), flags, NONE) {
         tracing::debug!("keeping the machine's /proc: {error}");
     }
     Ok(())
@@ -196,7 +196,7 @@ pub(crate) fn bring_up_loopback() -> nix::Result<()> {
 fn restore_signals(signals: &SigSet) -> Result<(), SandboxError> {
     signals
         .thread_set_mask()
-        .map_err(SandboxError::call("unblock signals"))
+        .map_err(SandboxError::io("unblock signals"))
 }
 
 /// Fails if the process has more than one thread. A clone has only the calling thread, and locks

@@ -68,13 +68,13 @@ fn program_file(argv: &[String], programs: Programs<'_>) -> Result<PathBuf, Miss
     for _ in 0..SCRIPTS_MAX {
         let program = argv.first().cloned().unwrap_or_default();
         let file = find_program(&program, programs)
-            .ok_or_else(|| missing(format!("there is no program {program}"), "see [node] command"))?;
+            .ok_or_else(|| Missing::new(format!("there is no program {program}"), "see [node] command"))?;
         match interpreter(&file).map_err(|error| unreadable(&file, &error))? {
             Some(interpreter) => argv = interpreter,
             None => return Ok(file),
         }
     }
-    Err(missing(
+    Err(Missing::new(
         format!(
             "{} has more than {SCRIPTS_MAX} nested script interpreters",
             argv[0]
@@ -127,7 +127,7 @@ impl LibraryTraits {
 
 fn check_file(file: &Path, library: &LibraryTraits) -> Result<(), Missing> {
     let info = read_elf(file).map_err(|error| unreadable(file, &error))?;
-    let refuse = |what: &str, fix: &str| Err(missing(format!("{} {what}", file.display()), fix));
+    let refuse = |what: &str, fix: &str| Err(Missing::new(format!("{} {what}", file.display()), fix));
     const OTHER_BUILD: &str = "test it without clock faults, or use a build that links glibc dynamically";
     if info.go {
         // Go asks the kernel for the time, even where it links the C library for other purposes.
@@ -179,15 +179,8 @@ fn check_file(file: &Path, library: &LibraryTraits) -> Result<(), Missing> {
     Ok(())
 }
 
-fn missing(reason: String, fix: &str) -> Missing {
-    Missing {
-        reason,
-        fix: fix.to_owned(),
-    }
-}
-
 fn unreadable(file: &Path, error: &str) -> Missing {
-    missing(
+    Missing::new(
         format!("cannot read {}: {error}", file.display()),
         "test it without clock faults",
     )

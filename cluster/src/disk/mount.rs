@@ -64,10 +64,7 @@ fn diagnose_device(error: &io::Error) -> Missing {
             "`sudo modprobe fuse`, or use a kernel built with CONFIG_FUSE_FS",
         ),
     };
-    Missing {
-        reason: format!("{reason} ({error})"),
-        fix: fix.to_owned(),
-    }
+    Missing::new(format!("{reason} ({error})"), fix)
 }
 
 fn diagnose_mount(error: io::Error) -> Missing {
@@ -82,10 +79,7 @@ fn diagnose_mount(error: io::Error) -> Missing {
         ),
         _ => ("cannot mount FUSE", "check the kernel log"),
     };
-    Missing {
-        reason: format!("{reason} ({error})"),
-        fix: fix.to_owned(),
-    }
+    Missing::new(format!("{reason} ({error})"), fix)
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! everything it started is killed with it.
 
 use super::tree::{Isolation, ProcessTree};
-use super::{Exit, Supervisor, environment, memory_kills, spawn, supervised};
+use super::{Exit, Supervisor, environment, memory_kills, spawn, supervised, wait_for_exit};
 use crate::log;
 use crate::reaper;
 use crate::system::CommandLine;
@@ -226,27 +226,18 @@ impl Program {
 
     /// Waits until the program has ended by itself.
     pub async fn ended(&mut self) -> Exit {
-        let exit = self
-            .exit
-            .wait_for(Option::is_some)
-            .await
-            .expect("the supervisor sends the exit before it ends");
-        exit.clone().expect("`wait_for` returned it")
+        wait_for_exit(&mut self.exit).await
     }
 
     /// Kills the program and waits until it is gone.
     pub async fn end(mut self) -> Exit {
-        self.kill();
-        self.ended().await
-    }
-
-    fn kill(&self) {
         self.handle().kill();
+        self.ended().await
     }
 }
 
 impl Drop for Program {
     fn drop(&mut self) {
-        self.kill();
+        self.handle().kill();
     }
 }

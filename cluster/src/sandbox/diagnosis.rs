@@ -8,13 +8,20 @@ use std::io;
 use std::sync::OnceLock;
 
 /// What is missing, and how to get it.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
 #[error("{reason}; {fix}")]
 pub struct Missing {
     /// What this machine lacks or refuses.
     pub reason: String,
     /// The remedy, as a command where possible.
     pub fix: String,
+}
+
+impl Missing {
+    pub(crate) fn new(reason: impl Into<String>, fix: impl Into<String>) -> Missing {
+        let (reason, fix) = (reason.into(), fix.into());
+        Missing { reason, fix }
+    }
 }
 
 /// Why the sandbox could not be entered, or the reaper not be started.
@@ -27,12 +34,9 @@ pub enum SandboxError {
         /// Number of threads.
         threads: usize,
     },
-    /// Namespaces are refused or lack permissions.
+    /// The machine refuses namespaces or virtual network interfaces.
     #[error("cannot enter the sandbox: {0}")]
-    Namespaces(#[source] Missing),
-    /// Virtual network interfaces cannot be created.
-    #[error("cannot enter the sandbox: {0}")]
-    Tun(#[source] Missing),
+    Refused(#[source] Missing),
     /// A step failed that works on every supported machine.
     #[error("cannot {what}: {source}")]
     Io {
@@ -44,11 +48,7 @@ pub enum SandboxError {
 }
 
 impl SandboxError {
-    pub(crate) fn io(what: &'static str) -> impl Fn(io::Error) -> SandboxError {
-        move |source| SandboxError::Io { what, source }
-    }
-
-    pub(crate) fn call(what: &'static str) -> impl Fn(Errno) -> SandboxError {
+    pub(crate) fn io<E: Into<io::Error>>(what: &'static str) -> impl Fn(E) -> SandboxError {
         move |error| SandboxError::Io {
             what,
             source: error.into(),
@@ -163,10 +163,7 @@ fn explain(error: Errno) -> Missing {
         ),
         _ => ("cannot create namespaces", "see namespaces(7)"),
     };
-    Missing {
-        reason: format!("{reason} ({error})"),
-        fix: fix.to_owned(),
-    }
+    Missing::new(format!("{reason} ({error})"), fix)
 }
 
 /// Explains an error from opening `/dev/net/tun`.
@@ -174,25 +171,21 @@ pub(crate) fn diagnose_tun(error: &io::Error) -> Missing {
     let (reason, fix) = match error.kind() {
         io::ErrorKind::NotFound => (
             "/dev/net/tun is missing",
-            "`sudo modprobe tun`; in a container, start it with `--device /dev/net/tun`".to_owned(),
+            "`sudo modprobe tun`; in a container, start it with `--device /dev/net/tun`",
         ),
         // 0666 is Debian's default mode for the device. It is harmless, because creating an
         // interface also requires a network namespace of one's own.
         io::ErrorKind::PermissionDenied => (
             "this user may not open /dev/net/tun",
             "`sudo chmod 0666 /dev/net/tun` (the mode that udev gives it), or run as root; \
-             in a container, start it with `--device /dev/net/tun`"
-                .to_owned(),
+             in a container, start it with `--device /dev/net/tun`",
         ),
         _ => (
             "cannot open /dev/net/tun",
-            "`sudo modprobe tun`, or use a kernel built with CONFIG_TUN".to_owned(),
+            "`sudo modprobe tun`, or use a kernel built with CONFIG_TUN",
         ),
     };
-    Missing {
-        reason: format!("{reason} ({error})"),
-        fix,
-    }
+    Missing::new(format!("{reason} ({error})"), fix)
 }
 
 #[cfg(test)]

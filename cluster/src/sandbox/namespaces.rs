@@ -10,6 +10,7 @@
 //!
 //! Namespaces belong to threads. Code that enters one here runs on a thread that ends right after.
 
+use super::NONE;
 use super::diagnosis::{Missing, diagnose_namespaces};
 use super::private::{self, Needs};
 use super::root::{self, Root};
@@ -220,8 +221,7 @@ fn build(
     let own = open_own_namespaces()?;
     unshare(CloneFlags::CLONE_NEWNS)?;
     // Disks mounted later by the harness appear in here; mounts made in here stay in here.
-    let none: Option<&str> = None;
-    mount(none, "/", none, MsFlags::MS_REC | MsFlags::MS_SLAVE, none)?;
+    mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     let mounts = Arc::new(namespace(&own, "mnt")?);
     unshare(CloneFlags::CLONE_NEWPID)?;
     let init = start_init(title, last_pid)?;
@@ -295,8 +295,7 @@ fn run_init(ready_writer: PipeWriter, last_pid: &[u8]) -> ! {
     let ready_writer = kernel::close_all_but(ready_writer.into());
     // Refused where parts of /proc are hidden, as in most containers; see `set_up_mounts`.
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
-    let none: Option<&str> = None;
-    let _ = mount(Some("proc"), "/proc", Some("proc"), flags, none);
+    let _ = mount(Some("proc"), "/proc", Some("proc"), flags, NONE);
     // Each node numbers its processes from a different start. A lock file with another node's pid
     // then never names one of this node's processes. Kernels without this file start at 2.
     let path = "/proc/sys/kernel/ns_last_pid";

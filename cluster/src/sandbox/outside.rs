@@ -48,20 +48,18 @@ pub fn supervise(
         // Both fail only if it is gone already.
         let _ = kill(inside, Signal::SIGKILL);
         let _ = waitpid(inside, None);
-        return Err(SandboxError::Namespaces(diagnose_mapping(&error)));
+        return Err(SandboxError::Refused(diagnose_mapping(&error)));
     }
     let mut ended_by = None;
     loop {
         let signal = awaited_signals()
             .wait()
-            .map_err(SandboxError::call("wait for a signal"))?;
+            .map_err(SandboxError::io("wait for a signal"))?;
         if signal != Signal::SIGCHLD {
             ended_by = forward(signal, inside).or(ended_by);
             continue;
         }
-        match waitpid(inside, Some(WaitPidFlag::WNOHANG))
-            .map_err(SandboxError::call("wait for the sandbox"))?
-        {
+        match waitpid(inside, Some(WaitPidFlag::WNOHANG)).map_err(SandboxError::io("wait for the sandbox"))? {
             WaitStatus::Exited(_, code) => return Ok(code),
             WaitStatus::Signaled(_, signal, _) => return Ok(128 + ended_by.unwrap_or(signal) as i32),
             _ => {}

@@ -7,7 +7,7 @@
 //! All functions change the mounts of the calling thread. Callers are `namespaces`, for each node,
 //! and [`crate::clock`], for the sandbox as a whole.
 
-use super::has_own_mounts;
+use super::{NONE, has_own_mounts};
 use crate::threads::lock;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
@@ -123,8 +123,7 @@ fn mount_private_at(path: &Path, name: &str, aside: &Path, needs: &Needs) -> io:
             carried => carried?,
         }
     }
-    let none: Option<&str> = None;
-    Ok(mount(Some(aside), path, none, MsFlags::MS_MOVE, none)?)
+    Ok(mount(Some(aside), path, NONE, MsFlags::MS_MOVE, NONE)?)
 }
 
 pub fn mount_memory(path: &Path, options: &str) -> Result<(), Errno> {
@@ -161,14 +160,8 @@ fn is_program(found: &Metadata) -> bool {
 }
 
 fn bind(from: &Path, to: &Path) -> io::Result<()> {
-    let none: Option<&str> = None;
-    Ok(mount(
-        Some(from),
-        to,
-        none,
-        MsFlags::MS_BIND | MsFlags::MS_REC,
-        none,
-    )?)
+    let flags = MsFlags::MS_BIND | MsFlags::MS_REC;
+    Ok(mount(Some(from), to, NONE, flags, NONE)?)
 }
 
 /// Returns the needed entries of a directory. `name` is its usual name in texts.

@@ -4,7 +4,8 @@
 //! The image is not trusted. Its symbolic links are resolved inside of it, so no mount and no file ends up
 //! elsewhere.
 
-use super::private::mount_memory;
+use super::NONE;
+use super::private::{SHARED_MEMORY, mount_memory};
 use crate::kernel;
 use crate::system::SharedFolder;
 use nix::errno::Errno;
@@ -29,11 +30,6 @@ const LINKS: [(&str, &str); 5] = [
     ("/proc/self/fd/2", "stderr"),
     ("pts/ptmx", "ptmx"),
 ];
-
-/// Shared memory of a node in an image.
-const SHARED_MEMORY: &str = "/dev/shm";
-
-const NONE: Option<&str> = None;
 
 /// The root file system of a node.
 #[derive(Debug, Clone)]
@@ -236,29 +232,14 @@ fn share_kernel(root: &OwnedFd) -> io::Result<()> {
     mount(Some("/proc"), ".", NONE, bind, NONE)?;
     for part in ["/proc/sys", "/proc/irq", "/proc/bus", "/proc/fs"] {
         if Path::new(part).is_dir() {
-            let part = Path::new(part);
-            share(
-                root,
-                &SharedFolder {
-                    machine: part.into(),
-                    image: part.into(),
-                    read_only: true,
-                },
-            )?;
+            share(root, &SharedFolder::read_only(part, part))?;
         }
     }
     fchdir(folder(root, Path::new("/proc"))?)?;
     if Path::new("sysrq-trigger").exists() {
         mount(Some("/dev/null"), "sysrq-trigger", NONE, MsFlags::MS_BIND, NONE)?;
     }
-    share(
-        root,
-        &SharedFolder {
-            machine: "/sys".into(),
-            image: "/sys".into(),
-            read_only: true,
-        },
-    )
+    share(root, &SharedFolder::read_only("/sys", "/sys"))
 }
 
 /// Writes a file into a folder whose content is not trusted, and syncs it. `path` begins with a slash.

@@ -86,6 +86,16 @@ pub(crate) struct SharedFolder {
     pub read_only: bool,
 }
 
+impl SharedFolder {
+    pub fn read_only(machine: impl Into<PathBuf>, image: &str) -> SharedFolder {
+        SharedFolder {
+            machine: machine.into(),
+            image: image.into(),
+            read_only: true,
+        }
+    }
+}
+
 impl Image {
     /// The variables as programs in the image see them.
     pub(crate) fn variables<'a>(&'a self, variables: &NodeVariables<'a>) -> NodeVariables<'a> {
@@ -115,11 +125,7 @@ impl Image {
 
     /// The descriptor's folder, which programs may read.
     pub(crate) fn descriptor_folder(dir: &str) -> SharedFolder {
-        SharedFolder {
-            machine: dir.into(),
-            image: DESCRIPTOR_FOLDER.into(),
-            read_only: true,
-        }
+        SharedFolder::read_only(dir, DESCRIPTOR_FOLDER)
     }
 
     /// The folder on the machine of the volume that contains a file, and the path of the file below it. `None`
