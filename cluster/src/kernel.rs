@@ -124,7 +124,6 @@ impl Interface {
         unsafe { request::set_netmask(self.fd(), &interface) }.map(drop)
     }
 
-    /// Enables the interface.
     pub fn bring_up(&self) -> Result<(), Errno> {
         let mut interface = interface_request(self.name);
         interface.ifr_ifru.ifru_flags =
@@ -163,11 +162,9 @@ fn socket_address(address: Ipv4Addr) -> libc::sockaddr {
 /// The namespaces that a child process enters between fork and exec.
 #[derive(Debug)]
 pub struct NamespaceEntry {
-    /// Network namespace.
     pub network: Arc<OwnedFd>,
     /// IPC namespace: System V objects and POSIX message queues.
     pub ipc: Arc<OwnedFd>,
-    /// Mount namespace.
     pub mounts: Arc<OwnedFd>,
     /// Namespace of the host name, if the node has one of its own.
     pub host_name: Option<Arc<OwnedFd>>,
@@ -326,7 +323,6 @@ pub fn close_all_but(kept: OwnedFd) -> OwnedFd {
     unsafe { OwnedFd::from_raw_fd(3) }
 }
 
-/// Closes all file descriptors.
 pub fn close_all() {
     close_range(0, 0);
 }

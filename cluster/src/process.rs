@@ -177,7 +177,6 @@ impl Exit {
         }
     }
 
-    /// Whether SIGKILL ended it.
     pub(crate) fn by_sigkill(&self) -> bool {
         self.end == End::Seen && self.status.signal() == Some(nix::libc::SIGKILL)
     }
@@ -190,7 +189,6 @@ enum Place {
     OnHost(HostProcess),
 }
 
-/// A started process.
 #[derive(Debug)]
 pub(crate) struct Process {
     place: Place,

@@ -9,11 +9,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 /// One reading of a program's clock, between two of the machine's.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sample {
-    /// The machine's time before.
     pub before_ns: i128,
-    /// The time the program saw.
     pub shown_ns: i128,
-    /// The machine's time after.
     pub after_ns: i128,
 }
 

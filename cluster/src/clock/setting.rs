@@ -18,7 +18,6 @@ pub struct Setting {
 }
 
 impl Setting {
-    /// The true time.
     pub const TRUE: Setting = Setting {
         since_ns: 0,
         offset_ns: 0,

@@ -29,7 +29,6 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Instant;
 
-/// A node of the cluster.
 #[derive(Debug)]
 pub struct Node {
     pub name: String,
@@ -223,7 +222,6 @@ impl Node {
         })
     }
 
-    /// Index of its version.
     pub fn version(&self) -> usize {
         self.version.load(Ordering::Acquire)
     }

@@ -64,7 +64,6 @@ impl Programs {
         Ok(())
     }
 
-    /// Every command.
     pub fn all(&self) -> impl Iterator<Item = &CommandLine> {
         let companions = self.companions.iter().map(|(_, companion)| companion);
         companions.chain([&self.command]).chain(&self.first_command)

@@ -95,7 +95,6 @@ impl PendingBreakpoint {
     }
 }
 
-/// The breakpoints of a disk.
 #[derive(Debug, Default)]
 pub struct Breakpoints {
     any: AtomicBool,

@@ -108,7 +108,6 @@ impl Content {
         }
     }
 
-    /// Current size.
     pub fn size(&self) -> u64 {
         self.size
     }
@@ -420,7 +419,6 @@ fn seek(file: &File, offset: u64, whence: Whence) -> Result<u64, Errno> {
     Ok(u64::try_from(position).expect("positions are not negative"))
 }
 
-/// Fills a range with zeros.
 fn fill_with_zeros(file: &File, range: Range<u64>) -> io::Result<()> {
     if range.is_empty() {
         return Ok(());

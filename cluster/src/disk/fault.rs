@@ -61,7 +61,6 @@ pub fn changes_reads(effect: DiskEffect) -> bool {
     matches!(effect, ReadError { .. } | FlipBits { .. } | StaleBlocks { .. })
 }
 
-/// All faults of a disk.
 #[derive(Debug)]
 pub struct Faults {
     seed: u64,

@@ -57,12 +57,7 @@ pub enum Change {
         is_new: bool,
     },
     /// A name disappeared.
-    Removed {
-        /// The former name.
-        location: Location,
-        /// What it referred to.
-        unlinked: Unlinked,
-    },
+    Removed { location: Location, unlinked: Unlinked },
     /// A name moved.
     Renamed {
         from: Location,

@@ -142,9 +142,7 @@ impl Lost {
 /// What happens to the unsynced changes of a file.
 #[derive(Debug)]
 pub enum Fate {
-    /// All are lost.
     Lost,
-    /// All are kept.
     Kept,
     /// Only the first ones are kept.
     Prefix {

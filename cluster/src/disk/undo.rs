@@ -42,15 +42,12 @@ pub enum OldBytes {
     Memory(Box<[u8]>),
     /// In the file.
     File {
-        /// Offset in the file.
         at: u64,
-        /// Length in bytes.
         len: u64,
     },
 }
 
 impl OldBytes {
-    /// Length in bytes.
     pub fn len(&self) -> u64 {
         match self {
             OldBytes::Memory(bytes) => bytes.len() as u64,

@@ -60,7 +60,6 @@ pub struct Entry {
     pub stat: FileStat,
 }
 
-/// An entry of a directory.
 #[derive(Debug, Clone)]
 pub struct DirEntry {
     pub id: Id,
@@ -72,17 +71,11 @@ pub struct DirEntry {
 /// Changes to a file's attributes. `None` leaves one as it is.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Attributes {
-    /// Permissions.
     pub mode: Option<u32>,
-    /// Owner.
     pub uid: Option<u32>,
-    /// Group.
     pub gid: Option<u32>,
-    /// Size in bytes.
     pub size: Option<u64>,
-    /// Time of last access.
     pub atime: Option<TimeSpec>,
-    /// Time of last modification.
     pub mtime: Option<TimeSpec>,
 }
 
@@ -148,7 +141,6 @@ impl Volume {
         self.read_state().path(id).unwrap_or_default()
     }
 
-    /// Attributes of a file.
     pub fn stat(&self, id: Id) -> Result<FileStat, Errno> {
         self.read_state().stat(id)
     }
@@ -240,7 +232,6 @@ impl Volume {
         Ok(list)
     }
 
-    /// Opens a file.
     pub fn open(&self, id: Id) -> Result<(), Errno> {
         let state = self.read_state();
         let body = state.file(id)?;
@@ -287,7 +278,6 @@ impl Volume {
         written.map_err(errno)
     }
 
-    /// Size of a file.
     pub fn size(&self, id: Id) -> Result<u64, Errno> {
         let body = self.read_state().file(id)?;
         Ok(lock(&body).content.size())

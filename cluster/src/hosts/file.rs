@@ -22,7 +22,6 @@ const START_UNIT: &str = r#"systemctl reset-failed "$0"; systemctl start "$0""#;
 pub const SSH: &str = "ssh {host}";
 /// Stands for the name of the host in the words of a transport.
 const HOST: &str = "{host}";
-/// Largest number of hosts.
 const HOSTS_MAX: usize = 99;
 
 /// The hosts of a run, and the way to them.

@@ -17,7 +17,6 @@ use std::io::{self, BufRead, Read};
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
-/// Maximum length of a line in bytes.
 pub const LINE_BYTES_MAX: u64 = 8 << 20;
 /// Bytes of a file in one call.
 pub const CHUNK_BYTES: usize = 1 << 20;

@@ -7,9 +7,7 @@ use serde_json::{Map, Value, json};
 /// A request for one key.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Request {
-    /// Return the value.
     Read,
-    /// Set the value.
     Write(Value),
     /// Set the value to `to` if it is `from`.
     Cas {

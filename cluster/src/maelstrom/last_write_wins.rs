@@ -11,10 +11,8 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 use std::collections::{HashMap, HashSet};
 
-/// Number of replicas.
 const REPLICAS: usize = 2;
 
-/// The store.
 #[derive(Debug)]
 pub struct LastWriteWins {
     replicas: [Replica; REPLICAS],
@@ -46,7 +44,6 @@ impl LastWriteWins {
         }
     }
 
-    /// Executes a request.
     pub fn execute(&mut self, key: &str, request: &Request) -> Response {
         let [from, to, answering] = std::array::from_fn(|_| self.rng.random_range(0..REPLICAS));
         if from != to {

@@ -19,7 +19,6 @@ use std::collections::{HashMap, VecDeque};
 /// Number of states to choose from, including the newest.
 const STATES_MAX: u64 = 32;
 
-/// The store.
 #[derive(Debug)]
 pub struct Sequential {
     /// Number of the newest state, which is the number of updates so far.

@@ -183,7 +183,6 @@ struct RuleLinkStats {
 #[derive(Debug)]
 pub struct RuleStats {
     names: Arc<[String]>,
-    /// Links of the rule.
     pub links: Vec<Link>,
     by_link: Vec<RuleLinkStats>,
     matches: AtomicU64,

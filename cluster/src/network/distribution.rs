@@ -47,7 +47,6 @@ impl Sampler {
         }
     }
 
-    /// Draws the next delay.
     pub fn draw(&self, rng: &mut impl Rng) -> Duration {
         match self {
             Sampler::Uniform(range) => rng.random_range(range.clone()),

@@ -14,7 +14,6 @@ pub enum Protocol {
 /// What the headers of a packet say, and where its parts are.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Headers {
-    /// Protocol above IP.
     pub protocol: Option<Protocol>,
     /// Source and destination port. `None` for later fragments.
     pub ports: Option<(u16, u16)>,

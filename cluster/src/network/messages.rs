@@ -40,7 +40,6 @@ const QUEUED_MAX: usize = 4096;
 /// Number of characters that a warning shows of an invalid line.
 const SHOWN_CHARS: usize = 120;
 
-/// Input of the router.
 #[derive(Debug)]
 enum RouterInput {
     /// A command waits in the queue of the [`Worker`].

@@ -103,7 +103,6 @@ impl ActiveRule {
 struct RuleOnLink {
     /// Index into [`Pipeline::rules`].
     rule_index: usize,
-    /// Index of the link in the rule.
     link_index: usize,
 }
 

@@ -8,9 +8,7 @@ use std::time::Instant;
 /// A directed link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Link {
-    /// Sending host.
     pub from: HostId,
-    /// Receiving host.
     pub to: HostId,
 }
 

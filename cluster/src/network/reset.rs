@@ -11,7 +11,6 @@ use etherparse::{PacketBuilder, TcpSlice};
 /// Resets of a connection, each in the name of the other end.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Resets {
-    /// For the sender of the segment.
     pub to_sender: Vec<u8>,
     /// For its receiver. `None` for the first segment of a connection, which the receiver does not
     /// know yet.

@@ -14,7 +14,6 @@ pub const MARK_VARIABLE: &str = "HARNESS_NODE";
 /// Limit of the environment read per process: Linux's default limit for arguments and environment.
 const ENVIRONMENT_BYTES_MAX: u64 = 2 << 20;
 
-/// A process and its parent.
 struct ProcessInfo {
     entry: PathBuf,
     parent: Pid,
@@ -87,7 +86,6 @@ fn parent_and_session(stat: &Stat) -> Option<(Pid, Pid)> {
     Some((Pid::from_raw(stat.number(4)?), Pid::from_raw(stat.number(6)?)))
 }
 
-/// Reads the mark of a process.
 fn read_mark(entry: &Path) -> Option<Vec<u8>> {
     let mut environment = Vec::new();
     let file = File::open(entry.join("environ")).ok()?;

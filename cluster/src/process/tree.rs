@@ -50,7 +50,6 @@ impl ProcessId {
         })
     }
 
-    /// Whether it still exists.
     pub fn exists(self) -> bool {
         ProcessId::of(Pid::from_raw(self.pid)) == Some(self)
     }

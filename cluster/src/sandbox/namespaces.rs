@@ -62,7 +62,6 @@ pub struct Namespaces {
 /// What only nodes in an image have.
 #[derive(Debug)]
 struct InImage {
-    /// Namespace of the host name.
     host_name: Arc<OwnedFd>,
     /// Where its programs start.
     working_dir: PathBuf,

@@ -23,7 +23,6 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, chown, symlink};
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 
-/// Directory for temporary files.
 const TEMPORARY: &str = "/tmp";
 
 /// Directory for POSIX shared memory.

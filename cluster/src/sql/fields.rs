@@ -29,7 +29,6 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Fills a buffer.
 pub async fn read_into(stream: &mut impl Stream, buffer: &mut [u8]) -> Result<(), SqlError> {
     stream.read_exact(buffer).await.map(drop).map_err(SqlError::lost)
 }

@@ -138,7 +138,6 @@ impl Volume {
 }
 
 impl State {
-    /// Exchanges two names.
     fn exchange(
         &mut self,
         (from, source): (Location, FileStat),

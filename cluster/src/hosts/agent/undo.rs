@@ -16,7 +16,6 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// Prefix of the folders of runs.
 const FOLDER_PREFIX: &str = "harness-run-";
 const FILE: &str = "undo.json";
 /// Time in which a killed agent is cleaned up by its reaper.
@@ -50,7 +49,6 @@ impl Record {
     }
 }
 
-/// Creates the folder of a new run.
 pub fn create_folder(parent: &Path) -> io::Result<PathBuf> {
     let since_epoch = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
     let name = format!("{FOLDER_PREFIX}{}-{}", std::process::id(), since_epoch.as_nanos());

@@ -8,7 +8,6 @@ use super::super::queue::Link;
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// What happened to a chunk.
 #[derive(Debug)]
 pub enum Outcome {
     Delivered,

@@ -36,7 +36,6 @@ pub struct Message {
     pub payload: Vec<u8>,
 }
 
-/// A stream of messages.
 #[derive(Debug)]
 pub struct MessageStream<S> {
     stream: BufReader<S>,
