@@ -288,7 +288,7 @@ pub(super) fn check_question(question: &str) -> Result<String, String> {
 }
 
 impl Default for Readiness {
-    /// The configuration for nodes in an image that is not known yet; see [`Readiness::complete`].
+    /// The configuration for nodes in an image that is not known yet; see `complete`.
     fn default() -> Readiness {
         Readiness::of(ProbeTemplate::OfImage, PROGRAM_MS)
     }
