@@ -23,7 +23,7 @@ pages! {
 /// Built-in systems that another page describes.
 const ELSEWHERE: [(&str, &str); 3] = [
     ("minidb", "isolation"),
-    ("nats-synced", "systems/nats"),
+    ("nats-synced", "systems/nats-losses"),
     ("valkey-cluster", "systems/valkey"),
 ];
 

@@ -97,6 +97,7 @@ fn a_combination_that_never_starts_is_left_out() {
     let broken = place.folder.path().join("broken.toml");
     let descriptor = r#"
 name = "broken"
+description = "Exits at once"
 [node]
 command = ["false"]
 [node.ready]

@@ -163,11 +163,14 @@ fn notifications_of_postgres_come_in_the_order_of_the_commits() {
     if !has_sandbox() || !std::path::Path::new("/usr/lib/postgresql").exists() {
         return;
     }
+    // With shorter intervals, the primary may be down for most of the run.
     let (place, _, results) = tested(
-        "test postgres --workload watch --nemesis kill:one --node-count 2 --rate 300 --time-limit 8 --progress none",
+        "test postgres --workload watch --nemesis kill:one --nemesis-interval fixed:2s --node-count 2 --rate 300 \
+         --time-limit 7 --progress none",
     );
     nothing_is_wrong(&results, &["write", "read"]);
-    assert!(events(&place, "write") > 50 && events(&place, "delete") > 10);
+    let (writes, deletes) = (events(&place, "write"), events(&place, "delete"));
+    assert!(writes > 50 && deletes > 10, "{writes}, {deletes}: {results}");
 }
 
 /// As in `docs/watches.md`, but some changes are not published.

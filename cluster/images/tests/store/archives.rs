@@ -6,7 +6,7 @@ use images::testing::{Layer, TestImage, gzip};
 use images::{Problem, Source};
 use serde_json::json;
 
-use super::{source, store};
+use super::{remove, source, store};
 
 fn image(command: &str) -> TestImage {
     let users = "root:x:0:0::/root:/bin/sh\nredis:x:999:1000::/data:/bin/sh\n";
@@ -81,7 +81,7 @@ fn images_are_listed_and_deleted() {
     assert!(error.to_string().contains("a running test uses it"), "{error}");
     let root = fetched.root.clone();
     drop(fetched);
-    store.remove(&stored[0].id).unwrap();
+    remove(&store, &stored[0].id);
     assert!(!root.exists() && store.list().unwrap().is_empty());
     assert!(store.find(&source(&archive)).unwrap().is_none());
     assert!(store.remove("../..").is_err());

@@ -32,6 +32,18 @@ fn options() -> Options {
     }
 }
 
+/// Removes an image that is no longer used. The child process of another test may still share its lock, from its fork
+/// until its program starts.
+fn remove(store: &Store, id: &str) {
+    for _ in 0..1000 {
+        if store.remove(id).is_ok() {
+            return;
+        }
+        std::thread::sleep(Duration::from_millis(10));
+    }
+    store.remove(id).unwrap();
+}
+
 fn source(path: &Path) -> Source {
     path.display().to_string().parse().unwrap()
 }

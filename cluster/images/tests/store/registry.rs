@@ -9,7 +9,7 @@ use images::{ImageError, Options, Problem, Source};
 use serde_json::json;
 
 use super::server::{Answer, Request, Server, part, parts};
-use super::{options, store};
+use super::{options, remove, store};
 
 fn image() -> TestImage {
     let noise: String = (0..30_000)
@@ -82,12 +82,12 @@ fn images_share_layers() {
     assert_eq!(served, [3, 2]);
 
     // The layers of the second image are kept.
-    store.remove(&first.id()).unwrap();
+    remove(&store, &first.id());
     assert_eq!(
         fs::read_dir(folder.path().join("store/blobs")).unwrap().count(),
         3
     );
-    store.remove(&second.id()).unwrap();
+    remove(&store, &second.id());
     assert_eq!(
         fs::read_dir(folder.path().join("store/blobs")).unwrap().count(),
         0
