@@ -9,7 +9,6 @@ use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
@@ -193,7 +192,7 @@ fn every_scenario_shows_what_it_is_there_for() {
     let has_disks = String::from_utf8_lossy(&harness("doctor").stdout).contains("✓ disk: ");
     let scenarios: Vec<Value> =
         serde_json::from_slice(&harness("list scenarios --format json").stdout).unwrap();
-    let check = |scenario: &Value| {
+    for scenario in scenarios.iter().filter(|scenario| scenario["system"] == "paxos") {
         let name = scenario["name"].as_str().unwrap();
         if name.contains("power") && !has_disks {
             assert!(
@@ -201,7 +200,7 @@ fn every_scenario_shows_what_it_is_there_for() {
                 "skipped: no disks that can lose power"
             );
             println!("skipped: no disks that can lose power");
-            return;
+            continue;
         }
         for bug in scenario["bugs"].as_str().unwrap().split(' ').take(bugs_max) {
             // This one is safe, and stands still: that is for the evidence to say, and ends no run early.
@@ -218,14 +217,7 @@ fn every_scenario_shows_what_it_is_there_for() {
             let told = String::from_utf8_lossy(&found.stdout);
             assert!(expected == 1 || told.contains("up and connected"), "{told}");
         }
-    };
-    // Two at a time, because the runs mostly wait for their faults.
-    let waiting = Mutex::new(scenarios.iter().filter(|scenario| scenario["system"] == "paxos"));
-    let work = || std::iter::from_fn(|| waiting.lock().unwrap().next()).for_each(check);
-    std::thread::scope(|scope| {
-        scope.spawn(work);
-        work();
-    });
+    }
 }
 
 #[test]
