@@ -157,14 +157,19 @@ fn linearizable_is_cheap_to_depend_on() {
 /// The README has two commands, and who types both waits for one build.
 #[test]
 fn running_and_testing_share_their_dependencies() {
-    let built = |of: &[&str]| -> BTreeSet<String> {
+    let built = |of: &str, edges: &str| -> BTreeSet<String> {
         let form = ["tree", "--prefix=none", "--no-dedupe", "--format={p} {f}"];
-        let lines = cargo(&[&form, of].concat());
+        let lines = cargo(&[&form[..], &[of, "--edges", edges]].concat());
         lines.lines().map(ToOwned::to_owned).collect()
     };
-    let to_run = built(&["--package=harness", "--edges=no-dev"]);
-    let to_test = built(&["--workspace"]);
-    let built_twice: Vec<&String> = to_run.difference(&to_test).collect();
+    // Macros have their own build of a crate, with other features. In one list, it would hide a difference.
+    let mut built_twice = BTreeSet::new();
+    for (to_run, to_test) in [
+        ("no-dev", "all"),
+        ("normal,no-proc-macro", "normal,dev,no-proc-macro"),
+    ] {
+        built_twice.extend(&built("--package=harness", to_run) - &built("--workspace", to_test));
+    }
     assert!(
         built_twice.is_empty(),
         "tests select more features of these; add them in harness/Cargo.toml: {built_twice:#?}"
