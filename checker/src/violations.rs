@@ -52,7 +52,8 @@ pub(crate) fn explain<'h>(
     options: &Settings,
     elapsed: &Elapsed,
 ) -> Result<Explained, CheckError> {
-    let damage_budget = side_budget(options, elapsed);
+    let objects = contradictions.len();
+    let damage_budget = side_budget(options, elapsed, objects);
     let mut contradictions = assess(check, history, by_key, contradictions, &damage_budget);
     let lasting = contradictions.iter().filter(|found| found.damage.is_lasting());
     let lasting = lasting.map(|found| (found.key, found.damage)).collect();
@@ -69,7 +70,7 @@ pub(crate) fn explain<'h>(
         ..options.limits
     };
     let budget = Budget::new(&limits).with_shrink_deadline(options.shrink.start());
-    let story_budget = side_budget(options, elapsed);
+    let story_budget = side_budget(options, elapsed, objects);
     let mut violations: Vec<Violation> = Vec::new();
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
@@ -116,11 +117,17 @@ pub(crate) fn explain<'h>(
     })
 }
 
-/// A budget for finding a better contradiction: about as much time as the verdict took.
-fn side_budget(options: &Settings, elapsed: &Elapsed) -> Budget {
-    const TIME_MIN: Duration = Duration::from_millis(200);
+/// Time for finding better contradictions: about as much as the verdict took, and some for each
+/// invalid object. Objects that get none would be counted under another kind of violation.
+fn side_time(until_verdict: Duration, objects: usize) -> Duration {
+    const PER_OBJECT: Duration = Duration::from_millis(200);
     const TIME_MAX: Duration = Duration::from_secs(2);
-    let time = elapsed.until_verdict.clamp(TIME_MIN, TIME_MAX);
+    let for_objects = PER_OBJECT.saturating_mul(u32::try_from(objects).unwrap_or(u32::MAX));
+    until_verdict.max(for_objects).min(TIME_MAX)
+}
+
+fn side_budget(options: &Settings, elapsed: &Elapsed, objects: usize) -> Budget {
+    let time = side_time(elapsed.until_verdict, objects);
     let remaining = elapsed.remaining(&options.limits);
     Budget::new(&Limits {
         time: Some(remaining.map_or(time, |remaining| remaining.min(time))),
@@ -196,7 +203,21 @@ fn last_event(history: &History, violation: &Violation) -> u32 {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Analysis, Model, check};
+    use super::*;
+    use crate::check;
+
+    #[test]
+    fn a_quick_verdict_leaves_time_for_each_invalid_object() {
+        let side_ms = |verdict_ms, objects| side_time(Duration::from_millis(verdict_ms), objects).as_millis();
+        assert_eq!(
+            [1, 5, 26, usize::MAX].map(|objects| side_ms(3, objects)),
+            [200, 1000, 2000, 2000]
+        );
+        assert_eq!(
+            [700, 60_000].map(|verdict_ms| side_ms(verdict_ms, 1)),
+            [700, 2000]
+        );
+    }
 
     /// Registers that were written twice and then returned the first value.
     fn stale_registers(count: usize) -> history::History {
