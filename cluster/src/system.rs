@@ -76,7 +76,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A system under test.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 pub struct System {
     /// Name of the system.
     pub name: String,

@@ -51,7 +51,7 @@ pub struct HostSpec {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 struct File {
     transport: Option<String>,
     program: Option<String>,
@@ -62,7 +62,7 @@ struct File {
 }
 
 #[derive(Default, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 struct Entry {
     name: String,
     node: Option<String>,
@@ -71,7 +71,7 @@ struct Entry {
 }
 
 #[derive(Clone, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 struct Attach {
     unit: Option<String>,
     pid_file: Option<String>,

@@ -188,7 +188,7 @@ impl fmt::Display for Protocol {
 /// Outcome of an operation with this answer. The first rule that matches applies; without one, the
 /// outcome is info.
 #[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "AnswerRule")]
 struct RawRule {
     /// HTTP: the statuses that match.

@@ -20,7 +20,7 @@ pub struct CompanionRecipe {
 
 /// A program that starts and ends with a node. If it exits, so does the node.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Companion")]
 struct RawCompanion {
     /// Name of the program, for its logs: 1 to 32 characters of a-z, 0-9 and -.

@@ -12,7 +12,7 @@ use serde::Deserialize;
 
 /// How to connect to an SQL server.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 pub struct Database {
     /// The server's address, user and database: postgres://postgres@{ip}:5432/postgres, or
     /// mysql://root@{ip}:3306/test. Variables: {node} {ip}.

@@ -43,7 +43,7 @@ impl NodeFilter {
 
 /// A file that a node has before its first start.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "File")]
 struct RawFile {
     /// Path of the file, below {data}/. In an image, any absolute path.

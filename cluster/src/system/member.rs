@@ -57,7 +57,7 @@ const ID_BYTES_MAX: usize = 100;
 
 /// How to query and change the membership. The requests go to a node other than the one concerned.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Member")]
 struct RawMember {
     /// The request for the member list.
@@ -83,7 +83,7 @@ fn timeout_ms() -> u64 {
 
 /// An HTTP request that changes the membership.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "MemberRequest")]
 struct ChangeRequest {
     /// The URL.
@@ -103,7 +103,7 @@ struct ChangeRequest {
 
 /// An HTTP request for the member list.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "MemberList")]
 struct ListRequest {
     /// The URL. Variables: {node} {index} {ip}.

@@ -111,7 +111,7 @@ impl RespCondition {
 /// How to ask a node whether it is the primary: an HTTP request, a RESP command, an SQL
 /// statement, or a program.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Primary")]
 struct RawPrimary {
     /// HTTP: the URL. Variables: {node} {index} {ip}.

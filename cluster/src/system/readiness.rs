@@ -107,7 +107,7 @@ pub enum ReadyProbe {
 /// How to recognize that a node is ready: by the answer to an HTTP GET, a RESP command, a text over
 /// TCP or an SQL statement, by a program, or by a port that accepts connections.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Readiness")]
 struct RawReadiness {
     /// HTTP: the URL. Variables: {node} {index} {ip}.

@@ -95,7 +95,7 @@ impl<'de> Deserialize<'de> for RawLocation {
 }
 
 #[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "ResultPlaceTable")]
 struct RawTable {
     /// A JSON pointer into the answer; "" is the whole answer.

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The first node starts alone; the others start when it is ready.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 pub struct FirstNode {
     /// Extra arguments of the first node until it has been ready once: --wsrep-new-cluster.
     #[serde(default)]
@@ -18,7 +18,7 @@ pub struct FirstNode {
 
 /// What all nodes but the first have in addition: --replicaof.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 pub struct OtherNodes {
     /// Extra arguments.
     #[serde(default)]

@@ -14,7 +14,7 @@ use serde_json::Value;
 /// `["write", register, value]`, or of `["r", key, null]` and `["append", key, element]` or
 /// `["w", key, value]`. Each becomes the text for its kind.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Steps")]
 pub(super) struct StepTemplates {
     /// The text for a read. Variables: {key} {register}.

@@ -77,7 +77,7 @@ pub enum StreamFormat {
 /// How to subscribe: a request whose answer does not end (url), a RESP command such as SUBSCRIBE (port, command), or
 /// PostgreSQL's LISTEN (sql), and the meaning of the messages.
 #[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Subscription")]
 pub(super) struct RawSubscription {
     /// HTTP: GET, the default, or POST.

@@ -17,7 +17,7 @@ const NAME_CHARS_MAX: usize = 60;
 
 /// A version of the programs of a node: what differs from the rest of `[node]`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Version")]
 pub struct VersionRecipe {
     /// The name, as in --upgrade-to 3.5.

@@ -258,7 +258,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
 /// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command
 /// (port, command) or SQL statements (sql).
 #[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Operation")]
 struct RawOperation {
     /// HTTP: GET, POST, PUT, PATCH, DELETE or HEAD.

@@ -1,8 +1,9 @@
 //! The errors of invalid descriptors.
 
-use crate::{PAXOS, SOUND, is_refused};
+use crate::{ETCD, PAXOS, SOUND, is_refused};
 use cluster::System;
 use cluster::system::ServedBy;
+use toml::Value;
 
 #[test]
 fn what_is_not_toml_is_told_with_its_place() {
@@ -17,6 +18,49 @@ fn what_is_not_toml_is_told_with_its_place() {
         System::parse("", "empty.toml").unwrap_err().to_string(),
         "invalid descriptor empty.toml:1:1: missing field `name`"
     );
+}
+
+/// Each table of `value` in turn, replaced by `wrong`.
+fn with_each_table_replaced(value: &Value, wrong: &Value) -> Vec<Value> {
+    let mut changed = Vec::new();
+    let mut replace = |part: &Value, set: &dyn Fn(&mut Value, Value)| {
+        let itself = part.is_table().then(|| wrong.clone());
+        for other in itself.into_iter().chain(with_each_table_replaced(part, wrong)) {
+            let mut whole = value.clone();
+            set(&mut whole, other);
+            changed.push(whole);
+        }
+    };
+    for (key, part) in value.as_table().into_iter().flatten() {
+        replace(part, &|whole, other| whole[key.as_str()] = other);
+    }
+    if let Some(first) = value.get(0) {
+        replace(first, &|whole, other| whole[0] = other);
+    }
+    changed
+}
+
+#[test]
+fn what_stands_in_place_of_a_table_is_refused_without_names_from_the_code() {
+    is_refused(
+        SOUND,
+        r#"{ url = "http://{ip}/ready", status = [200, "3xx"] }"#,
+        r#""http://{ip}/ready""#,
+        r#"8:9: node.ready: invalid type: string "http://{ip}/ready", expected a table"#,
+    );
+    let mut refusals = 0;
+    for text in [PAXOS, ETCD, include_str!("../../systems/patroni.toml")] {
+        let sound: Value = toml::from_str(text).unwrap();
+        for wrong in [Value::from("x"), Value::Array(Vec::new())] {
+            for broken in with_each_table_replaced(&sound, &wrong) {
+                if let Err(error) = System::parse(&toml::to_string(&broken).unwrap(), "kv.toml") {
+                    assert!(!error.to_string().contains("expected struct"), "{error}");
+                    refusals += 1;
+                }
+            }
+        }
+    }
+    assert!(refusals > 100, "{refusals}");
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub const PORTS_MAX: usize = 16;
 
 /// How to start a node.
 #[derive(Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Node")]
 struct RawNode {
     /// A container image in which the programs run: a name as `docker pull` takes it, an archive of

@@ -30,7 +30,7 @@ pub struct NodeVariables<'a> {
 
 /// The text of `{peers}`: one part for every node, itself included.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 pub struct PeerList {
     /// The part for one node. Variables: {node} {index} {ip} {joins}.
     each: Template<PeerVariable>,

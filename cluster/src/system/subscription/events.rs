@@ -42,7 +42,7 @@ pub struct EventRule {
 
 /// The meaning of messages that satisfy the conditions.
 #[derive(serde::Deserialize, JsonSchema)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "EventRule")]
 struct RawRule {
     /// For messages with several events: a JSON pointer to their list. The other pointers then begin at an
