@@ -54,6 +54,8 @@ pub type Origins = BTreeMap<String, Origin>;
 pub struct Layered {
     pub matches: ArgMatches,
     pub origins: Origins,
+    /// The defaults that the scenario of a test changes, by option id.
+    pub of_scenario: &'static [(&'static str, &'static str)],
     /// Hints for the user, such as a variable that looks misspelt.
     pub notes: Vec<String>,
 }
@@ -78,13 +80,15 @@ pub fn resolve(base: &Command, typed: &[OsString]) -> Result<Layered, clap::Erro
     let sources = Sources::read(base, command, matches).map_err(invalid)?;
     let (merged, origins) = sources.merge().map_err(invalid)?;
     let mut matches = merged.clone().try_get_matches_from(typed)?;
-    if let Some(options) = scenario_options(&matches) {
-        let merged = sources.with_defaults(merged, &origins, options);
+    let of_scenario = scenario_options(&matches).unwrap_or_default();
+    if !of_scenario.is_empty() {
+        let merged = sources.with_defaults(merged, &origins, of_scenario);
         matches = merged.try_get_matches_from(typed)?;
     }
     Ok(Layered {
         matches,
         origins,
+        of_scenario,
         notes: misspelt_variables(base),
     })
 }

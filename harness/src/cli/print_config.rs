@@ -39,9 +39,11 @@ pub fn render(base: &Command, layered: &Layered, defaults: &[(&str, String)]) ->
             }
             (_, values) => Some(literal(&values.join(","))),
         };
+        let is_of_scenario = layered.of_scenario.iter().any(|(known, _)| *known == id);
+        let default = if is_of_scenario { "scenario" } else { "default" };
         text += &match value {
             // Defaults stay comments, so that a file made from this output sets only what was set.
-            Some(value) if *origin == Origin::Default => format!("# {key:width$} = {value:24} # {origin}\n"),
+            Some(value) if *origin == Origin::Default => format!("# {key:width$} = {value:24} # {default}\n"),
             Some(value) => format!("{:w$} = {value:24} # {origin}\n", key, w = width + 2),
             None => format!("# {key:width$} is not set\n"),
         };

@@ -65,6 +65,17 @@ fn a_flag_overrides_the_environment_which_overrides_the_file() {
 }
 
 #[test]
+fn the_options_of_a_scenario_have_it_as_their_origin_unless_a_flag_overrides_them() {
+    let typed = ["test", "nats", "--print-config", "--schedule", "nats-7567"];
+    let place = Place::new();
+    let shown = in_folder(&place, &typed, &[]);
+    assert_eq!(line(&shown, "node-count"), "node-count = 3 # scenario");
+    assert_eq!(line(&shown, "fail-fast"), "fail-fast = false # default");
+    let shown = in_folder(&place, &[&typed[..], &["--node-count", "5"]].concat(), &[]);
+    assert_eq!(line(&shown, "node-count"), "node-count = 5 # command line");
+}
+
+#[test]
 fn a_flag_that_is_set_to_false_conflicts_with_nothing() {
     let place = Place::new();
     let shown = |file: &str, variables: &[(&str, &str)]| {
@@ -98,7 +109,8 @@ fn the_printed_faults_are_those_of_the_run() {
         return;
     }
     let place = Place::new();
-    let typed = ["test", "redis", "--workload", "jobs/lease", "--time-limit", "1"];
+    let typed = "test redis --workload jobs/lease --node-count 3 --concurrency 1n --time-limit 1";
+    let typed: Vec<&str> = typed.split(' ').collect();
     let shown = in_folder(&place, &[&typed[..], &["--print-config"]].concat(), &[]);
     let (_, results) = place.tested(&typed);
     let nemesis = results["run"]["options"]["nemesis"].as_str().unwrap();
