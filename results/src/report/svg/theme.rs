@@ -11,6 +11,9 @@ pub enum Theme {
 
 /// Replaces the variables in some CSS by their values.
 pub fn with_colours(css: &str, theme: Theme) -> String {
+    if !css.contains("var(") {
+        return css.to_owned();
+    }
     let rule = COLORS.split(":root").nth(theme as usize).unwrap_or_default();
     let block = rule.split(['{', '}']).nth(1).unwrap_or_default();
     let mut css = css.to_owned();
