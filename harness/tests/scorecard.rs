@@ -152,7 +152,7 @@ fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_th
         .unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
-    // Whether so short a run finds the bug is a matter of luck; tests/program/scenarios.rs looks for it until it shows.
+    // Whether so short a run finds the bug is a matter of luck; the next test looks for it until it shows.
     let of = |bug: Option<&str>| {
         let runs = found["runs"].as_array().unwrap().iter();
         let mut scenarios: Vec<(u64, &str)> = runs
@@ -203,14 +203,9 @@ fn every_scenario_shows_what_it_is_there_for() {
             continue;
         }
         for bug in scenario["bugs"].as_str().unwrap().split(' ').take(bugs_max) {
-            // This one is safe, and stands still: that is for the evidence to say, and ends no run early.
-            let (seconds, expected) = if bug == "need-all-acceptors" {
-                (10, 2)
-            } else {
-                (30, 1)
-            };
-            let test =
-                format!("test --schedule {name} --bug {bug} --fail-fast --time-limit {seconds} --rate 1500");
+            // This one is safe, and stands still: that is for the evidence to say.
+            let expected = if bug == "need-all-acceptors" { 2 } else { 1 };
+            let test = format!("test --schedule {name} --bug {bug} --fail-fast --time-limit 30 --rate 1500");
             let mut runs = std::iter::repeat_with(|| harness(&test)).take(RUNS_MAX);
             let found = runs.find(|output| output.status.code() == Some(expected));
             let found = found.unwrap_or_else(|| panic!("not found by {RUNS_MAX} runs: harness {test}"));

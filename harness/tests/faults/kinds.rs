@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use std::process::Command;
 
 /// Enough for every fault to have an effect, and little enough for two runs at a time.
-const LOAD: [&str; 2] = ["--rate", "500"];
+const LOAD: [&str; 2] = ["--rate", "300"];
 
 /// A run of the correct system that is valid under one kind of fault: it was felt, of which the evidence has figures,
 /// and it was undone, after which every node answered again.

@@ -9,7 +9,7 @@ use std::sync::{Condvar, LazyLock, Mutex};
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
 /// Maximum number of runs at a time, with a small load each. More would slow each other down.
-const RUNS_MAX: usize = 2;
+const RUNS_MAX: usize = 3;
 static RUNS: Mutex<usize> = Mutex::new(0);
 static RUN_ENDED: Condvar = Condvar::new();
 

@@ -1,13 +1,13 @@
 //! A real system that is not ours: etcd, by its descriptor, found right and found wrong.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out};
+use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out, two_at_a_time};
 use serde_json::Value;
 
 const LOAD: [&str; 8] = [
     "--node-count",
     "3",
     "--rate",
-    "500",
+    "300",
     "--seed",
     "31",
     "--progress",
@@ -42,7 +42,7 @@ fn etcd_keeps_its_promise_while_members_come_and_go() {
     }
     let place = Place::new();
     let what =
-        "test etcd --nemesis member --time-limit 15 --rate 300 --seed 5 --progress none --evidence relaxed";
+        "test etcd --nemesis member --time-limit 15 --rate 100 --seed 5 --progress none --evidence relaxed";
     let output = place.run(&what.split(' ').collect::<Vec<_>>());
     let told = format!("{}{}", out(&output), err(&output));
     assert_eq!(output.status.code(), Some(0), "{told}");
@@ -127,7 +127,7 @@ fn etcd_keeps_its_promise_about_everything_that_it_has() {
     if !has_sandbox() || !has("etcd", "--version") {
         return;
     }
-    for (workload, functions) in OBJECTS {
+    two_at_a_time(OBJECTS, |(workload, functions)| {
         let place = Place::new();
         // The other tests have several members.
         let what = "test etcd --nemesis kill --time-limit 3 --evidence relaxed --node-count 1 --rate 200 --seed 31 \
@@ -137,7 +137,7 @@ fn etcd_keeps_its_promise_about_everything_that_it_has() {
         let said = format!("{workload}: {}{}", out(&output), err(&output));
         assert!(matches!(output.status.code(), Some(0 | 2)), "{said}");
         nothing_is_wrong(&place.results(), functions);
-    }
+    });
 }
 
 #[test]

@@ -134,7 +134,7 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
     assert!(is_confirmed(&results, "kill"), "{results}");
     let mut run = lab
         .harness(
-            "test --hosts hosts.toml --yes --nemesis kill,pause --nemesis-interval 100ms --time-limit 60",
+            "test --hosts hosts.toml --yes --nemesis kill,pause --nemesis-interval 100ms --time-limit 60 --rate 100",
         )
         .stdout(Stdio::null())
         .stderr(Stdio::null())
@@ -220,7 +220,7 @@ fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
     }
     let lab = Lab::new(2);
     let mut run = lab
-        .harness("test --hosts hosts.toml --yes --nemesis partition --nemesis-interval 1s --time-limit 60")
+        .harness("test --hosts hosts.toml --yes --nemesis partition --nemesis-interval 1s --time-limit 60 --rate 100")
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()

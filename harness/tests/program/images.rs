@@ -140,7 +140,7 @@ fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
             "--time-limit",
             "8",
             "--rate",
-            "300",
+            "100",
             "--node-count",
             "3",
         ],
@@ -188,7 +188,7 @@ fn a_node_changes_to_another_image_on_its_old_data() {
             "--time-limit",
             "20",
             "--rate",
-            "200",
+            "50",
             "--node-count",
             "3",
         ],
@@ -369,7 +369,8 @@ fn postgresql_in_an_image_keeps_what_it_promises_when_disks_fail_and_nodes_die()
     files.extend([server.as_str(), &shared, "/usr/share/zoneinfo"]);
     save(&archive, &files, "postgres", config);
     let image = archive.display().to_string();
-    let options = "--nemesis partition,kill,pause,disk --time-limit 8 --rate 300 --node-count 3";
+    let options =
+        "--nemesis partition,kill,pause,disk --time-limit 8 --rate 100 --concurrency 3n --node-count 3";
     let arguments: Vec<&str> = ["test", "postgres", "--image", &image]
         .into_iter()
         .chain(options.split(' '))

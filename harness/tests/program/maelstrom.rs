@@ -1,7 +1,7 @@
 //! Nodes with Maelstrom's protocol: the examples in `cluster/systems/maelstrom`, without and with a
 //! bug.
 
-use crate::place::{Place, ROOT, err, has, out};
+use crate::place::{Place, ROOT, err, has, out, two_at_a_time};
 use serde_json::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
@@ -131,7 +131,7 @@ fn messages_that_are_not_repeated_are_lost_in_a_partition() {
     if !has("python3", "--version") {
         return;
     }
-    for workload in ["broadcast", "g-set"] {
+    two_at_a_time(["broadcast", "g-set"], |workload| {
         let load = format!("--workload {workload} --time-limit 6 {SOON} --seed 8 --nemesis");
         let results = assert_no_violation("broadcast.py", &format!("{load} kill,partition"));
         let remarks = results["remarks"].to_string();
@@ -146,7 +146,7 @@ fn messages_that_are_not_repeated_are_lost_in_a_partition() {
             sentence.contains("was acknowledged, but at the end n"),
             "{sentence}"
         );
-    }
+    });
 }
 
 #[test]
@@ -154,14 +154,14 @@ fn additions_that_a_killed_node_loses_are_missing_in_the_end() {
     if !has("python3", "--version") {
         return;
     }
-    for workload in ["g-counter", "pn-counter"] {
+    two_at_a_time(["g-counter", "pn-counter"], |workload| {
         let load = format!("--workload {workload} --nemesis kill,partition --time-limit 6 {SOON} --seed 9");
         assert_no_violation("counter.py", &load);
         // With negative numbers, additions of unknown outcome could explain the missing ones.
         if workload == "g-counter" {
             assert_violation("counter.py --bug forget", &load);
         }
-    }
+    });
 }
 
 /// Shorter commands of the Gossip Glomers challenges and of Maelstrom's transactions on lists. Each

@@ -86,7 +86,8 @@ fn any_replica_of_nats_answers_with_what_was_overwritten() {
     let place = Place::new();
     let (code, results) = tested(
         &place,
-        "--workload register/direct --nemesis partition --nemesis-interval 2s --time-limit 20 --fail-fast --test-count 8",
+        "--workload register/direct --nemesis partition --nemesis-interval 2s --concurrency 3n --time-limit 20 --fail-fast \
+         --test-count 8",
     );
     assert_eq!(code, Some(1), "{results}");
 }

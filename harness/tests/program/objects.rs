@@ -1,6 +1,6 @@
 //! Every workload with a server that has all objects, without and with a bug.
 
-use crate::place::{Place, ROOT, err, has, has_sandbox, out};
+use crate::place::{Place, ROOT, err, has, has_sandbox, out, two_at_a_time};
 use serde_json::Value;
 use std::process::Output;
 
@@ -79,7 +79,7 @@ fn every_workload_accepts_a_correct_server() {
     if !has_sandbox() || !has("python3", "--version") {
         return;
     }
-    for (workload, _, without_result, with_result) in OBJECTS {
+    two_at_a_time(OBJECTS, |(workload, _, without_result, with_result)| {
         let place = Place::new();
         let output = run(&place, workload, "");
         let text = format!("{workload}: {}{}", out(&output), err(&output));
@@ -88,7 +88,7 @@ fn every_workload_accepts_a_correct_server() {
         for f in without_result.iter().chain(with_result) {
             assert!(by_f[f]["ok"].as_u64() > Some(5), "{f} {text}");
         }
-    }
+    });
 }
 
 #[test]
@@ -119,7 +119,7 @@ fn every_workload_finds_the_bugs_of_a_server() {
         ("fenced-lock", "token-repeated", ""),
         ("unique-ids", "repeated", ""),
     ];
-    for (workload, bug, counted) in wrong {
+    two_at_a_time(wrong, |(workload, bug, counted)| {
         // The server shows its bug at certain times, so on a busy machine a run may miss it.
         let runs = (0..3).map(|_| {
             let place = Place::new();
@@ -142,7 +142,7 @@ fn every_workload_finds_the_bugs_of_a_server() {
             .collect();
         assert!(counted.is_empty() || remarks.concat().contains(counted), "{text}");
         assert!(counted.is_empty() || out(&output).contains(counted), "{text}");
-    }
+    });
 }
 
 #[test]

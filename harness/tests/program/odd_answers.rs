@@ -104,7 +104,8 @@ fn test(odd: &str, server: &str, functions: &str) -> Option<(Option<i32>, Value)
     let command = format!("[node]\ncommand = [\"python3\", \"{server}\", \"{{ip}}\", \"{odd}\"]\n");
     let head = "name = \"odd\"\ndescription = \"answers in a way that is not allowed\"\n";
     let system = place.write("odd.toml", &format!("{head}{command}{functions}"));
-    let options = "--node-count 1 --nemesis none --rate 300 --op-limit 600 --seed 5 --progress none";
+    let options =
+        "--node-count 1 --nemesis none --rate 300 --op-limit 600 --recovery-time 1 --seed 5 --progress none";
     let arguments = ["test", &system].into_iter().chain(options.split(' '));
     Some(place.tested(&arguments.collect::<Vec<_>>()))
 }

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
-use std::sync::LazyLock;
+use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
 
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
@@ -175,6 +175,17 @@ pub fn processes_of(place: &Place) -> Vec<String> {
         .map(|line| String::from_utf8_lossy(&line).replace('\0', " "))
         .filter(|line| line.contains(&name))
         .collect()
+}
+
+/// Tests each case, two at a time. For runs that mostly wait, and together need less than a processor.
+pub fn two_at_a_time<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
+    let cases = Mutex::new(Vec::from_iter(cases).into_iter());
+    let next = || cases.lock().unwrap().next();
+    let work = || std::iter::from_fn(next).for_each(&test);
+    std::thread::scope(|scope| {
+        scope.spawn(work);
+        work();
+    });
 }
 
 /// Waits for at most a minute.

@@ -23,7 +23,10 @@ fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
     // The standby refuses, and says why.
     let history = place.read("history.jsonl");
     assert!(history.contains("25006: cannot execute"), "{results}");
-    let (code, results) = tested(&place, "--workload register/standby --time-limit 20 --fail-fast");
+    let (code, results) = tested(
+        &place,
+        "--workload register/standby --rate 1000 --time-limit 20 --fail-fast",
+    );
     assert_eq!(code, Some(1), "{results}");
 }
 

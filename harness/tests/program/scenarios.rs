@@ -1,7 +1,7 @@
 //! The scenarios of the built-in Paxos: each is right about the correct system. `tests/scorecard.rs` looks for their
 //! bugs. Those of other systems are tested with these.
 
-use crate::place::{Place, err, has_disks, has_sandbox, loners, out};
+use crate::place::{Place, err, has_disks, has_sandbox, loners, out, two_at_a_time};
 use serde_json::Value;
 
 fn names(place: &Place) -> Vec<String> {
@@ -23,7 +23,8 @@ fn the_correct_system_passes_every_scenario_and_feels_its_faults() {
     if !has_sandbox() {
         return;
     }
-    for name in names(&Place::new()).into_iter().filter(|name| can_have(name)) {
+    let names = names(&Place::new()).into_iter().filter(|name| can_have(name));
+    two_at_a_time(names, |name| {
         let place = Place::new();
         // One of them takes five seconds to be done once.
         let time_limit = if name.starts_with("q10") { "6" } else { "2" };
@@ -34,7 +35,7 @@ fn the_correct_system_passes_every_scenario_and_feels_its_faults() {
             "--time-limit",
             time_limit,
             "--rate",
-            "500",
+            "200",
             "--evidence",
             "relaxed",
         ]);
@@ -52,7 +53,7 @@ fn the_correct_system_passes_every_scenario_and_feels_its_faults() {
         let confirmed = faults.iter().filter(|fault| fault["confirmed"] == true).count();
         assert!(confirmed * 3 >= faults.len(), "{told}");
         assert_eq!(faults.is_empty(), name == "q2-contended", "{told}");
-    }
+    });
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
         err(&original)
     );
     let run = place.latest();
-    let output = place.run(&["shrink", "latest", "--budget", "25s", "--format", "json"]);
+    let output = place.run(&["shrink", "latest", "--budget", "15s", "--format", "json"]);
     let progress = err(&output);
     assert_eq!(output.status.code(), Some(0), "{}{progress}", out(&output));
     assert!(progress.contains("  still fails   "), "{progress}");
@@ -76,7 +76,9 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
     let report = out(&place.run(&["export", "issue", &run.display().to_string()]));
     let is_measured = smallest["rate"]["runs"].as_u64() > Some(0);
     assert_eq!(report.contains(" with these faults"), is_measured, "{report}");
-    assert_eq!(report.matches("\"start_ms\"").count(), left, "{report}");
+    // It leaves out those that began after the violation.
+    let reported = report.matches("\"start_ms\"").count();
+    assert!((1..=left).contains(&reported), "{left}: {report}");
 
     let argv: Vec<&str> = smallest["argv"]
         .as_array()

@@ -1,6 +1,6 @@
 //! Upgrades: nodes change to other versions in the course of a run.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, nothing_is_wrong, out};
+use crate::place::{LIGHT, Place, err, has_sandbox, nothing_is_wrong, out, two_at_a_time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -33,7 +33,7 @@ fn every_node_gets_the_next_version_and_the_old_one_again_while_other_faults_go_
     ];
     let output = place
         .command(&arguments)
-        .args(["--time-limit", "20", "--rate", LIGHT])
+        .args(["--time-limit", "12", "--rate", "100"])
         .output()
         .unwrap();
     let (told, results) = (out(&output), place.results());
@@ -74,13 +74,15 @@ fn a_bug_of_mixed_versions_is_found_only_during_an_upgrade() {
         "--nemesis",
         "partition",
         "--fail-fast",
+        "--rate",
+        "1500",
     ];
     let run = |more: &[&str]| place.command(&planted).args(more).output().unwrap();
-    let found = run(&["--upgrade-to", "2", "--time-limit", "60", "--test-count", "2"]);
+    let found = run(&["--upgrade-to", "2", "--time-limit", "15", "--test-count", "8"]);
     assert_eq!(found.status.code(), Some(1), "{}{}", out(&found), err(&found));
     assert!(out(&found).contains("At the violation, "), "{}", out(&found));
     for version in ["1", "2"] {
-        let alone = run(&["--from-version", version, "--time-limit", "5"]);
+        let alone = run(&["--from-version", version, "--time-limit", "3"]);
         assert!(matches!(alone.status.code(), Some(0 | 2)), "{}", out(&alone));
     }
 }
@@ -192,8 +194,8 @@ fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
     if !has_sandbox() {
         return;
     }
-    let place = Place::new();
-    for rollout in ["retreat", "killed", "at-once"] {
+    two_at_a_time(["retreat", "killed", "at-once"], |rollout| {
+        let place = Place::new();
         let nemesis = format!("upgrade:{rollout}");
         let arguments = [
             "test",
@@ -206,7 +208,7 @@ fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
         ];
         let output = place
             .command(&arguments)
-            .args(["--time-limit", "10", "--rate", LIGHT])
+            .args(["--time-limit", "10", "--rate", "100"])
             .output()
             .unwrap();
         let results = place.results();
@@ -219,7 +221,7 @@ fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
         );
         let goes_back = changes.values().flatten().any(|version| version == "1");
         assert_eq!(goes_back, rollout == "retreat", "{changes:?}");
-    }
+    });
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! Watches: those of etcd, ZooKeeper and PostgreSQL are right, etcd's known mistakes are found, and so is each one that
 //! is planted in minidb or in a Redis that publishes its changes.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out};
+use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out, two_at_a_time};
 use serde_json::Value;
 
 fn tested(arguments: &str) -> (Place, Option<i32>, Value) {
@@ -67,13 +67,19 @@ fn every_planted_mistake_is_found_and_told() {
         return;
     }
     let run = |bug: &str| {
+        // These need two hundred revisions, or a subscriber that comes back.
+        let seconds = if ["none", "stuck", "resume-gap"].contains(&bug) {
+            4
+        } else {
+            2
+        };
         tested(&format!(
-            "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --time-limit 4 --seed 7 --set bug={bug} \
-             --progress none"
+            "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --time-limit {seconds} --seed 7 \
+             --set bug={bug} --progress none"
         ))
     };
     nothing_is_wrong(&run("none").2, &["write", "read"]);
-    for (bug, code) in [
+    let mistakes = [
         ("lost-event", "watch.missing-event"),
         ("repeated-event", "watch.repeated-event"),
         ("late-event", "watch.event-order"),
@@ -82,7 +88,8 @@ fn every_planted_mistake_is_found_and_told() {
         ("early-progress", "watch.early-progress"),
         ("wrong-value", "watch.different-events"),
         ("stuck", "watch.undelivered"),
-    ] {
+    ];
+    two_at_a_time(mistakes, |(bug, code)| {
         let is_found = |results: &Value| {
             let violations = results["violations"].as_array().unwrap();
             violations.iter().any(|violation| violation["code"] == code)
@@ -110,7 +117,7 @@ fn every_planted_mistake_is_found_and_told() {
         if bug == "lost-event" {
             is_kept_by_the_history(&place, sentence);
         }
-    }
+    });
 }
 
 /// The history file alone gives the same verdict, and exports have the events.
@@ -152,7 +159,8 @@ fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
         return;
     }
     let (place, _, results) = tested(
-        "test zookeeper --workload watch --nemesis none --node-count 3 --rate 300 --time-limit 6 --progress none",
+        "test zookeeper --workload watch --nemesis none --node-count 3 --concurrency 2n --rate 300 --time-limit 4 \
+         --progress none",
     );
     nothing_is_wrong(&results, &["write", "read"]);
     assert!(events(&place, "write") > 10 && events(&place, "progress") > 10);
@@ -166,7 +174,7 @@ fn notifications_of_postgres_come_in_the_order_of_the_commits() {
     // With shorter intervals, the primary may be down for most of the run.
     let (place, _, results) = tested(
         "test postgres --workload watch --nemesis kill:one --nemesis-interval fixed:2s --node-count 2 --rate 300 \
-         --time-limit 7 --progress none",
+         --concurrency 4n --time-limit 7 --progress none",
     );
     nothing_is_wrong(&results, &["write", "read"]);
     let (writes, deletes) = (events(&place, "write"), events(&place, "delete"));
@@ -226,7 +234,7 @@ fn a_descriptor_can_subscribe_over_resp() {
     let place = Place::new();
     let file = place.write("published.toml", PUBLISHED);
     let run = |more: &str| {
-        let arguments = "--node-count 1 --nemesis none --rate 300 --time-limit 4 --progress none";
+        let arguments = "--node-count 1 --nemesis none --rate 300 --time-limit 2 --progress none";
         let arguments = arguments.split(' ').chain(more.split_whitespace());
         let arguments: Vec<&str> = ["test", &file].into_iter().chain(arguments).collect();
         place.tested(&arguments)

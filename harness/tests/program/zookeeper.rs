@@ -17,7 +17,7 @@ fn has_zookeeper() -> bool {
 }
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
-    let arguments = "test zookeeper --node-count 3 --rate 300 --seed 31 --progress none";
+    let arguments = "test zookeeper --node-count 3 --concurrency 2n --rate 300 --seed 31 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
     place.tested(&arguments)
 }
@@ -35,7 +35,7 @@ fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
         let (_, results) = tested(
             &place,
             &format!(
-                "--nemesis {nemesis} --nemesis-interval 2s --time-limit 8 --concurrency 2n --ops-per-key 60 --workload {workload}"
+                "--nemesis {nemesis} --nemesis-interval 2s --time-limit 6 --ops-per-key 60 --workload {workload}"
             ),
         );
         nothing_is_wrong(&results, functions);

@@ -166,9 +166,10 @@ impl Lab {
         let mut client = String::new();
         for (number, host) in (0..).zip(&mut self.machines).skip(1) {
             let file = format!("{folder}/sshd{number}");
+            // With another home, no login waits for the user's `.bashrc`.
             let config = format!(
                 "ListenAddress 10.99.0.{number}\nHostKey {folder}/host\nAuthorizedKeysFile {folder}/id.pub\nStrictModes no\n\
-                 UsePAM no\nPidFile none\nPermitRootLogin yes\n"
+                 UsePAM no\nPidFile none\nPermitRootLogin yes\nSetEnv HOME={folder}\nKexAlgorithms curve25519-sha256\n"
             );
             fs::write(&file, config).unwrap();
             let pid = host.pid();
