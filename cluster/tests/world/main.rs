@@ -36,7 +36,7 @@ mod suite;
 mod visitor;
 
 use cluster::sandbox::{Side, enter};
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 use std::time::Duration;
 use suite::Suite;
 
@@ -58,6 +58,7 @@ fn main() -> ExitCode {
     if words.contains(&"--list") {
         return suite.list(&[
             outside::TESTS,
+            &[outside::ORDINARY_USER],
             network::TESTS,
             faults::TESTS,
             captures::TESTS,
@@ -75,9 +76,20 @@ fn main() -> ExitCode {
     if filter != Some("measure") {
         suite.run(outside::TESTS);
     }
+    let mut ordinary_user = None;
+    if filter.is_some() {
+        suite.run(&[outside::ORDINARY_USER]);
+    } else {
+        let mut again = Command::new(std::env::current_exe().unwrap());
+        ordinary_user = Some(again.arg(outside::ORDINARY_USER.0).spawn().unwrap());
+    }
+    let with_ordinary_user = |code: ExitCode| match ordinary_user.map(|mut test| test.wait().unwrap()) {
+        Some(status) if !status.success() => ExitCode::FAILURE,
+        _ => code,
+    };
     match enter() {
-        Err(why) => suite.skip_rest(&why),
-        Ok(Side::Outside { exit_code }) => ExitCode::from(u8::try_from(exit_code).unwrap_or(255)),
+        Err(why) => with_ordinary_user(suite.skip_rest(&why)),
+        Ok(Side::Outside { exit_code }) => with_ordinary_user(u8::try_from(exit_code).unwrap_or(255).into()),
         Ok(Side::Inside) if filter == Some("measure") => measure::main(),
         Ok(Side::Inside) => {
             suite.end_by(Duration::from_secs(240));

@@ -1,6 +1,6 @@
 //! The sandbox, looked at from outside: what it leaves behind, what it answers, whom it lets in.
 
-use crate::suite::{eventually, must_not_skip, tests};
+use crate::suite::{Test, eventually, must_not_skip, tests};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
 use std::io::{BufRead, BufReader};
@@ -21,10 +21,15 @@ tests![
     a_process_with_threads_is_not_let_in,
     the_probe_finds_what_the_sandbox_needs,
     the_probe_tells_about_clock_faults_by_themselves,
-    an_ordinary_user_gets_the_same_world,
     a_closed_tun_device_is_named_with_its_remedy,
     a_closed_fuse_device_costs_the_disks_and_nothing_else,
 ];
+
+/// It runs all other tests once more, so it has a process of its own beside them.
+pub const ORDINARY_USER: Test = (
+    "an_ordinary_user_gets_the_same_world",
+    an_ordinary_user_gets_the_same_world,
+);
 
 fn visitor(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
