@@ -164,6 +164,7 @@ fn a_client_in_rust_is_built_outside_the_workspace_and_works() {
         .arg(format!("{example}/Cargo.toml"))
         .arg("--target-dir")
         .arg(&target)
+        .env("CARGO_PROFILE_DEV_DEBUG", "false")
         .output()
         .unwrap();
     assert!(built.status.success(), "{}", err(&built));

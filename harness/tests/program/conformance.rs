@@ -4,7 +4,9 @@
 
 mod wrong;
 
-use crate::place::{GO_CACHE, Place, err, has, has_disks, has_sandbox, loners, out, processes_of};
+use crate::place::{
+    GO_CACHE, Place, err, has, has_disks, has_sandbox, loners, out, processes_of, two_at_a_time,
+};
 use std::fs;
 use std::path::Path;
 use std::process::Output;
@@ -92,8 +94,7 @@ fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
     if !has_sandbox() || !has_disks() || !has("faketime", "--version") {
         return;
     }
-    let place = Place::new();
-    let with_helper = |start: &str, script: &str| {
+    let with_helper = |place: &Place, start: &str, script: &str| {
         let helper = format!("[[node.also]]\nname = 'helper'\ncommand = [{start} 'sh', '-c', '{script}']\n");
         place.write("system.toml", &(loners("decrees") + &helper))
     };
@@ -104,16 +105,19 @@ fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
         ["--node-count", "1"],
         ["--node-count", "1", "--with", "disk,clock"],
     );
-    for (script, words) in [
+    let helpers = [
         (on_time, "it ended while its clock was wrong"),
         (on_plain_disks, "helper"),
-    ] {
-        let descriptor = with_helper("", script);
+    ];
+    two_at_a_time(helpers, |(script, words)| {
+        let place = Place::new();
+        let descriptor = with_helper(&place, "", script);
         assert_passes(&place, &descriptor, &plain);
         let text = out(&doctor(&place, &descriptor, &devices));
         assert!(text.contains('✕') && text.contains(words), "{text}");
-    }
-    let mended = with_helper("'env', '-u', 'LD_PRELOAD',", on_time);
+    });
+    let place = Place::new();
+    let mended = with_helper(&place, "'env', '-u', 'LD_PRELOAD',", on_time);
     let text = assert_passes(&place, &mended, &devices);
     assert!(text.contains("serves again after jumps of the clock"), "{text}");
 }

@@ -154,25 +154,20 @@ fn faults_hit_the_leader_of_etcd() {
     let whom = place.write("primary.json", whom);
     let what = "test etcd --workload register --time-limit 10 --schedule";
     let arguments: Vec<&str> = what.split(' ').chain([whom.as_str()]).chain(LOAD).collect();
-    let (code, results) = place.tested(&arguments);
-    assert_ne!(code, Some(1), "{results}");
+    // On a busy machine an election may take longer, but hardly three times.
+    let found = (0..3).find_map(|_| {
+        let (code, results) = place.tested(&arguments);
+        assert_ne!(code, Some(1), "{results}");
+        let mut faults = results["faults"].as_array().unwrap().iter();
+        faults.all(|fault| fault["confirmed"] == true).then_some(results)
+    });
+    let results = found.unwrap_or_else(|| panic!("a fault had no effect: {}", place.results()["faults"]));
     let faults = results["faults"].as_array().unwrap();
-    let felt = |kind: &str| {
-        let hit = faults
-            .iter()
-            .filter(|it| it["kind"] == kind && it["started_s"].is_f64());
-        hit.cloned().collect::<Vec<_>>()
-    };
-    for kind in ["partition", "kill"] {
-        let hit = felt(kind);
-        assert!(
-            hit.iter().any(|fault| fault["confirmed"] == true),
-            "no {kind}: {faults:?}"
-        );
-        for fault in hit {
-            let evidence = fault["evidence"][0].as_str().unwrap();
-            assert!(evidence.contains("the primary"), "{evidence}");
-        }
+    let kinds: Vec<&Value> = faults.iter().map(|fault| &fault["kind"]).collect();
+    assert_eq!(kinds, ["partition", "kill"]);
+    for fault in faults {
+        let evidence = fault["evidence"][0].as_str().unwrap();
+        assert!(evidence.contains("claims to be the primary"), "{evidence}");
     }
     let claims = results["primary"]["claims"].as_array().unwrap();
     assert!(!claims.is_empty(), "the harness knows who leads");

@@ -8,6 +8,9 @@ mod lab;
 
 use crate::place::{HARNESS, err, has_disks, has_file, out, wait_until, were_of_use};
 use lab::{Lab, has_lab, processes};
+use nix::errno::Errno;
+use nix::sys::signal::Signal;
+use nix::unistd::Pid;
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -229,7 +232,7 @@ fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
     wait_until("packets are dropped", has_table);
     // An agent that is stopped does not notice that its reaper is gone, so nobody undoes anything.
     let agents = agents(&lab);
-    agents.iter().for_each(|pid| signal(*pid, "-STOP"));
+    agents.iter().for_each(|pid| signal(*pid, Signal::SIGSTOP));
     agents.iter().copied().for_each(kill);
     run.wait().unwrap();
     let has_temporary_folder = || {
@@ -401,10 +404,11 @@ fn pids(command: &str) -> Vec<u32> {
 }
 
 fn kill(pid: u32) {
-    signal(pid, "-KILL");
+    signal(pid, Signal::SIGKILL);
 }
 
-fn signal(pid: u32, signal: &str) {
-    let mut kill = std::process::Command::new("kill");
-    assert!(kill.args([signal, &pid.to_string()]).status().unwrap().success());
+/// Signals a process, unless it has ended since it was listed.
+fn signal(pid: u32, signal: Signal) {
+    let sent = nix::sys::signal::kill(Pid::from_raw(pid.cast_signed()), signal);
+    assert!(matches!(sent, Ok(()) | Err(Errno::ESRCH)), "{sent:?}");
 }

@@ -17,7 +17,9 @@ fn reads_of_mariadb_are_stale_unless_they_wait_for_the_cluster() {
     }
     let place = Place::new();
     let cluster = "--node-count 2 --concurrency 4n";
-    let (code, results) = tested(&place, &format!("{cluster} --time-limit 20 --fail-fast"));
+    // A read has to come within the moment by which its node is behind.
+    let until_found = "--rate 1000 --time-limit 20 --fail-fast --test-count 4";
+    let (code, results) = tested(&place, &format!("{cluster} {until_found}"));
     assert_eq!(code, Some(1), "{results}");
     let version = results["system"]["version"].as_str().unwrap_or_default();
     assert!(version.contains("MariaDB"), "{version}");

@@ -25,7 +25,7 @@ fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
     assert!(history.contains("25006: cannot execute"), "{results}");
     let (code, results) = tested(
         &place,
-        "--workload register/standby --rate 1000 --time-limit 20 --fail-fast",
+        "--workload register/standby --rate 1000 --time-limit 20 --fail-fast --test-count 4",
     );
     assert_eq!(code, Some(1), "{results}");
 }

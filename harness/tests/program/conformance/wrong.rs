@@ -2,7 +2,7 @@
 //! client program.
 
 use super::{SERVER, assert_passes, can_run, changed, descriptor, doctor};
-use crate::place::{Place, ROOT, err, has, has_sandbox, out};
+use crate::place::{Place, ROOT, err, has, has_sandbox, out, two_at_a_time};
 use std::fs;
 use std::path::Path;
 
@@ -29,38 +29,33 @@ fn a_resp_reply_that_matches_no_rule_is_quoted() {
     if !has_sandbox() || !has("redis-server", "--version") {
         return;
     }
-    let place = Place::new();
     let text = fs::read_to_string(Path::new(ROOT).join("cluster/systems/redis.toml")).unwrap();
-    let unmatched = place.write("redis.toml", &text.replace("\"+OK\"", "\"+DONE\""));
-    assert_finds(
-        &place,
-        &unmatched,
-        &[
-            "✕ register write 1: expected ok, was info",
-            "sent      *3\\u{d}",
-            "SET\\u{d}",
-            "received  +OK\\u{d}",
-            "rule      none of `answers` matches, so info",
-            "hint      add a rule for the reply \"+OK\" to `answers` of this function",
-        ],
-    );
-    let port = place.write(
-        "port.toml",
-        &text.replace(
-            "port = 6379\ncommand = [\"SET\"",
-            "port = 6378\ncommand = [\"SET\"",
-        ),
-    );
-    assert_finds(
-        &place,
-        &port,
-        &[
-            "✕ register write 1: expected ok, was fail",
-            "received  nothing",
-            "reason    Connection refused",
-            "hint      nothing listens at 10.0.0.1:6378; the node listens at 10.0.0.1:6379",
-        ],
-    );
+    let unmatched: &[&str] = &[
+        "✕ register write 1: expected ok, was info",
+        "sent      *3\\u{d}",
+        "SET\\u{d}",
+        "received  +OK\\u{d}",
+        "rule      none of `answers` matches, so info",
+        "hint      add a rule for the reply \"+OK\" to `answers` of this function",
+    ];
+    let unheard: &[&str] = &[
+        "✕ register write 1: expected ok, was fail",
+        "received  nothing",
+        "reason    Connection refused",
+        "hint      nothing listens at 10.0.0.1:6378; the node listens at 10.0.0.1:6379",
+    ];
+    let mistakes = [
+        ("\"+OK\"", "\"+DONE\"", unmatched),
+        ("6379\ncommand = [\"SET\"", "6378\ncommand = [\"SET\"", unheard),
+    ];
+    two_at_a_time(mistakes, |(right, wrong, words)| {
+        let place = Place::new();
+        assert_finds(
+            &place,
+            &place.write("redis.toml", &text.replace(right, wrong)),
+            words,
+        );
+    });
 }
 
 #[test]
