@@ -74,7 +74,8 @@ impl From<Duration> for Interval {
 impl fmt::Display for Interval {
     /// The value as a user would type it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let seconds = |duration: &Duration| format!("{}s", duration.as_secs_f64());
+        // `as_secs_f64` rounds twice, which makes 1.5470000000000002 of 1.547.
+        let seconds = |duration: &Duration| format!("{}s", duration.div_duration_f64(Duration::from_secs(1)));
         match self {
             Interval::Mean(mean) => f.write_str(&seconds(mean)),
             Interval::Fixed(time) => write!(f, "fixed:{}", seconds(time)),

@@ -76,7 +76,8 @@ impl Nemesis {
 /// Parses a duration of up to a week: `60`, `90s`, `5m`, `500ms`.
 pub fn parse_duration(text: &str) -> Result<Duration, String> {
     let refuse = || format!("`{text}` is not a duration; write 60, 90s, 5m or 500ms");
-    let seconds = match text.parse::<f64>() {
+    // Stored runs have seconds such as `1.5470000000000002s`, with more digits than jiff accepts.
+    let seconds = match text.strip_suffix('s').unwrap_or(text).parse::<f64>() {
         Ok(seconds) => seconds,
         Err(_) => text
             .parse::<jiff::SignedDuration>()
@@ -342,7 +343,10 @@ mod tests {
         assert_eq!(parse_duration("0.5"), Ok(Duration::from_millis(500)));
         assert_eq!(parse_duration("250ms"), Ok(Duration::from_millis(250)));
         assert_eq!(parse_duration("5m"), Ok(Duration::from_secs(300)));
-        for bad in ["", "fast", "-1", "0", "1e300", "NaN", "inf", "99w"] {
+        for seconds in ["1.5470000000000002s", "1.5469999999999999s"] {
+            assert_eq!(parse_duration(seconds), Ok(Duration::from_millis(1_547)));
+        }
+        for bad in ["", "s", "0s", "fast", "-1", "0", "1e300", "NaN", "inf", "99w"] {
             assert!(parse_duration(bad).is_err(), "{bad}");
         }
     }
@@ -352,6 +356,7 @@ mod tests {
         let ms = Duration::from_millis;
         for (text, interval, canonical) in [
             ("500ms", Interval::Mean(ms(500)), "0.5s"),
+            ("1547ms", Interval::Mean(ms(1_547)), "1.547s"),
             ("2", Interval::Mean(ms(2_000)), "2s"),
             ("fixed:2s", Interval::Fixed(ms(2_000)), "fixed:2s"),
             (

@@ -196,7 +196,7 @@ impl RunConfig {
 fn duration(duration: Duration) -> String {
     match duration.subsec_nanos() {
         0 => format!("{}s", duration.as_secs()),
-        _ => format!("{}s", duration.as_secs_f64()),
+        _ => format!("{}s", duration.div_duration_f64(Duration::from_secs(1))),
     }
 }
 
