@@ -5,7 +5,7 @@
 //! legal orders.
 //!
 //! `CHECKER_RANDOM_HISTORIES=1000000` compares more histories of each object than the default of
-//! 500 (5,000 in CI), and `CHECKER_RANDOM_SEED=2` others. With `--nocapture` the tests print the
+//! 1,000 (5,000 in CI), and `CHECKER_RANDOM_SEED=2` others. With `--nocapture` the tests print the
 //! number of illegal histories and the sizes of counterexamples.
 //!
 //! Read next: [`spec`] for the second implementations, [`generate`] for the histories, [`brute`] for the
@@ -31,7 +31,7 @@ use rand_chacha::ChaCha8Rng;
 /// Number of random histories for each object.
 fn histories() -> u64 {
     let is_ci = std::env::var_os("CI").is_some();
-    from_environment("CHECKER_RANDOM_HISTORIES", if is_ci { 5_000 } else { 500 })
+    from_environment("CHECKER_RANDOM_HISTORIES", if is_ci { 5_000 } else { 1_000 })
 }
 
 fn seed() -> u64 {
