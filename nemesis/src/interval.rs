@@ -71,11 +71,15 @@ impl From<Duration> for Interval {
     }
 }
 
+/// A duration as it is typed: `60s`, `0.25s`.
+pub fn seconds(duration: &Duration) -> String {
+    // `as_secs_f64` rounds twice, which makes 1.5470000000000002 of 1.547.
+    format!("{}s", duration.div_duration_f64(Duration::from_secs(1)))
+}
+
 impl fmt::Display for Interval {
     /// The value as a user would type it.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // `as_secs_f64` rounds twice, which makes 1.5470000000000002 of 1.547.
-        let seconds = |duration: &Duration| format!("{}s", duration.div_duration_f64(Duration::from_secs(1)));
         match self {
             Interval::Mean(mean) => f.write_str(&seconds(mean)),
             Interval::Fixed(time) => write!(f, "fixed:{}", seconds(time)),

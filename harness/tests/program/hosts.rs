@@ -210,10 +210,23 @@ impl Services<'_> {
     }
 }
 
-impl Drop for Services<'_> {
-    fn drop(&mut self) {
-        self.pids().into_iter().for_each(kill);
+#[test]
+fn no_process_outlives_a_lab() {
+    if !has_lab() {
+        return;
     }
+    let lab = Lab::new(1);
+    let mark = lab.path("stays").display().to_string();
+    let script = format!("setsid sh -c 'sleep 600; :' {mark} >/dev/null 2>&1 &");
+    assert!(
+        lab.command_on(1, &["sh", "-c", &script])
+            .status()
+            .unwrap()
+            .success()
+    );
+    assert!(!pids(&mark).is_empty());
+    drop(lab);
+    wait_until("the process is gone", || pids(&mark).is_empty());
 }
 
 #[test]

@@ -77,7 +77,12 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
     let is_measured = smallest["rate"]["runs"].as_u64() > Some(0);
     assert_eq!(report.contains(" with these faults"), is_measured, "{report}");
     // It leaves out those that began after the violation.
+    let results = json(&remaining.join("results.json"));
+    let end_s = results["violations"][0]["window_s"][1].as_f64().unwrap();
+    let rows = results["faults"].as_array().unwrap().iter();
+    let before = rows.filter(|row| row["started_s"].as_f64().is_some_and(|it| it < end_s));
     let reported = report.matches("\"start_ms\"").count();
+    assert_eq!(reported, before.count(), "{report}");
     assert!((1..=left).contains(&reported), "{left}: {report}");
 
     let argv: Vec<&str> = smallest["argv"]

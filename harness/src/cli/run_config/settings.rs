@@ -6,9 +6,9 @@
 
 use super::RunConfig;
 use crate::cli::Origin;
+use nemesis::interval::seconds;
 use serde_json::{Map, Value, json};
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 /// One option in both forms.
 struct Setting {
@@ -75,19 +75,19 @@ impl RunConfig {
             setting("readers", readers.clone(), "readers", readers),
             setting("read-share", self.read_share.map(|share| share.to_string()), "read_share", self.read_share),
             setting("rate", self.rate.to_string(), "rate", self.rate),
-            setting("time-limit", duration(self.time_limit), "time_limit_s", self.time_limit.as_secs_f64()),
+            setting("time-limit", seconds(&self.time_limit), "time_limit_s", self.time_limit.as_secs_f64()),
             setting("op-limit", self.op_limit.map(|limit| limit.to_string()), "op_limit", self.op_limit),
             setting("ops-per-key", self.ops_per_key.to_string(), "ops_per_key", self.ops_per_key),
             setting("key-count", self.key_count.to_string(), "key_count", self.key_count),
             setting("max-txn-length", self.max_txn_length.to_string(), "max_txn_length", self.max_txn_length),
             setting("max-writes-per-key", self.max_writes_per_key.to_string(), "max_writes_per_key", self.max_writes_per_key),
-            setting("hold", self.hold.map(duration), "hold_s", self.hold.map(|hold| hold.as_secs_f64())),
-            setting("client-timeout", duration(self.client_timeout), "client_timeout_s", self.client_timeout.as_secs_f64()),
+            setting("hold", self.hold.as_ref().map(seconds), "hold_s", self.hold.map(|hold| hold.as_secs_f64())),
+            setting("client-timeout", seconds(&self.client_timeout), "client_timeout_s", self.client_timeout.as_secs_f64()),
             setting("nemesis-interval", interval.clone(), "nemesis_interval", interval),
-            setting("recovery-time", duration(self.recovery_time), "recovery_time_s", self.recovery_time.as_secs_f64()),
-            setting("checker-timeout", duration(self.checker_timeout), "checker_timeout_s", self.checker_timeout.as_secs_f64()),
+            setting("recovery-time", seconds(&self.recovery_time), "recovery_time_s", self.recovery_time.as_secs_f64()),
+            setting("checker-timeout", seconds(&self.checker_timeout), "checker_timeout_s", self.checker_timeout.as_secs_f64()),
             setting("checker-memory", self.checker_memory.to_string(), "checker_memory_bytes", self.checker_memory),
-            setting("shrink-budget", is_shrunk.then(|| duration(shrink_budget)), "shrink_budget_s", shrink_budget.as_secs_f64()),
+            setting("shrink-budget", is_shrunk.then(|| seconds(&shrink_budget)), "shrink_budget_s", shrink_budget.as_secs_f64()),
             setting("evidence", self.evidence.strictness().name().to_owned(), "evidence", self.evidence.strictness().name()),
             setting("name", self.name.clone(), "name", self.name.clone()),
             setting("bug", self.bug.clone(), "bug", self.bug.clone()),
@@ -189,14 +189,6 @@ impl RunConfig {
             options.extend(others);
         }
         options
-    }
-}
-
-/// A duration as it is typed: `60s`, `0.25s`.
-fn duration(duration: Duration) -> String {
-    match duration.subsec_nanos() {
-        0 => format!("{}s", duration.as_secs()),
-        _ => format!("{}s", duration.div_duration_f64(Duration::from_secs(1))),
     }
 }
 

@@ -2,7 +2,7 @@
 //! and one more for the harness.
 //!
 //! A namespace lives as long as a process that only sleeps in it, and that process as long as the thread
-//! of the test. So nothing is left, even if the test is killed.
+//! of the test. What else runs in the namespace is killed with it, also after a test has failed.
 
 use crate::place::{HARNESS, has, has_file, wait_until};
 use std::fs;
@@ -24,12 +24,22 @@ struct Machine {
 
 impl Drop for Machine {
     fn drop(&mut self) {
+        if let Some(namespace) = self.namespace() {
+            let pids = processes().into_iter().map(|(pid, _)| pid);
+            let inside = pids.filter(|pid| namespace_of(*pid).as_ref() == Some(&namespace));
+            // All are found first: the name is free for another namespace once they have ended.
+            inside.collect::<Vec<u32>>().into_iter().for_each(super::kill);
+        }
         for child in self.server.iter_mut().chain([&mut self.sleeper]) {
             // Both fail only if it has ended.
             let _ = child.kill();
             let _ = child.wait();
         }
     }
+}
+
+fn namespace_of(pid: u32) -> Option<PathBuf> {
+    fs::read_link(format!("/proc/{pid}/ns/net")).ok()
 }
 
 /// A command that dies with the thread that starts it.
@@ -58,15 +68,19 @@ impl Machine {
             sleeper,
             server: None,
         };
-        let own = fs::read_link("/proc/self/ns/net").unwrap();
-        let namespace = format!("/proc/{}/ns/net", machine.pid());
         // Until then, commands would change the network of this machine.
         wait_until("the namespace exists", || {
             let is_sleeping = fs::read_to_string(format!("/proc/{}/comm", machine.pid()))
                 .is_ok_and(|name| name == "sleep\n");
-            is_sleeping && fs::read_link(&namespace).is_ok_and(|other| other != own)
+            is_sleeping && machine.namespace().is_some()
         });
         machine
+    }
+
+    /// The name of its network namespace, if it has its own.
+    fn namespace(&self) -> Option<PathBuf> {
+        let own = namespace_of(std::process::id())?;
+        namespace_of(self.sleeper.id()).filter(|other| *other != own)
     }
 
     fn pid(&self) -> String {
