@@ -118,7 +118,7 @@ mod tests {
             "test --schedule q1-missed --rate 100 --time-limit 1 --bug decide-on-minority --seed 7 --capture",
         );
         let (command, mut case) = CommandLine::new(&original, true).unwrap();
-        assert_eq!((case.faults.len(), case.clients, case.rate), (2, 60, 100.0));
+        assert_eq!((case.faults.len(), case.clients, case.rate), (4, 60, 100.0));
         assert_eq!(command.seed, 7);
         case.nodes.truncate(3);
         case.clients = 4;
