@@ -5,7 +5,6 @@
 //! other, the damage stays. Without the other reads a history can only become more legal.
 
 use crate::call::select;
-use crate::spec::is_pure;
 use crate::{Call, CallOf, SearchResult, SequentialSpec};
 use rustc_hash::FxHashMap;
 
@@ -46,7 +45,7 @@ pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     };
     let indices = 0..calls.len() as u32;
     let updates: Vec<u32> = indices
-        .filter(|index| !is_pure(spec, &calls[*index as usize]))
+        .filter(|index| !is_read(spec, &calls[*index as usize]))
         .collect();
     if let Some(suspects) = contradiction(&updates) {
         return (Damage::Updates, suspects);
@@ -79,6 +78,10 @@ pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     }
 }
 
+pub(crate) fn is_read<S: SequentialSpec + ?Sized>(spec: &S, call: &CallOf<S>) -> bool {
+    spec.is_read(&call.input, call.output.as_ref())
+}
+
 /// The last read of each client at the end of the run, if it began after all completed updates.
 fn last_reads<S: SequentialSpec + ?Sized>(
     spec: &S,
@@ -87,7 +90,7 @@ fn last_reads<S: SequentialSpec + ?Sized>(
 ) -> Vec<u32> {
     let updates = calls
         .iter()
-        .filter(|call| call.is_required() && !is_pure(spec, call));
+        .filter(|call| call.is_required() && !is_read(spec, call));
     let Some(last_update) = updates.map(|call| call.complete).max() else {
         return Vec::new();
     };
@@ -95,7 +98,7 @@ fn last_reads<S: SequentialSpec + ?Sized>(
     for (index, call) in (0u32..).zip(calls) {
         if call.invoke > last_update
             && call.output.is_some()
-            && is_pure(spec, call)
+            && is_read(spec, call)
             && let Some(client) = client_at_end(call)
         {
             last.insert(client, index);

@@ -110,6 +110,11 @@ impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> SequentialSpec for Sp
         self.spec.is_pure(&self.inputs.get(*input), output.as_deref())
     }
 
+    fn is_read(&self, input: &u32, output: Option<&u32>) -> bool {
+        let output = output.map(|output| self.outputs.get(*output));
+        self.spec.is_read(&self.inputs.get(*input), output.as_deref())
+    }
+
     fn answer(&self, state: &ErasedState, input: &u32) -> Option<u32> {
         let answer = self.spec.answer(state.downcast(), &self.inputs.get(*input))?;
         Some(self.outputs.number(answer))

@@ -327,7 +327,7 @@ pub(crate) fn assess(
 /// Looks for the earliest contradiction that shows the same damage.
 pub(crate) fn earliest(erased: &ErasedCalls<'_>, found: Contradiction, budget: &Budget) -> Contradiction {
     let (spec, calls) = (erased.spec(), erased.calls());
-    let is_part = |call: &ErasedCall| found.damage == Damage::Reads || !is_pure(spec, call);
+    let is_part = |call: &ErasedCall| found.damage == Damage::Reads || !damage::is_read(spec, call);
     let part = (0u32..).zip(calls).filter(|(_, call)| is_part(call));
     let (indices, part): (Vec<u32>, Vec<ErasedCall>) = part.map(|(index, call)| (index, *call)).unzip();
     let ends = found.suspects.iter().map(|index| calls[*index as usize].complete);

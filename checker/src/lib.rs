@@ -62,6 +62,8 @@ mod model;
 mod objects;
 pub mod online;
 pub mod proof;
+#[cfg(test)]
+mod random;
 mod renamed;
 mod responses;
 mod sentence;

@@ -55,6 +55,12 @@ pub trait SequentialSpec: Sync {
         false
     }
 
+    /// Whether an operation with this response changes nothing in the real object. It is not
+    /// [pure](Self::is_pure) if the state also holds what is known, such as an initial value.
+    fn is_read(&self, input: &Self::Input, output: Option<&Self::Output>) -> bool {
+        self.is_pure(input, output)
+    }
+
     /// Response of the object in `state`, for explanations.
     fn answer(&self, _state: &Self::State, _input: &Self::Input) -> Option<Self::Output> {
         None

@@ -298,4 +298,6 @@ impl<'h> Append<'h> {
 }
 
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;

@@ -222,4 +222,6 @@ impl<'h> HistoryModel<'h> for AppendString<'h> {
 }
 
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;

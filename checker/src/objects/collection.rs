@@ -345,3 +345,6 @@ fn element(call: &CollectionCall) -> Option<Value> {
         (Op::Remove, _) => None,
     }
 }
+
+#[cfg(test)]
+mod random;

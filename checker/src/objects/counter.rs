@@ -333,4 +333,6 @@ fn returned(call: &CounterCall<'_>) -> Option<i128> {
 }
 
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;

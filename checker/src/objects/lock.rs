@@ -26,6 +26,8 @@ mod explain;
 mod holds;
 mod loss;
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;
 mod tokens;
 

@@ -248,3 +248,6 @@ fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
     placed.sort_unstable();
     Ok(placed.into_iter().map(|(.., index)| index).collect())
 }
+
+#[cfg(test)]
+mod random;

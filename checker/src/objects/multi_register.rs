@@ -99,6 +99,10 @@ impl SequentialSpec for MultiRegister<'_> {
         })
     }
 
+    fn is_read(&self, input: &Op, _: Option<&Response>) -> bool {
+        input.iter().all(|step| matches!(step, Step::Read(_)))
+    }
+
     fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
         // The search is faster for the few calls of a counterexample.
         let by_graph =
@@ -385,5 +389,7 @@ impl RegisterCalls {
     }
 }
 
+#[cfg(test)]
+mod random;
 #[cfg(test)]
 mod tests;

@@ -291,4 +291,6 @@ fn stuck(table: &OpTable, limit: Limit) -> Inconclusive {
 }
 
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;

@@ -275,3 +275,6 @@ impl<'h, const MUTEX: bool> HistoryModel<'h> for Semaphore<'h, MUTEX> {
         }
     }
 }
+
+#[cfg(test)]
+mod random;

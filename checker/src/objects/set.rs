@@ -386,4 +386,6 @@ impl ReadSet {
 }
 
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;

@@ -131,4 +131,6 @@ impl<'h> HistoryModel<'h> for UniqueIds<'h> {
 }
 
 #[cfg(test)]
+mod random;
+#[cfg(test)]
 mod tests;

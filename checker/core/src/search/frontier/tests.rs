@@ -1,5 +1,5 @@
 //! What the search reports at a limit, and how much memory it needs otherwise. Its verdicts are
-//! compared with brute force in `tests/random`.
+//! compared with brute force in `checker/src/random.rs`.
 
 use super::*;
 use crate::test_register::TestRegister;

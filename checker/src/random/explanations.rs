@@ -1,9 +1,9 @@
 //! The explanation of a counterexample is correct: the number of relaxed operations, the reasons
 //! from real time, and the operation at which each order fails. Brute force decides the latter.
 
-use crate::spec::Spec;
-use crate::{brute, history};
-use checker::{Label, Options, Reason, ReasonKind, SpanKind, Violation, counterexample_events};
+use super::spec::Spec;
+use super::{brute, history};
+use crate::{Label, Options, Reason, ReasonKind, SpanKind, Violation, counterexample_events};
 use history::{Event, History, Operation, Outcome};
 
 /// Maximum size of a core of which all orders are listed.
@@ -91,7 +91,7 @@ fn check_reason(
     named.core.retain(|member| is_named(member.label));
     let events = counterexample_events(history, spec.model(), options, &named).unwrap();
     assert!(
-        !brute::is_legal(spec, &crate::history(&events)),
+        !brute::is_legal(spec, &super::history(&events)),
         "{reason:?} does not hold: {}",
         shown()
     );

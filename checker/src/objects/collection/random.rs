@@ -1,10 +1,19 @@
-//! Queues, priority queues and stacks.
+//! Second implementation: queues, priority queues and stacks.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    queue: Collection { next: Next::Oldest, unique: true };
+    queue_of_repeated_elements: Collection { next: Next::Oldest, unique: false };
+    priority_queue: Collection { next: Next::Smallest, unique: true };
+    priority_queue_of_repeated_elements: Collection { next: Next::Smallest, unique: false };
+    stack: Collection { next: Next::Newest, unique: true };
+    stack_of_repeated_elements: Collection { next: Next::Newest, unique: false };
+}
 
 /// The element to remove next.
 pub enum Next {
@@ -50,6 +59,10 @@ impl Spec for Collection {
             true => (add, json!(number * 7 % 11)),
             false => (add, json!(rng.random_range(1..=2))),
         }
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        None
     }
 
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {

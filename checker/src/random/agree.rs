@@ -1,11 +1,11 @@
 //! The checker and brute force give the same verdicts, and each verdict has its proof.
 
-use crate::sizes::Sizes;
-use crate::spec::Spec;
-use crate::{brute, generate, histories, history_of, rng_of, seed};
-use checker::proof::argument::is_cycle;
-use checker::{Algorithm, CoreOperation, Label, Model, Options, Relaxation, Shrink, Verdict, Violation};
-use checker::{check, check_with, counterexample_events, witness};
+use super::sizes::Sizes;
+use super::spec::Spec;
+use super::{brute, generate, histories, history_of, rng_of, seed};
+use crate::proof::argument::is_cycle;
+use crate::{Algorithm, CoreOperation, Label, Options, Relaxation, Shrink, Verdict, Violation};
+use crate::{check, check_with, counterexample_events, witness};
 use history::{Event, History, Operation, Outcome};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -84,13 +84,14 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
     assert!(is_cycle(&violation.reasons), "no cycle: {}", shown());
     let counterexample = counterexample_events(&history, spec.model(), &options, violation).unwrap();
     assert!(
-        !brute::is_legal(spec, &crate::history(&counterexample)),
+        !brute::is_legal(spec, &super::history(&counterexample)),
         "the counterexample is legal: {}",
         shown()
     );
-    if number.is_multiple_of(THOROUGH_EVERY) && is_claim_checked(spec.model()) {
+    // If an object has reads, a counterexample holds whatever the other operations did.
+    if number.is_multiple_of(THOROUGH_EVERY) && spec.final_read().is_some() {
         let claim = claim(&history, &events, violation);
-        let is_legal = brute::is_legal(spec, &crate::history(&claim));
+        let is_legal = brute::is_legal(spec, &super::history(&claim));
         assert!(!is_legal, "the claim is wrong: {}", shown());
     }
     Some(violation.core.len())
@@ -135,25 +136,11 @@ fn parts_are_legal(context: &str, spec: &dyn Spec, history: &History, rng: &mut 
     };
     let events = counterexample_events(history, spec.model(), &options(spec), &part).unwrap();
     assert!(
-        brute::is_legal(spec, &crate::history(&events)),
+        brute::is_legal(spec, &super::history(&events)),
         "{context}, part {:?}:\n{}",
         part.core,
         generate::show(&events)
     );
-}
-
-/// Whether a counterexample of the model holds whatever the other operations did.
-fn is_claim_checked(model: Model) -> bool {
-    matches!(
-        model,
-        Model::CasRegister
-            | Model::MaxRegister
-            | Model::MultiRegister
-            | Model::AppendString
-            | Model::Append
-            | Model::Set
-            | Model::Counter
-    )
 }
 
 /// The claim of a violation, derived from the history alone: its core is unchanged, and all other

@@ -1,10 +1,14 @@
-//! A generator of unique ids.
+//! Second implementation: a generator of unique ids.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    unique_ids: UniqueIds;
+}
 
 /// The generator. Its state has all ids so far.
 pub struct UniqueIds;
@@ -20,6 +24,10 @@ impl Spec for UniqueIds {
 
     fn random_operation(&self, _: u64, _: &mut ChaCha8Rng) -> (&'static str, Value) {
         ("generate", json!(null))
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        None
     }
 
     fn apply(&self, state: &mut Value, _: &str, _: &Value) -> Response {

@@ -1,9 +1,9 @@
 //! A limit can make a verdict unknown, but never wrong. The report on a search that reached a limit
 //! is correct.
 
-use crate::spec::Spec;
-use crate::{agree, generate, histories, history_of, rng_of};
-use checker::{Limit, Verdict, check_with};
+use super::spec::Spec;
+use super::{agree, generate, histories, history_of, rng_of};
+use crate::{Limit, Verdict, check_with};
 use history::{History, NEVER};
 use rand::RngExt;
 use rayon::prelude::*;

@@ -1,10 +1,17 @@
-//! A counter.
+//! Second implementation: a counter.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    counter_by_one: Counter { amounts: &[1], has_results: false };
+    counter_with_results: Counter { amounts: &[1], has_results: true };
+    counter_by_several: Counter { amounts: &[1, 2, 5], has_results: false };
+    counter_up_and_down: Counter { amounts: &[1, -1, 3], has_results: true };
+}
 
 /// A counter with increments and reads.
 pub struct Counter {

@@ -1,10 +1,14 @@
-//! A register that keeps the largest number.
+//! Second implementation: a register that keeps the largest number.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    max_register: MaxRegister;
+}
 
 /// Writes of a few numbers, and reads.
 pub struct MaxRegister;

@@ -1,7 +1,7 @@
 //! Random small histories. An object responds at random moments; then, often, one response is
 //! changed.
 
-use crate::spec::{Response, Spec};
+use super::spec::{Response, Spec};
 use history::{Event, EventType};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -16,7 +16,8 @@ struct Pending {
     response: Option<Response>,
 }
 
-fn event(events: &[Event], process: u64, kind: EventType, f: &str, value: Value) -> Event {
+/// The event that follows `events`.
+pub fn event(events: &[Event], process: u64, kind: EventType, f: &str, value: Value) -> Event {
     Event {
         index: events.len() as u64,
         time: events.len() as u64 * 1_000_000,

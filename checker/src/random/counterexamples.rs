@@ -4,11 +4,11 @@
 //! Brute force decides that for short histories. For longer ones it is the checker, whose legal
 //! orders are verified. So the test does not trust the search that shrinks counterexamples.
 
-use crate::agree;
-use crate::sizes::Sizes;
-use crate::spec::Spec;
-use crate::{brute, explanations, generate, histories, history_of, rng_of};
-use checker::{Options, Verdict, Violation, check_with, counterexample_events};
+use super::agree;
+use super::sizes::Sizes;
+use super::spec::Spec;
+use super::{brute, explanations, generate, histories, history_of, rng_of};
+use crate::{Options, Verdict, Violation, check_with, counterexample_events};
 use history::{Event, History};
 use rayon::prelude::*;
 
@@ -118,7 +118,7 @@ fn counterexample(
         if events.is_empty() {
             Some(true)
         } else {
-            is_legal(&crate::history(&events))
+            is_legal(&super::history(&events))
         }
     };
     assert_ne!(is_legal(violation), Some(true), "{}", shown("legal", violation));

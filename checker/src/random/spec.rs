@@ -1,6 +1,6 @@
 //! The interface of the second implementations: simple, in JSON, and independent of the checker.
 
-use checker::Model;
+use crate::Model;
 use rand_chacha::ChaCha8Rng;
 use serde_json::Value;
 
@@ -18,7 +18,7 @@ pub trait Spec: Sync {
     /// The checker's model.
     fn model(&self) -> Model;
 
-    /// Whether failed operations count; see `checker::Options::strict_fail`.
+    /// Whether failed operations count; see [`crate::Options::strict_fail`].
     fn strict_fail(&self) -> bool {
         false
     }
@@ -44,6 +44,11 @@ pub trait Spec: Sync {
     /// Draws a function and its argument. `number` is the number of operations so far, for values
     /// that are written once.
     fn random_operation(&self, number: u64, rng: &mut ChaCha8Rng) -> (&'static str, Value);
+
+    /// Function and argument of an operation that returns the whole state, if there is one.
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        Some(("read", Value::Null))
+    }
 
     /// Applies an operation.
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response;

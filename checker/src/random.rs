@@ -1,8 +1,8 @@
 //! Compares the checker with brute force on random small histories. Counterexamples have to be
 //! minimal.
 //!
-//! Each object has a simple second implementation, which generates the responses and defines the
-//! legal orders.
+//! Each object has a simple second implementation in its own module `random`, which generates the
+//! responses, defines the legal orders, and gets its tests from [`compare`].
 //!
 //! `CHECKER_RANDOM_HISTORIES=1000000` compares more histories of each object than the default of
 //! 1,000 (5,000 in CI), and `CHECKER_RANDOM_SEED=2` others. With `--nocapture` the tests print the
@@ -10,23 +10,62 @@
 //!
 //! Read next: [`spec`] for the second implementations, [`generate`] for the histories, [`brute`] for the
 //! search, [`agree`] for verdicts, [`limits`] for those within limits, [`counterexamples`] and
-//! [`explanations`] for violations.
+//! [`explanations`] for violations, [`lost`] for lost data.
 
-#![expect(clippy::unwrap_used, reason = "a test may panic")]
-
-mod agree;
+pub mod agree;
 mod brute;
-mod counterexamples;
+pub mod counterexamples;
 mod explanations;
 mod generate;
-mod limits;
+pub mod limits;
+pub mod lost;
 mod sizes;
 mod spec;
-mod specs;
+mod with_initial;
+
+pub use spec::{Response, Spec};
+pub use with_initial::WithInitial;
 
 use history::{Event, Format, History, ReadOptions, read_bytes_as};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
+
+/// Defines the tests of second implementations, in a module for each `name: implementation;`.
+macro_rules! compare {
+    ($($name:ident: $spec:expr;)*) => {$(
+        mod $name {
+            use super::*;
+            use $crate::random::{agree, counterexamples, limits, lost};
+
+            #[test]
+            fn the_checker_and_brute_force_agree() {
+                agree::compare(stringify!($name), &$spec);
+            }
+
+            #[test]
+            fn relaxing_keeps_a_legal_history_legal() {
+                agree::relax(&$spec);
+            }
+
+            #[test]
+            fn a_limit_makes_no_verdict_wrong() {
+                limits::never_make_a_verdict_wrong(&$spec);
+            }
+
+            #[test]
+            fn every_counterexample_is_minimal() {
+                counterexamples::of_short_histories(stringify!($name), &$spec);
+                counterexamples::of_longer_histories(stringify!($name), &$spec);
+            }
+
+            #[test]
+            fn a_lost_update_is_lost_data() {
+                lost::is_called_lost_data(&$spec);
+            }
+        }
+    )*};
+}
+pub(crate) use compare;
 
 /// Number of random histories for each object.
 fn histories() -> u64 {
@@ -51,10 +90,10 @@ fn rng_of(seed: u64, number: u64) -> ChaCha8Rng {
 }
 
 /// Converts the events of an object. The history has the declared initial value.
-fn history_of(spec: &dyn spec::Spec, events: &[Event]) -> History {
+fn history_of(spec: &dyn Spec, events: &[Event]) -> History {
     let mut history = history(events);
     if let Some(initial) = spec.declared_initial() {
-        checker::Initial::from(initial)
+        crate::Initial::from(initial)
             .set(&mut history, spec.model())
             .unwrap();
     }

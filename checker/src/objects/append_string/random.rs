@@ -1,10 +1,15 @@
-//! A string to which others are appended.
+//! Second implementation: a string to which others are appended.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    append_string: AppendString { unique: true };
+    repetitive_append_string: AppendString { unique: false };
+}
 
 /// The string.
 pub struct AppendString {
@@ -31,6 +36,10 @@ impl Spec for AppendString {
             1..4 => ("append", json!(text)),
             _ => ("get", json!(null)),
         }
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        Some(("get", json!(null)))
     }
 
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {

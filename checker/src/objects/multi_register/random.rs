@@ -1,10 +1,16 @@
-//! Two registers that transactions read and write.
+//! Second implementation: two registers that transactions read and write.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, WithInitial, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    registers_with_initial_one: WithInitial { spec: MultiRegister { unique: false }, value: 1 };
+    multi_register: MultiRegister { unique: true };
+    repetitive_multi_register: MultiRegister { unique: false };
+}
 
 /// Transactions on the registers x and y.
 pub struct MultiRegister {
@@ -36,6 +42,10 @@ impl Spec for MultiRegister {
         let (x, y) = (step("x"), step("y"));
         let steps = [json!([x]), json!([y]), json!([x, y])];
         ("txn", steps[rng.random_range(0..3)].clone())
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        Some(("txn", json!([["read", "x", null], ["read", "y", null]])))
     }
 
     fn apply(&self, state: &mut Value, _: &str, argument: &Value) -> Response {

@@ -1,7 +1,7 @@
 //! Registers with an initial value.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use super::spec::{Response, Spec};
+use crate::Model;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 
@@ -37,6 +37,10 @@ impl<S: Spec> Spec for WithInitial<S> {
 
     fn random_operation(&self, number: u64, rng: &mut ChaCha8Rng) -> (&'static str, Value) {
         self.spec.random_operation(number, rng)
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        self.spec.final_read()
     }
 
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {

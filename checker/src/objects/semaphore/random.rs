@@ -1,10 +1,18 @@
-//! Semaphores and mutexes.
+//! Second implementation: semaphores and mutexes.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    mutex: Semaphore { permits: 1, acquired_max: 1, strict_fail: false };
+    strict_mutex: Semaphore { permits: 1, acquired_max: 1, strict_fail: true };
+    semaphore: Semaphore { permits: 2, acquired_max: 1, strict_fail: false };
+    strict_semaphore: Semaphore { permits: 2, acquired_max: 1, strict_fail: true };
+    semaphore_of_several_permits: Semaphore { permits: 3, acquired_max: 2, strict_fail: false };
+}
 
 /// A semaphore; with one permit, a mutex.
 pub struct Semaphore {
@@ -45,6 +53,10 @@ impl Spec for Semaphore {
             1 => (f, json!(null)),
             max => (f, json!(rng.random_range(1..=max))),
         }
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        None
     }
 
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {

@@ -1,10 +1,19 @@
-//! A set.
+//! Second implementation: a set.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    set_of_single_elements: Set { has_results: true, reads: false, removes: true };
+    set_without_results: Set { has_results: false, reads: false, removes: true };
+    growing_set: Set { has_results: false, reads: true, removes: false };
+    set_with_reads: Set { has_results: true, reads: true, removes: true };
+    set_with_reads_without_results: Set { has_results: false, reads: true, removes: true };
+    set_with_some_results: SomeResults;
+}
 
 /// A set of one or two elements.
 pub struct Set {

@@ -1,10 +1,15 @@
-//! A list to which elements are appended.
+//! Second implementation: a list to which elements are appended.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    append_unique: Append { unique: true };
+    append_repeated: Append { unique: false };
+}
 
 /// Appends, and reads of the whole list.
 pub struct Append {

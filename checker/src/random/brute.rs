@@ -1,6 +1,6 @@
 //! The checker without any optimisation: tries every order, and only remembers where it has failed.
 
-use crate::spec::{Response, Spec};
+use super::spec::{Response, Spec};
 use history::{History, Operation, Outcome};
 use serde_json::Value;
 use std::collections::HashSet;

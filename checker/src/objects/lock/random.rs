@@ -1,10 +1,21 @@
-//! Locks with owners.
+//! Second implementation: locks with owners.
 
-use crate::spec::{Response, Spec};
-use checker::Model;
+use crate::Model;
+use crate::random::{Response, Spec, compare};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
+
+compare! {
+    owned_mutex: Lock { reentrant: false, fenced: false, by_process: true, strict_fail: false };
+    owned_mutex_with_shared_owners: Lock { reentrant: false, fenced: false, by_process: false, strict_fail: false };
+    strict_owned_mutex: Lock { reentrant: false, fenced: false, by_process: true, strict_fail: true };
+    reentrant_mutex: Lock { reentrant: true, fenced: false, by_process: true, strict_fail: false };
+    reentrant_fenced_lock: Lock { reentrant: true, fenced: true, by_process: true, strict_fail: false };
+    reentrant_fenced_lock_with_shared_owners: Lock { reentrant: true, fenced: true, by_process: false, strict_fail: false };
+    fenced_lock: Lock { reentrant: false, fenced: true, by_process: true, strict_fail: false };
+    fenced_lock_with_shared_owners: Lock { reentrant: false, fenced: true, by_process: false, strict_fail: false };
+}
 
 /// A lock. Its state has the owner, how often it has acquired the lock, and the last token.
 pub struct Lock {
@@ -60,6 +71,10 @@ impl Spec for Lock {
             true => json!(process),
             false => argument,
         }
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        None
     }
 
     fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {
