@@ -18,7 +18,7 @@ pub(crate) type ErasedCall = Call<u32, u32>;
 
 /// A specification and its calls, both type-erased.
 pub(crate) struct ErasedCalls<'a> {
-    spec: Box<ErasedSpec<'a>>,
+    spec: Box<dyn SequentialSpec<Input = u32, Output = u32, State = ErasedState> + Send + 'a>,
     calls: Vec<ErasedCall>,
 }
 

@@ -116,11 +116,13 @@ pub(crate) trait HistoryCheck<'h>: Sync {
     /// Returns a legal order of the operations, as their numbers.
     fn legal_order(&self, operations: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, CheckError>;
 
-    /// Explains a contradiction. If there is a budget, checks weaker consistency models.
+    /// Explains a contradiction. If there is a budget, checks weaker consistency models. `erased` are the
+    /// calls of the operations, if the caller has them.
     fn explain(
         &self,
         contradiction: &Contradiction,
         operations: &[u32],
+        erased: Option<ErasedCalls<'_>>,
         budget: &Budget,
         consistency_budget: Option<ConsistencyBudget<'_>>,
     ) -> Result<Violation, String>;
@@ -208,21 +210,23 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
         &self,
         contradiction: &Contradiction,
         operations: &[u32],
+        erased: Option<ErasedCalls<'_>>,
         budget: &Budget,
         consistency_budget: Option<ConsistencyBudget<'_>>,
     ) -> Result<Violation, String> {
-        let key_history = |calls| KeyHistory {
+        let key_history = |calls, erased| KeyHistory {
             spec: &self.model,
             history: self.history,
             key: contradiction.key,
             operations,
             calls,
-            erased: OnceCell::new(),
+            erased,
         };
+        let erased = erased.map_or_else(OnceCell::new, OnceCell::from);
         let calls = self.parse_calls(operations).map_err(|error| error.to_string())?;
         let (mut violation, whole) = match contradiction.until {
             NEVER => {
-                let whole = key_history(calls);
+                let whole = key_history(calls, erased);
                 (
                     self.model.explain(&whole, &contradiction.suspects, budget)?,
                     whole,
@@ -233,9 +237,10 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
                 let suspects = contradiction.suspects.iter();
                 let suspects = suspects.filter_map(|index| story.binary_search(index).ok());
                 let suspects: Vec<u32> = suspects.map(|index| index as u32).collect();
-                let mut violation = self.model.explain(&key_history(beginning), &suspects, budget)?;
+                let beginning = key_history(beginning, OnceCell::new());
+                let mut violation = self.model.explain(&beginning, &suspects, budget)?;
                 earliest::count_others(&self.model, &mut violation, &calls, &story);
-                (violation, key_history(calls))
+                (violation, key_history(calls, erased))
             }
         };
         if let Some(consistency_budget) = consistency_budget {

@@ -8,7 +8,7 @@
 
 use crate::consistency::WHOLE_MAX;
 use crate::damage::Damage;
-use crate::erased::ErasedCall;
+use crate::erased::{ErasedCall, ErasedCalls};
 use crate::groups::Groups;
 use crate::history_check::{self, ConsistencyBudget, Contradiction, HistoryCheck};
 use crate::{
@@ -55,10 +55,13 @@ pub(crate) fn explain<'h>(
     let objects = contradictions.len();
     let damage_budget = side_budget(options, elapsed, objects);
     let mut contradictions = assess(check, history, by_key, contradictions, &damage_budget);
-    let lasting = contradictions.iter().filter(|found| found.damage.is_lasting());
+    let lasting = contradictions
+        .iter()
+        .map(|(found, _)| found)
+        .filter(|found| found.damage.is_lasting());
     let lasting = lasting.map(|found| (found.key, found.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
-    contradictions.sort_by_key(|contradiction| {
+    contradictions.sort_by_key(|(contradiction, _)| {
         (
             contradiction.damage,
             contradiction.suspects.len(),
@@ -75,7 +78,7 @@ pub(crate) fn explain<'h>(
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
         && (violations.is_empty() || !budget.is_late())
-        && let Some(mut contradiction) = contradictions.next()
+        && let Some((mut contradiction, mut erased)) = contradictions.next()
     {
         let consistency_budget = |calls: usize| {
             let limits = consistency_limits(&options.limits, calls, history.operations.len(), elapsed);
@@ -87,13 +90,13 @@ pub(crate) fn explain<'h>(
         let operations = by_key.get(contradiction.key);
         // Only the last reads show that something is gone for good.
         let may_be_earlier = !contradiction.suspects.is_empty() && !contradiction.damage.is_lasting();
-        if may_be_earlier
-            && !story_budget.is_late()
-            && let Some(erased) = check.erased(operations)
-        {
-            contradiction = history_check::earliest(&erased, contradiction, &story_budget);
+        if may_be_earlier && !story_budget.is_late() {
+            erased = erased.or_else(|| check.erased(operations));
+            if let Some(erased) = &erased {
+                contradiction = history_check::earliest(erased, contradiction, &story_budget);
+            }
         }
-        let violation = check.explain(&contradiction, operations, &budget, consistency_budget);
+        let violation = check.explain(&contradiction, operations, erased, &budget, consistency_budget);
         violations.push(violation.map_err(|problem| CheckError::Disagreement {
             key: history.key_name(contradiction.key),
             problem,
@@ -109,7 +112,7 @@ pub(crate) fn explain<'h>(
     });
     initial::suggest(check, history, by_key, &mut violations, &limits);
     let explained = violations.iter().map(|violation| violation.key);
-    let keys = explained.chain(contradictions.map(|contradiction| contradiction.key));
+    let keys = explained.chain(contradictions.map(|(contradiction, _)| contradiction.key));
     Ok(Explained {
         keys: keys.collect(),
         violations,
@@ -135,14 +138,16 @@ fn side_budget(options: &Settings, elapsed: &Elapsed, objects: usize) -> Budget 
     })
 }
 
-/// Looks for the worst damage behind each contradiction.
-fn assess<'h>(
-    check: &(dyn HistoryCheck<'h> + 'h),
+/// Looks for the worst damage behind each contradiction. If all will be explained, it keeps their calls
+/// for that, because numbering the values of a long history takes as long as its verdict.
+fn assess<'c, 'h>(
+    check: &'c (dyn HistoryCheck<'h> + 'h),
     history: &History,
     by_key: &Groups,
     contradictions: Vec<Contradiction>,
     budget: &Budget,
-) -> Vec<Contradiction> {
+) -> Vec<(Contradiction, Option<ErasedCalls<'c>>)> {
+    let are_few = contradictions.len() <= Analysis::VIOLATIONS_MAX;
     let end_ns = history_check::start_of_end_ns(history);
     let client_at_end = |call: &ErasedCall| {
         let operation = &history.operations[call.number as usize];
@@ -152,9 +157,10 @@ fn assess<'h>(
         if !budget.is_late()
             && let Some(erased) = check.erased(by_key.get(found.key))
         {
-            return history_check::assess(&erased, found, &client_at_end, budget);
+            let found = history_check::assess(&erased, found, &client_at_end, budget);
+            return (found, are_few.then_some(erased));
         }
-        found
+        (found, None)
     };
     contradictions.into_par_iter().map(assess).collect()
 }

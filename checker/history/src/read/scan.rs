@@ -235,17 +235,27 @@ impl Scanner {
         Some(field)
     }
 
-    #[inline]
+    #[inline(always)]
     fn value(&mut self, cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Value> {
         match cursor.rest.first()? {
-            b'[' => return self.array(cursor, values),
-            b'0'..=b'9' => return Value::integer(cursor.number()? as i64),
-            _ => {}
+            b'0'..=b'9' => Value::integer(cursor.number()? as i64),
+            b'n' => cursor.literal(b"null").map(|()| Value::NULL),
+            _ => {
+                let mut copy = Cursor { rest: cursor.rest };
+                let value = self.other_value(&mut copy, values)?;
+                cursor.rest = copy.rest;
+                Some(value)
+            }
+        }
+    }
+
+    fn other_value(&mut self, cursor: &mut Cursor<'_>, values: &mut Values) -> Option<Value> {
+        if cursor.rest.starts_with(b"[") {
+            return self.array(cursor, values);
         }
         let (text, integer) = cursor.scalar()?;
         match integer {
             Some(number) => Value::integer(number),
-            None if text == b"null" => Some(Value::NULL),
             None => Some(values.intern_text(std::str::from_utf8(text).ok()?)),
         }
     }

@@ -20,6 +20,7 @@ use crate::proof::format::Subject;
 use crate::proof::verify;
 use crate::{CallOf, CoreOperation, Violation};
 use history::{History, NEVER, Operation, Outcome, Value};
+use std::collections::BTreeSet;
 use std::time::Instant;
 
 /// Explains why the operations of a decree have no legal order.
@@ -103,15 +104,16 @@ impl Case<'_> {
                 && (operation.outcome != Outcome::Fail || member(core, **number).is_some())
         });
         // Only the value matters, and those that the core does not contain are all alike.
-        let mut values: Vec<Value> = free.map(|number| self.operation(*number).input).collect();
-        values.sort_unstable();
-        values.dedup();
-        let (mut free, others): (Vec<Value>, Vec<Value>) = values.into_iter().partition(|value| {
-            let mut members = core.iter().map(|member| self.operation(member.operation));
-            members.any(|member| member.input == *value || member.output == *value)
-        });
-        free.extend(others.first());
-        let free = free.into_iter().map(|value| CallOf::<Decree> {
+        let members = core.iter().map(|member| self.operation(member.operation));
+        let of_core: Vec<Value> = members.flat_map(|member| [member.input, member.output]).collect();
+        let (mut values, mut other) = (BTreeSet::new(), None);
+        for value in free.map(|number| self.operation(*number).input) {
+            match of_core.contains(&value) {
+                true => _ = values.insert(value),
+                false => other = Some(value),
+            }
+        }
+        let free = values.into_iter().chain(other).map(|value| CallOf::<Decree> {
             input: Op::Propose(value),
             output: None,
             invoke: 0,

@@ -3,6 +3,8 @@
 use crate::EventType;
 
 /// The remaining bytes. Functions that return `None` may have consumed some of them.
+///
+/// It stays in registers only if it is passed to no function that is not inlined.
 pub struct Cursor<'a> {
     pub rest: &'a [u8],
 }
@@ -33,7 +35,7 @@ impl<'a> Cursor<'a> {
         Some(())
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn kind(&mut self) -> Option<EventType> {
         self.byte(b'"')?;
         match self.rest.first()? {
@@ -45,14 +47,14 @@ impl<'a> Cursor<'a> {
     }
 
     /// An unsigned integer. Refuses numbers with a fraction or exponent.
-    #[inline]
+    #[inline(always)]
     pub fn number(&mut self) -> Option<u64> {
         let number = self.digits()?;
         matches!(self.rest.first(), Some(b',' | b'}' | b']')).then_some(number)
     }
 
     /// Up to eighteen digits without a leading zero. A fraction may follow.
-    #[inline]
+    #[inline(always)]
     pub fn digits(&mut self) -> Option<u64> {
         let mut number: u64 = 0;
         let mut digits = 0;
@@ -72,12 +74,14 @@ impl<'a> Cursor<'a> {
     }
 
     /// The content of a string without escapes and control characters. It is not checked for UTF-8.
-    #[inline]
+    #[inline(always)]
     pub fn plain_string(&mut self) -> Option<&'a [u8]> {
         let inner = self.rest.strip_prefix(b"\"")?;
-        let end = inner
-            .iter()
-            .position(|byte| matches!(byte, b'"' | b'\\' | 0..0x20))?;
+        // `position` is not inlined here.
+        let mut end = 0;
+        while !matches!(inner.get(end)?, b'"' | b'\\' | 0..0x20) {
+            end += 1;
+        }
         if inner[end] != b'"' {
             return None;
         }

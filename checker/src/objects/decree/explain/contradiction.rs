@@ -5,7 +5,9 @@ use super::Case;
 use crate::proof::argument::Argument;
 use crate::proof::verify;
 use crate::{ReasonKind, Violation};
-use history::Outcome;
+use history::{Outcome, Value};
+use rustc_hash::FxHashMap;
+use std::cmp::min_by_key;
 
 /// The number of different responses that are searched for the clearest pair.
 const VALUES_MAX: usize = 16;
@@ -40,20 +42,16 @@ impl Case<'_> {
 
     /// The first operation to complete with each returned value, in the order of completion.
     fn first_responses(&self) -> Vec<u32> {
-        let mut by_completion: Vec<u32> = self
-            .returned()
-            .filter(|number| !self.operation(*number).output.is_null())
-            .collect();
-        by_completion.sort_unstable_by_key(|number| self.operation(*number).complete);
-        let mut firsts: Vec<u32> = Vec::new();
-        for number in by_completion {
-            let known = firsts
-                .iter()
-                .any(|first| self.operation(*first).output == self.operation(number).output);
-            if !known && firsts.len() < VALUES_MAX {
-                firsts.push(number);
-            }
+        let complete = |number: &u32| self.operation(*number).complete;
+        let mut by_value = FxHashMap::default();
+        for number in self.returned() {
+            let first = by_value.entry(self.operation(number).output).or_insert(number);
+            *first = min_by_key(*first, number, complete);
         }
+        by_value.remove(&Value::NULL);
+        let mut firsts: Vec<u32> = by_value.into_values().collect();
+        firsts.sort_unstable_by_key(complete);
+        firsts.truncate(VALUES_MAX);
         firsts
     }
 
