@@ -10,9 +10,14 @@ pub type Test = (&'static str, fn());
 
 /// Names a list of functions as tests.
 macro_rules! tests {
-    ($($name:ident),* $(,)?) => { pub const TESTS: &[crate::suite::Test] = &[$((stringify!($name), $name)),*]; };
+    ($($name:ident),* $(,)?) => { pub const TESTS: &[crate::suite::Test] = &[$((concat!(module_path!(), "::", stringify!($name)), $name)),*]; };
 }
 pub(crate) use tests;
+
+/// The name of a test as the standard runner has it: with its module, without the crate.
+fn shown(name: &'static str) -> &'static str {
+    name.split_once("::").map_or(name, |(_, rest)| rest)
+}
 
 /// What has been run so far.
 pub struct Suite {
@@ -34,6 +39,7 @@ impl Suite {
 
     pub fn run(&mut self, tests: &[Test]) {
         for (name, test) in tests {
+            let name = shown(name);
             if self.filter.as_ref().is_some_and(|filter| !name.contains(filter)) {
                 self.filtered += 1;
                 continue;
@@ -63,7 +69,7 @@ impl Suite {
         all.iter()
             .copied()
             .flatten()
-            .for_each(|(name, _)| println!("{name}: test"));
+            .for_each(|(name, _)| println!("{}: test", shown(name)));
         ExitCode::SUCCESS
     }
 
