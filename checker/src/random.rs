@@ -40,6 +40,7 @@ macro_rules! compare {
             #[test]
             fn the_checker_and_brute_force_agree() {
                 agree::compare(stringify!($name), &$spec);
+                lost::is_called_lost_data(&$spec);
             }
 
             #[test]
@@ -56,11 +57,6 @@ macro_rules! compare {
             fn every_counterexample_is_minimal() {
                 counterexamples::of_short_histories(stringify!($name), &$spec);
                 counterexamples::of_longer_histories(stringify!($name), &$spec);
-            }
-
-            #[test]
-            fn a_lost_update_is_lost_data() {
-                lost::is_called_lost_data(&$spec);
             }
         }
     )*};

@@ -94,11 +94,15 @@ fn random_case(spec: &dyn Spec, rng: &mut ChaCha8Rng) -> Option<Case> {
     })
 }
 
-/// Checks random histories of an object. Only an object without a final read may have none.
+/// Checks random histories of an object, if it has a final read.
 pub fn is_called_lost_data(spec: &dyn Spec) {
-    let cases = (0..histories() / 20).filter_map(|number| random_case(spec, &mut rng_of(seed(), number)));
+    if spec.final_read().is_none() {
+        return;
+    }
+    let count = (histories() / 20).max(20);
+    let cases = (0..count).filter_map(|number| random_case(spec, &mut rng_of(seed(), number)));
     let cases: Vec<Case> = cases.collect();
-    assert_eq!(cases.is_empty(), spec.final_read().is_none());
+    assert!(!cases.is_empty(), "no update changes the final read");
     for case in cases {
         let lost = history_of(spec, &case.events([&case.lost; 2]));
         assert!(!brute::is_legal(spec, &lost), "brute force finds no loss");
