@@ -55,8 +55,8 @@ pub trait SequentialSpec: Sync {
         false
     }
 
-    /// Whether an operation with this response changes nothing in the real object. It is not
-    /// [pure](Self::is_pure) if the state also holds what is known, such as an initial value.
+    /// Whether an operation with this response only reads the object. Override this if a read can be
+    /// impure, for example because it reveals an unknown initial value.
     fn is_read(&self, input: &Self::Input, output: Option<&Self::Output>) -> bool {
         self.is_pure(input, output)
     }

@@ -4,7 +4,7 @@ use crate::EventType;
 
 /// The remaining bytes. Functions that return `None` may have consumed some of them.
 ///
-/// It stays in registers only if it is passed to no function that is not inlined.
+/// Its methods are inlined, and other functions get a copy, so that it stays in registers.
 pub struct Cursor<'a> {
     pub rest: &'a [u8],
 }
@@ -77,7 +77,7 @@ impl<'a> Cursor<'a> {
     #[inline(always)]
     pub fn plain_string(&mut self) -> Option<&'a [u8]> {
         let inner = self.rest.strip_prefix(b"\"")?;
-        // `position` is not inlined here.
+        // A loop, because the compiler does not inline `position` here.
         let mut end = 0;
         while !matches!(inner.get(end)?, b'"' | b'\\' | 0..0x20) {
             end += 1;
