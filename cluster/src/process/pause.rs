@@ -73,9 +73,13 @@ pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, String> {
 
 /// Resumes all processes of a node.
 ///
+/// Each gets SIGCONT, whatever its state. One in an uninterruptible wait has not taken its SIGSTOP yet,
+/// and would otherwise stop for good when the wait is over.
+///
 /// # Errors
 /// A phrase: there is no process, or some are still stopped after [`CONFIRM_MAX`].
 pub fn resume(tree: &ProcessTree) -> Result<ProcessCount, String> {
+    let mut signalled = BTreeSet::new();
     retry_until_confirmed(tree, |members| {
         let mut counted = ProcessCount {
             processes: members.len(),
@@ -83,6 +87,10 @@ pub fn resume(tree: &ProcessTree) -> Result<ProcessCount, String> {
         };
         let mut stopped = Vec::new();
         for (pid, entry) in members {
+            if signalled.insert(*pid) {
+                // Fails if the process has ended by now.
+                let _ = kill(*pid, Signal::SIGCONT);
+            }
             let states = thread_states(entry);
             counted.threads += states.len();
             if states.contains(&'T') {

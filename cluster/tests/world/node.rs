@@ -1,6 +1,10 @@
 //! A node to be started by tests: a tiny HTTP server, or one of several ways not to be one.
 
 use crate::suite::eventually;
+use nix::fcntl::OFlag;
+use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, posix_spawnp};
+use nix::sys::stat::Mode;
+use std::ffi::CString;
 use std::fs::File;
 use std::hint::black_box;
 use std::io::{BufRead, BufReader, Write};
@@ -66,6 +70,7 @@ fn serve(listen: &str, data: &Path) -> ExitCode {
                 eventually("the stray has said who it is", || said().ends_with('\n'));
                 said().trim().to_owned()
             }
+            "/wait" => wait_in_the_kernel(&data.join("gate")),
             "/say" => {
                 println!("said {path}");
                 eprintln!("complained of {path}");
@@ -97,6 +102,16 @@ fn serve(listen: &str, data: &Path) -> ExitCode {
         );
     }
     ExitCode::SUCCESS
+}
+
+/// Waits uninterruptibly, as for a slow disk, until somebody opens a FIFO for writing: the parent of `vfork`
+/// waits for a child that opens it first.
+fn wait_in_the_kernel(fifo: &Path) -> String {
+    let mut actions = PosixSpawnFileActions::init().unwrap();
+    actions.add_open(0, fifo, OFlag::O_RDONLY, Mode::empty()).unwrap();
+    let attributes = PosixSpawnAttr::init().unwrap();
+    posix_spawnp::<_, CString>(c"true", &actions, &attributes, &[c"true"], &[]).unwrap();
+    "done".to_owned()
 }
 
 /// How long 50 ms take on a runtime, by its timers and by a thread that sleeps.

@@ -3,7 +3,9 @@
 use crate::processes::{cluster, get, is_alive, ours, process, run, serving, system};
 use crate::suite::{eventually, tests};
 use cluster::{Cluster, EndedBy, NodeState};
-use std::fs::read_to_string;
+use nix::sys::stat::Mode;
+use nix::unistd::mkfifo;
+use std::fs::{File, read_to_string};
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
@@ -11,6 +13,7 @@ use std::time::Duration;
 tests![
     a_paused_node_answers_nobody_and_then_goes_on_where_it_was,
     a_pause_takes_those_that_left_the_group_too,
+    a_process_that_waits_in_the_kernel_during_a_pause_is_resumed_too,
     a_paused_node_is_killed_and_started_again,
     the_end_of_a_run_takes_paused_nodes_too,
     a_kill_in_the_middle_of_a_pause_wins,
@@ -26,11 +29,25 @@ fn kernel_state(pid: &str) -> String {
     line.unwrap().trim()[..1].to_owned()
 }
 
+fn has_child(pid: &str) -> bool {
+    let parent = format!("PPid:\t{}\n", ours(pid));
+    let mut entries = std::fs::read_dir("/proc").unwrap().flatten();
+    entries.any(|entry| read_to_string(entry.path().join("status")).is_ok_and(|it| it.contains(&parent)))
+}
+
 /// A connection with a request under way.
-fn asked(cluster: &Cluster) -> TcpStream {
+fn asked(cluster: &Cluster, path: &str) -> TcpStream {
     let mut stream = TcpStream::connect((cluster.ip("n1"), 7000)).unwrap();
-    stream.write_all(b"GET /health HTTP/1.1\r\n\r\n").unwrap();
+    let request = format!("GET {path} HTTP/1.1\r\n\r\n");
+    stream.write_all(request.as_bytes()).unwrap();
     stream
+}
+
+fn answer(mut stream: TcpStream) -> String {
+    stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
+    let mut answer = String::new();
+    stream.read_to_string(&mut answer).expect("the node answers");
+    answer
 }
 
 fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
@@ -49,7 +66,7 @@ fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
         assert_eq!(refused.to_string(), "cannot terminate n1: it is paused, not up");
 
         // The kernel accepts the connection; nobody reads what comes on it.
-        let mut stream = asked(&cluster);
+        let mut stream = asked(&cluster, "/health");
         stream.set_read_timeout(Some(Duration::from_millis(200))).unwrap();
         let silence = stream.read(&mut [0; 64]).unwrap_err();
         assert!(matches!(
@@ -60,10 +77,7 @@ fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
         let resumed = cluster.resume("n1").await.unwrap();
         assert_eq!((resumed.pid, resumed.processes), (started.pid, 1));
         assert_eq!(cluster.state("n1"), NodeState::Up);
-        stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-        let mut answer = String::new();
-        stream.read_to_string(&mut answer).unwrap();
-        assert!(answer.ends_with("ready"), "{answer}");
+        assert!(answer(stream).ends_with("ready"));
         cluster.stop_all().await;
         assert!(exits.try_recv().is_err());
     });
@@ -90,6 +104,23 @@ fn a_pause_takes_those_that_left_the_group_too() {
             assert!(process(pid).is_none(), "gone, and reaped");
         }
         assert!(is_alive(&other.pid.to_string()));
+        cluster.stop_all().await;
+    });
+}
+
+fn a_process_that_waits_in_the_kernel_during_a_pause_is_resumed_too() {
+    run(async |dir| {
+        let cluster = serving(dir, 1);
+        let pid = cluster.start("n1").await.unwrap().pid.to_string();
+        let gate = dir.join("nodes/n1/data/gate");
+        mkfifo(&gate, Mode::S_IRWXU).unwrap();
+        let stream = asked(&cluster, "/wait");
+        eventually("it has started its child", || has_child(&pid));
+        cluster.pause("n1").await.unwrap();
+        assert_eq!(kernel_state(&pid), "D", "its SIGSTOP is still pending");
+        cluster.resume("n1").await.unwrap();
+        File::options().write(true).open(&gate).unwrap();
+        assert!(answer(stream).ends_with("done"));
         cluster.stop_all().await;
     });
 }
