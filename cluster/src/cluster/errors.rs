@@ -37,10 +37,16 @@ pub enum StartError {
         source: io::Error,
     },
     /// The node exited before it was ready, or before the nodes that started with it were.
-    #[error("{node} ended during the start: {status} after {} ms{}", .after.as_millis(), quote(.stderr))]
+    #[error(
+        "{node} ended during the start: {} after {} ms{}",
+        status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.stderr)
+    )]
     Exited {
         /// The node.
         node: String,
+        /// The program of `[[node.also]]` that exited, if the node's own did not. `status` and `stderr` are
+        /// then of that program.
+        companion: Option<String>,
         /// How it ended: `exit status 1`, `signal 6 (SIGABRT)`.
         status: String,
         /// How long it ran.
@@ -119,6 +125,11 @@ impl ReadinessError {
             _ => ReadinessError::Other(visible(&error.to_string(), 200)),
         }
     }
+}
+
+/// An exit status, with the name of the companion that had it.
+pub(super) fn status_of(companion: Option<&str>, status: &str) -> String {
+    companion.map_or(status.to_owned(), |name| format!("{name} ended: {status}"))
 }
 
 /// Formats the addresses of a node that was perhaps probed at the wrong one.

@@ -138,6 +138,7 @@ impl Node {
     /// The error for a node that exited before it was ready. Adds a hint if the node did not find a
     /// file that exists only in the host's `/tmp` or `/dev/shm`.
     pub fn exit_error(&self, spec: &ClusterSpec, exit: &Exit, after: Duration) -> StartError {
+        let (companion, exit) = self.lock().cause_of(exit);
         let mut stderr = exit.stderr.clone();
         let surroundings = self.surroundings();
         if let Isolation::Namespaces(_) = surroundings.isolation
@@ -169,6 +170,7 @@ impl Node {
         }
         StartError::Exited {
             node: self.name.clone(),
+            companion,
             status: match exit.end {
                 End::Seen => process::describe_status(exit.status),
                 _ => exit.describe(),

@@ -77,8 +77,8 @@ pub struct Lifecycle {
     pub process: Option<Arc<Process>>,
     /// Whether it has ever been ready, also before the last restart.
     pub has_been_ready: bool,
-    /// The companion that exited and thereby ended the node, and its exit status.
-    pub companion_exit: Option<String>,
+    /// The first companion that has exited since the last start, and how.
+    pub companion_exit: Option<(String, Exit)>,
     /// How often it has joined as a new member.
     pub joins: u32,
     /// Whether an exit is not worth reporting.
@@ -114,6 +114,15 @@ impl Lifecycle {
         self.process
             .as_ref()
             .is_some_and(|current| Arc::ptr_eq(current, process))
+    }
+
+    /// Why the main process had this exit: the exit of the companion of this name, or its own.
+    pub fn cause_of(&self, exit: &Exit) -> (Option<String>, Exit) {
+        match &self.companion_exit {
+            // Otherwise the node ended by itself, and the companion only noticed it.
+            Some((name, cause)) if exit.by_sigkill() => (Some(name.clone()), cause.clone()),
+            _ => (None, exit.clone()),
+        }
     }
 
     /// Applies an event that needs a process, and returns that process.

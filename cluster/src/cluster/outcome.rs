@@ -98,6 +98,6 @@ pub struct UnexpectedExit {
     pub at_ns: u64,
     /// How it ended: `exit status 101`, `signal 6 (SIGABRT)`.
     pub status: String,
-    /// Its last lines on stderr, else on stdout, without control characters.
+    /// The last lines of the program that exited, on stderr, else on stdout, without control characters.
     pub stderr: Vec<String>,
 }

@@ -1,5 +1,6 @@
 //! Starting a node: its processes, its companions, and the wait until it is ready.
 
+use super::errors::status_of;
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
 use super::setup::LastFailure;
@@ -185,7 +186,7 @@ impl Shared {
             self.network.open(&node.name);
         }
         (lifecycle.phase, lifecycle.process) = (starting, Some(Arc::clone(&process)));
-        lifecycle.unexpected_exit_ns = None;
+        (lifecycle.unexpected_exit_ns, lifecycle.companion_exit) = (None, None);
         Ok(process)
     }
 
@@ -211,16 +212,16 @@ impl Shared {
                 || lifecycle.phase.expects_exit(exit.by_sigkill()) && !(is_failed_restart && exit.is_bug());
             lifecycle.phase = lifecycle.phase.next(Event::Exit).unwrap_or(Phase::Down);
             lifecycle.process = None;
-            let companion_exit = lifecycle.companion_exit.take();
             if !is_expected {
                 let at_ns = u64::try_from(exit.at.as_nanos()).unwrap_or(u64::MAX);
                 lifecycle.unexpected_exit_ns = Some(at_ns);
+                let (companion, cause) = lifecycle.cause_of(exit);
                 // Fails at the end of a run, when the receiver is gone.
                 let _ = exit_sender.send(UnexpectedExit {
                     node: name,
                     at_ns,
-                    status: companion_exit.unwrap_or_else(|| exit.describe()),
-                    stderr: exit.stderr.clone(),
+                    status: status_of(companion.as_deref(), &cause.describe()),
+                    stderr: cause.stderr,
                 });
             }
         }
@@ -242,7 +243,7 @@ impl Shared {
                 }
                 // SIGKILL is how a node that ends takes its companions along.
                 if !exit.by_sigkill() || exit.out_of_memory {
-                    lifecycle.companion_exit = Some(format!("{name} ended: {}", exit.describe()));
+                    lifecycle.companion_exit.get_or_insert((name, exit.clone()));
                 }
                 process.kill();
             };

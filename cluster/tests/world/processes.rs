@@ -23,6 +23,7 @@ tests![
     a_node_that_is_cut_from_the_client_cannot_be_asked,
     a_start_that_nobody_waits_for_still_ends_well,
     a_program_beside_a_node_lives_and_dies_with_it,
+    a_program_beside_a_node_that_ends_the_start_is_named_and_quoted,
     a_program_beside_a_node_that_does_not_exist_is_named,
     a_file_of_a_node_is_there_once_and_then_its_own,
 ];
@@ -448,12 +449,16 @@ fn a_start_that_nobody_waits_for_still_ends_well() {
 
 /// A node that answers, with a program beside it.
 pub fn accompanied(command: &str) -> System {
+    accompanied_in_mode("serve", command)
+}
+
+fn accompanied_in_mode(mode: &str, command: &str) -> System {
     let text = format!(
         r#"
 name = "test"
 description = "the test program itself, and another"
 [node]
-command = ["{{harness}}", "node", "serve", "{{ip}}:7000", "{{data}}", "{{node}}={{ip}}"]
+command = ["{{harness}}", "node", "{mode}", "{{ip}}:7000", "{{data}}", "{{node}}={{ip}}"]
 ports = [7000]
 [[node.also]]
 name = "guard"
@@ -508,11 +513,35 @@ fn a_program_beside_a_node_lives_and_dies_with_it() {
         nix::sys::signal::kill(ours(&second), nix::sys::signal::Signal::SIGTERM).unwrap();
         let exit = exits.recv().await.unwrap();
         assert_eq!(exit.status, "guard ended: signal 15 (SIGTERM)");
+        assert!(exit.stderr.is_empty(), "only the node wrote {:?}", exit.stderr);
         assert_eq!(cluster.state("n1"), NodeState::Down);
         cluster.start("n1").await.unwrap();
         let third = guard(dir, 2);
         cluster.stop_all().await;
         assert!(!is_alive(&third));
+    });
+}
+
+fn a_program_beside_a_node_that_ends_the_start_is_named_and_quoted() {
+    run(async |dir| {
+        let fails_once = r#"["sh", "-c", "mkdir once 2>&- || exec sleep 1000; echo no licence >&2; exit 4"]"#;
+        let cluster = cluster(dir, 1, accompanied_in_mode("hang", fails_once));
+        let told = cluster.start("n1").await.unwrap_err().to_string();
+        assert!(
+            told.starts_with("n1 ended during the start: guard ended: exit status 4 after ")
+                && told.ends_with("its last lines:\n  | no licence"),
+            "{told}"
+        );
+        let stop = async {
+            guard(dir, 1);
+            cluster.stop_all().await;
+        };
+        let (second, ()) = tokio::join!(biased; cluster.start("n1"), stop);
+        let told = second.unwrap_err().to_string();
+        assert!(
+            !told.contains("guard"),
+            "the next start has its own cause: {told}"
+        );
     });
 }
 

@@ -52,6 +52,10 @@ pub fn for_start(error: &StartError) -> Vec<String> {
              \"postgres\""
                 .to_owned()
         }
+        StartError::Exited { companion: Some(name), .. } => format!(
+            "a node ends when one of its programs does, so {name} of [[node.also]] must keep running: see its log, \
+             or run it by hand"
+        ),
         StartError::Exited { .. } => {
             "the command exits by itself: see its log, or run it by hand".to_owned()
         }

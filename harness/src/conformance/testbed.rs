@@ -124,7 +124,12 @@ impl Testbed {
             StartError::NotReady { after, .. } => {
                 format!("{node} {expectation}: not within {}", format_duration(*after))
             }
-            StartError::Exited { status, .. } => format!("{node} {expectation}: ended with {status}"),
+            StartError::Exited {
+                companion, status, ..
+            } => match companion {
+                Some(name) => format!("{node} {expectation}: {name} ended with {status}"),
+                None => format!("{node} {expectation}: ended with {status}"),
+            },
             _ => format!("{node} {expectation}: {summary}"),
         };
         // If several nodes have the same problem, its evidence is shown once.
@@ -148,7 +153,14 @@ impl Testbed {
             StartError::Exited { stderr, .. } | StartError::NotReady { stderr, .. } => stderr.as_slice(),
             _ => &[],
         };
-        let evidence = match stderr.is_empty() {
+        let is_of_companion = matches!(
+            error,
+            StartError::Exited {
+                companion: Some(_),
+                ..
+            }
+        );
+        let evidence = match stderr.is_empty() && !is_of_companion {
             true => evidence.log("log", &self.log(node)),
             false => evidence.log("log", stderr),
         };

@@ -107,7 +107,8 @@ fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
     );
     let helpers = [
         (on_time, "it ended while its clock was wrong"),
-        (on_plain_disks, "helper"),
+        // Before the node is ready, or after it.
+        (on_plain_disks, ": helper ended"),
     ];
     two_at_a_time(helpers, |(script, words)| {
         let place = Place::new();

@@ -319,6 +319,25 @@ fn a_node_that_exits_at_the_start_is_reported_without_waiting_for_the_others() {
 }
 
 #[test]
+fn a_companion_that_exits_at_the_start_is_reported_instead_of_its_node() {
+    if !can_run() {
+        return;
+    }
+    let place = Place::new();
+    let server = fs::read_to_string(descriptor(&place, "never ready")).unwrap();
+    let guard = "[[node.also]]\nname = 'guard'\ncommand = ['sh', '-c', 'echo no licence >&2; exit 4']\n";
+    assert_finds(
+        &place,
+        &place.write("guarded.toml", &(server + guard)),
+        &[
+            "✕ n1 is ready: guard ended with exit status 4",
+            "log       no licence",
+            "so guard of [[node.also]] must keep running",
+        ],
+    );
+}
+
+#[test]
 fn a_server_that_does_not_start_is_reported_with_its_stderr() {
     if !can_run() {
         return;
