@@ -183,7 +183,15 @@ impl Problem {
     fn syntax(line: &[u8], text: impl std::fmt::Display) -> Problem {
         Problem {
             is_syntax: true,
-            text: format!("{text}; the line is {}", excerpt(line)),
+            text: format!("{text}; the line is {}", excerpt(line, 0)),
+        }
+    }
+
+    /// A line that is malformed at a column, which counts bytes from 1. The message quotes that part.
+    fn in_column(line: &[u8], column: usize, text: impl std::fmt::Display) -> Problem {
+        Problem {
+            is_syntax: true,
+            text: format!("{text} (column {column}); the line is {}", excerpt(line, column)),
         }
     }
 
@@ -200,12 +208,21 @@ impl Problem {
     }
 }
 
-/// The beginning of a line in backticks, without control characters.
-fn excerpt(line: &[u8]) -> String {
-    let text = String::from_utf8_lossy(&line[..line.len().min(120)]);
-    let short: String = text.chars().take(60).collect();
-    let more = if line.len() > short.len() { "…" } else { "" };
-    format!("`{}{more}`", printable(&short))
+/// A part of a line in backticks, without control characters: its beginning, unless that would not
+/// show the column.
+fn excerpt(line: &[u8], column: usize) -> String {
+    const BYTES_MAX: usize = 60;
+    const BYTES_AFTER_COLUMN: usize = 20;
+    let character_at = |offset: usize| {
+        let continues = |offset: &usize| line.get(*offset).is_some_and(|byte| byte & 0xc0 == 0x80);
+        let mut earlier = (offset.saturating_sub(3)..=offset).rev();
+        earlier.find(|offset| !continues(offset)).unwrap_or(offset)
+    };
+    let end = line.len().min(BYTES_MAX.max(column + BYTES_AFTER_COLUMN));
+    let (start, end) = (character_at(end.saturating_sub(BYTES_MAX)), character_at(end));
+    let cut = |is_cut: bool| if is_cut { "…" } else { "" };
+    let shown = crate::text::visible(&String::from_utf8_lossy(&line[start..end]), usize::MAX);
+    format!("`{}{shown}{}`", cut(start > 0), cut(end < line.len()))
 }
 
 /// The beginning of a text, with control characters escaped so that it is safe on a terminal.

@@ -84,8 +84,7 @@ impl GeneralDecoder {
             sink.header(header, promises);
             return Ok(());
         }
-        let fields =
-            Fields::parse(text, &self.mapping).map_err(|error| Problem::syntax(line, describe(&error)))?;
+        let fields = Fields::parse(text, &self.mapping).map_err(|error| malformed(line, 0, &error))?;
         let process = required(&fields, "process", line)?;
         let process_name: Option<String> = parse(process);
         if let Some(source @ ("nemesis" | "harness" | "cluster")) = process_name.as_deref() {
@@ -253,8 +252,12 @@ fn is_nameless_transaction(fields: &Fields<'_>) -> bool {
 
 /// Interns the JSON text of a field, if the line has that field.
 fn intern(json: Option<&str>, line: &[u8], values: &mut Values) -> Result<Option<Value>, Problem> {
-    let value = json.map(|json| values.parse(json)).transpose();
-    value.map_err(|error| Problem::syntax(line, describe(&error)))
+    let Some(json) = json else { return Ok(None) };
+    let start = || memchr::memmem::find(line, json.as_bytes()).unwrap_or(0);
+    let value = values
+        .parse(json)
+        .map_err(|error| malformed(line, start(), &error))?;
+    Ok(Some(value))
 }
 
 /// The content of a string, or the JSON text of another value.
@@ -295,7 +298,7 @@ fn parse_header(text: &str, schema: &str) -> Result<(Header, Promises), Problem>
             printable(schema)
         )));
     }
-    let syntax = |error: serde_json::Error| Problem::syntax(text.as_bytes(), describe(&error));
+    let syntax = |error: serde_json::Error| malformed(text.as_bytes(), 0, &error);
     let others: OtherFields = from_str(text).map_err(syntax)?;
     Ok((from_str(text).map_err(syntax)?, others.promises))
 }
@@ -309,9 +312,14 @@ fn header_schema(text: &str) -> Option<String> {
     from_str::<Probe>(text).ok().map(|probe| probe.schema)
 }
 
-/// serde_json's message without its own line number, which is always 1 here.
-fn describe(error: &serde_json::Error) -> String {
+/// serde_json's error about the part of a line that begins at `start`, without its own line number, which
+/// is always 1 here.
+fn malformed(line: &[u8], start: usize, error: &serde_json::Error) -> Problem {
     let text = error.to_string();
     let message = text.split(" at line ").next().unwrap_or(&text);
-    format!("is not an event: {message} (column {})", error.column())
+    Problem::in_column(
+        line,
+        start + error.column(),
+        format!("is not an event: {message}"),
+    )
 }

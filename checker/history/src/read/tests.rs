@@ -100,6 +100,34 @@ fn garbage_in_the_middle_is_refused_with_its_line() {
 }
 
 #[test]
+fn the_quote_of_a_malformed_line_shows_the_column_as_it_is_written() {
+    let quote_of = |line: &str| {
+        let error = error(&ONE_OPERATION.replacen('\n', &format!("\n{line}\n"), 1));
+        error[error.find("(column ").expect(&error)..].to_owned()
+    };
+    assert_eq!(
+        quote_of(r#"{"process":0 1}"#),
+        r#"(column 14); the line is `{"process":0 1}`"#
+    );
+    let long = |value: &str| {
+        let (key, error) = ("ä".repeat(40), "x".repeat(40));
+        format!(
+            r#"{{"process":1,"type":"invoke","f":"write","key":"{key}","value":{value},"error":"{error}"}}"#
+        )
+    };
+    assert_eq!(
+        quote_of(&long("1 2")),
+        r#"(column 141); the line is `…ääääääääääääää","value":1 2,"error":"xxxxxxxxxx…`"#
+    );
+    // Only the parser of values finds this one.
+    let half_a_character = quote_of(&long(r#"["\ud800"]"#));
+    assert!(
+        half_a_character.starts_with("(column 146)") && half_a_character.contains(r#"["\ud800"]"#),
+        "{half_a_character}"
+    );
+}
+
+#[test]
 fn contradicting_events_are_refused() {
     let lines: Vec<&str> = ONE_OPERATION.lines().collect();
     assert_eq!(

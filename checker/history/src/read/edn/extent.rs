@@ -32,7 +32,7 @@ impl SyntaxError {
         let start = memchr::memrchr(b'\n', &text[..self.offset]).map_or(0, |newline| newline + 1);
         let line = text[start..].split(|byte| *byte == b'\n').next().unwrap_or(text);
         let column = self.offset - start + 1;
-        Problem::syntax(line, format!("is not EDN: {} (column {column})", self.message))
+        Problem::in_column(line, column, format!("is not EDN: {}", self.message))
     }
 
     /// Number of lines in `text` before the one that has the error.
