@@ -7,6 +7,9 @@
 //! carries this run's mark or is in a session of one of its nodes, and all their descendants. It
 //! also removes the nodes' folders for temporary files.
 //!
+//! Nobody has to guess when that is done: the reaper keeps the harness's stdout open until it ends, and
+//! a harness that ends by itself waits for it.
+//!
 //! While the harness lives, it adopts and reaps the orphans of nodes itself, as a *subreaper*
 //! (`prctl(2)`).
 //!
@@ -19,10 +22,12 @@ use crate::threads::lock;
 use nix::sched::CloneFlags;
 use nix::sys::prctl;
 use nix::sys::signal::{SigSet, Signal, kill};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::{Pid, chdir, dup2_stderr, dup2_stdin, dup2_stdout, setsid};
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Write};
+use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::PermissionsExt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
@@ -42,8 +47,8 @@ pub(crate) struct Reaper {
     run: String,
     /// Parent of the folders for temporary files.
     temporary_root: PathBuf,
-    /// Announces sessions to the reaper. It closes when the harness dies.
-    writer: Mutex<PipeWriter>,
+    /// Announces sessions to the reaper. It closes when the harness dies, or in [`finish`].
+    writer: Mutex<Option<PipeWriter>>,
 }
 
 /// Starts the reaper of this process; further calls do nothing. Call it first in `main`, before any
@@ -72,6 +77,7 @@ pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
     let child = kernel::clone_process(CloneFlags::empty());
     let Some(pid) = child.map_err(SandboxError::io("start the reaper"))? else {
         drop(writer);
+        let (reader, _stdout) = detach(reader);
         // The child must never return to the caller's program, not even by a panic.
         let _ = catch_unwind(AssertUnwindSafe(|| {
             run_reaper(reader, &run, &temporary_root);
@@ -84,10 +90,22 @@ pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
             pid,
             run,
             temporary_root,
-            writer: Mutex::new(writer),
+            writer: Mutex::new(Some(writer)),
         })
         .expect("the only thread has seen that it is empty");
     Ok(())
+}
+
+/// Lets the reaper do its work now, if there is one, and waits for its end. Call it last in `main`.
+pub fn finish() {
+    let Some(reaper) = get() else { return };
+    lock(&reaper.writer).take();
+    let deadline = Instant::now() + SWEEP_MAX;
+    while waitpid(reaper.pid, Some(WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive)
+        && Instant::now() < deadline
+    {
+        std::thread::sleep(Duration::from_millis(1));
+    }
 }
 
 /// The reaper, if it was started.
@@ -154,7 +172,9 @@ impl Reaper {
     }
 
     fn send(&self, line: &str) {
-        if let Err(error) = lock(&self.writer).write_all(line.as_bytes()) {
+        if let Some(writer) = &mut *lock(&self.writer)
+            && let Err(error) = writer.write_all(line.as_bytes())
+        {
             tracing::warn!(
                 "the reaper process is gone ({error}); if the harness is killed, its nodes may survive"
             );
@@ -177,7 +197,6 @@ impl Drop for TemporaryFolder {
 
 /// The reaper's main function: waits for the harness to end, then kills and removes what it left.
 fn run_reaper(reader: PipeReader, run: &str, temporary_root: &Path) {
-    let reader = detach(reader);
     let mut sessions = BTreeSet::new();
     for line in BufReader::new(reader).lines().map_while(Result::ok) {
         let (sign, number) = line.split_at(1);
@@ -215,17 +234,20 @@ fn kill_all(run: &str, sessions: &BTreeSet<Pid>) -> usize {
     killed.len()
 }
 
-/// Detaches from the harness's signals, terminal, output pipes and working directory.
-fn detach(reader: PipeReader) -> PipeReader {
+/// Detaches from the harness's signals, terminal, files and working directory. Returns the pipe, and
+/// the harness's stdout, which programs that the reaper starts do not inherit.
+fn detach(reader: PipeReader) -> (PipeReader, Option<OwnedFd>) {
+    let reader = kernel::close_all_but(reader.into()).into();
     // Errors are ignored: the reaper does its job in any case, and is at worst a nuisance.
     let _ = setsid();
     let _ = SigSet::all().thread_block();
     let _ = prctl::set_name(c"harness-reaper");
     let _ = chdir("/");
+    let stdout = io::stdout().as_fd().try_clone_to_owned().ok();
     if let Ok(null) = File::options().read(true).write(true).open("/dev/null") {
         let _ = dup2_stdin(&null);
         let _ = dup2_stdout(&null);
         let _ = dup2_stderr(&null);
     }
-    kernel::close_all_but(reader.into()).into()
+    (reader, stdout)
 }

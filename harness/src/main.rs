@@ -46,9 +46,11 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     exit::install_panic_hook();
-    match cli::parse() {
+    let code = match cli::parse() {
         Ok(Parsed::Command(cli)) => commands::run(*cli),
         Ok(Parsed::Text(text)) => commands::print_text(&text),
         Err(error) => error.print(),
-    }
+    };
+    cluster::reaper::finish();
+    code
 }

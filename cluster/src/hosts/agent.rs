@@ -134,7 +134,7 @@ pub fn run(parent: &Path, has_devices: bool) -> Result<(), String> {
     std::thread::spawn(move || watchful.watch());
     agent.serve();
     let _no_more_pauses = lock(&agent.pausing);
-    // The reaper would do it too, but the connection ends with this process, and the harness waits for that.
+    // The reaper would do it too, but the harness may wait for this process alone.
     agent.undo();
     std::process::exit(0)
 }

@@ -10,7 +10,6 @@ use crate::place::{
 use std::fs;
 use std::path::Path;
 use std::process::Output;
-use std::time::{Duration, Instant};
 
 /// A server with registers in a file, on one node. Its second argument is a bug.
 const SERVER: &str = include_str!("conformance/server.py");
@@ -66,13 +65,7 @@ fn doctor(place: &Place, descriptor: &str, more: &[&str]) -> Output {
     let output = command.env("TMPDIR", &folder).output().unwrap();
     let left: Vec<_> = fs::read_dir(&folder).unwrap().collect();
     assert!(left.is_empty(), "{left:?}");
-    // Without a sandbox, the reaper ends last, once all nodes are gone.
-    let ended = Instant::now();
-    while !processes_of(place).is_empty() {
-        let left = processes_of(place);
-        assert!(ended.elapsed() < Duration::from_secs(60), "left behind: {left:?}");
-        std::thread::sleep(Duration::from_millis(5));
-    }
+    assert_eq!(processes_of(place), Vec::<String>::new());
     output
 }
 

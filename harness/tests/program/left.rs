@@ -1,7 +1,7 @@
 //! `--leave-db-running`: nodes that continue after their run, can be reached from this machine, and
 //! end with a signal.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, processes_of, wait_until};
+use crate::place::{LIGHT, Place, err, has_sandbox, processes_of};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::fs::{self, File};
@@ -120,8 +120,7 @@ fn detached_nodes_can_be_reached_until_they_are_stopped() {
         assert_eq!(code, Some(0), "{text}");
         assert!(text.contains(" VALID "), "{text}");
         assert!(get(&format!("http://{address}/health")).is_err());
-        // Without a sandbox, the reaper ends last, once all nodes are gone.
-        wait_until("the end of all processes", || processes_of(&place).is_empty());
+        assert_eq!(processes_of(&place), Vec::<String>::new());
         // As after any valid run.
         assert!(!place.latest().join("nodes/n1/data").exists());
     }

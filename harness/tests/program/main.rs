@@ -37,6 +37,7 @@ mod proxy;
 mod queues_and_locks;
 mod rabbitmq;
 mod readme;
+mod reaper;
 mod recorded;
 mod redaction;
 mod redis;
