@@ -294,7 +294,12 @@ impl Client {
 
     /// Closes the connection at the end of a run, and notes whether it had more answers than requests.
     pub async fn end(&mut self) {
-        self.close(LAST_ANSWER_MAX).await;
+        // Only a system that is known to send extra answers is worth the whole timeout.
+        let wait = match self.spec.recorder.has_wrong_answers() {
+            true => self.spec.timeout.max(LAST_ANSWER_MAX),
+            false => LAST_ANSWER_MAX,
+        };
+        self.close(wait).await;
     }
 
     async fn close(&mut self, wait: Duration) {

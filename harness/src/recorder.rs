@@ -50,6 +50,8 @@ struct State {
     disk_faults: Vec<(u64, Note)>,
     /// The revisions that clients have seen, if the system has any.
     revisions: Revisions,
+    /// Whether any connection had an extra answer.
+    has_wrong_answers: bool,
 }
 
 /// Counters for the live display. The report counts the events of the file instead.
@@ -92,6 +94,7 @@ impl Recorder {
             primary: None,
             disk_faults: Vec::new(),
             revisions: Revisions::default(),
+            has_wrong_answers: false,
         };
         Ok(Recorder {
             epoch,
@@ -170,6 +173,12 @@ impl Recorder {
         let since_ns = since.saturating_duration_since(self.epoch).as_nanos();
         let since_ns = u64::try_from(since_ns).unwrap_or(u64::MAX);
         nemesis::Journal::note(self, Note::ExtraAnswer { client, since_ns });
+        lock(&self.state).has_wrong_answers = true;
+    }
+
+    /// Whether any client has had an extra answer.
+    pub fn has_wrong_answers(&self) -> bool {
+        lock(&self.state).has_wrong_answers
     }
 
     pub fn enter(&self, phase: Phase) {

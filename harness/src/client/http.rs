@@ -25,7 +25,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 /// Maximum length of a response body. A longer one leaves the outcome unknown.
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Time limit for the task of a connection that has ended.
-const END_MAX: Duration = Duration::from_millis(100);
+const END_MAX: Duration = Duration::from_secs(1);
 
 /// At most one connection for each address, which is opened on demand and closed after any error.
 pub(super) struct HttpConnection {

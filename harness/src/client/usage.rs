@@ -7,8 +7,8 @@
 
 use std::time::{Duration, Instant};
 
-/// Time to wait for an extra answer at the end of a run. If answers are wrong, the right answer to the
-/// last request is still on its way.
+/// Least time to wait for an extra answer at the end of a run. If answers are wrong, the right answer to
+/// the last request is still on its way.
 pub(super) const LAST_ANSWER_MAX: Duration = Duration::from_millis(100);
 
 /// The use of one connection.

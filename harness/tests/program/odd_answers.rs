@@ -5,13 +5,14 @@ use crate::place::{Place, has, has_sandbox};
 use serde_json::Value;
 
 /// Keeps a value for each path over HTTP, with one oddity: `busy` loses elements and answers one read of
-/// a set with a text, `twice` repeats some answers a little later, and `keys` has two values in each.
+/// a set with a text, `twice` repeats some answers a little later and is slow with the last reads, and
+/// `keys` has two values in each.
 const HTTP: &str = r#"
-import json, socket, sys, threading
+import json, socket, sys, threading, time
 odd, values, lock, count, reads = sys.argv[2], {}, threading.Lock(), 0, 0
 def serve(client):
     global count, reads
-    file = client.makefile("rb")
+    file, answer = client.makefile("rb"), b""
     while line := file.readline():
         method, path = line.split()[:2]
         length = 0
@@ -28,6 +29,9 @@ def serve(client):
                 reads += 1
                 if reads == 20: value = "busy"
             text, again = json.dumps({"value": value}), odd == "twice" and count % 10 == 0
+        if odd == "twice" and method == b"GET" and path in (b"/45", b"/46", b"/47", b"/48"):
+            client.sendall(answer)
+            time.sleep(0.3)
         if odd == "keys": text = text.replace("}", ', "value": null}')
         answer = f"HTTP/1.1 200 OK\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
         client.sendall(answer)
@@ -104,8 +108,8 @@ fn test(odd: &str, server: &str, functions: &str) -> Option<(Option<i32>, Value)
     let command = format!("[node]\ncommand = [\"python3\", \"{server}\", \"{{ip}}\", \"{odd}\"]\n");
     let head = "name = \"odd\"\ndescription = \"answers in a way that is not allowed\"\n";
     let system = place.write("odd.toml", &format!("{head}{command}{functions}"));
-    let options =
-        "--node-count 1 --nemesis none --rate 300 --op-limit 600 --recovery-time 1 --seed 5 --progress none";
+    let options = "--node-count 1 --nemesis none --rate 300 --op-limit 600 --client-timeout 2s --recovery-time 1 \
+                   --seed 5 --progress none";
     let arguments = ["test", &system].into_iter().chain(options.split(' '));
     Some(place.tested(&arguments.collect::<Vec<_>>()))
 }
