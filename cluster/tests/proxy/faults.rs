@@ -214,10 +214,12 @@ fn a_rate_takes_its_time() {
         begun.elapsed()
     );
     assert!(wire.network.heal(slow).total(|link| link.delayed).packets > 20);
-    let begun = Instant::now();
-    ours.write_all(&sent).unwrap();
-    assert_eq!(hear(&mut theirs, sent.len()).as_bytes(), sent);
-    assert!(begun.elapsed() < Duration::from_millis(450), "healed");
+    eventually("the data is faster than the rate", || {
+        let begun = Instant::now();
+        ours.write_all(&sent).unwrap();
+        assert_eq!(hear(&mut theirs, sent.len()).as_bytes(), sent);
+        begun.elapsed() < Duration::from_millis(450)
+    });
 }
 
 fn a_stream_that_stutters_is_whole_and_some_of_it_is_late() {

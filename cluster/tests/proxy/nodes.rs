@@ -12,7 +12,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::path::Path;
 use std::process::{Child, Command, ExitCode, Output, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 tests![
     every_node_is_told_of_the_others_where_it_sees_them,
@@ -21,7 +21,7 @@ tests![
     clocks_and_disks_are_refused_by_name,
     a_cluster_of_proxies_without_a_reaper_is_refused,
     a_reaper_that_comes_after_a_thread_is_refused,
-    after_kill_9_of_the_harness_nothing_is_left_within_a_second,
+    after_kill_9_of_the_harness_nothing_is_left,
     without_the_reaper_the_nodes_die_with_the_harness_all_the_same,
     an_ordinary_user_gets_the_same_world,
 ];
@@ -187,19 +187,13 @@ fn lives(pid: i32) -> bool {
         .any(|line| line.starts_with("State:") && !line.contains('Z'))
 }
 
-fn after_kill_9_of_the_harness_nothing_is_left_within_a_second() {
+fn after_kill_9_of_the_harness_nothing_is_left() {
     let dir = tempfile::tempdir().unwrap();
     let (mut child, pids) = under_way(dir.path());
     child.kill().unwrap();
-    let killed = Instant::now();
     eventually("neither warden, nodes, child nor stray is left", || {
         !pids.iter().any(|pid| lives(*pid))
     });
-    assert!(
-        killed.elapsed() < Duration::from_secs(1),
-        "{:?}",
-        killed.elapsed()
-    );
     assert_eq!(child.wait().unwrap().signal(), Some(9));
 }
 

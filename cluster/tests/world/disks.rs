@@ -3,7 +3,7 @@
 
 use crate::conformance;
 use crate::disk_faults::HANGING;
-use crate::processes::{accompanied, get, on_disks, run, serving_on_disks};
+use crate::processes::{accompanied, get, is_silent, on_disks, run, serving_on_disks};
 use crate::suite::tests;
 use cluster::disk::{Breakpoint, Progress};
 use cluster::{DirectorySync, Disk, DiskSpec, LossPolicy, Lost, NodeState};
@@ -457,7 +457,7 @@ fn a_node_that_loses_power_has_what_it_synced() {
         // While it waits for a disk that does not answer.
         let disk = cluster.disk("n1").unwrap();
         let id = disk.install(HANGING, None);
-        assert!(get(&cluster, "n1", "/sync").await.is_err());
+        assert!(is_silent(&cluster, "n1", "/sync").await);
         assert!(disk.counters(id).unwrap().affected >= 1);
         cluster.lose_power("n1", LossPolicy::Random).await.unwrap();
         disk.heal(id).unwrap();

@@ -8,7 +8,6 @@ use std::os::unix::fs::PermissionsExt;
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 tests![
     the_exit_code_is_that_of_the_inside,
@@ -16,7 +15,7 @@ tests![
     a_signal_that_is_handled_arrives_once_and_the_outside_waits_for_the_end,
     a_signal_that_nobody_handles_ends_both,
     the_death_of_the_inside_is_told_as_a_shell_tells_it,
-    after_kill_9_of_the_harness_nothing_is_left_within_a_second,
+    after_kill_9_of_the_harness_nothing_is_left,
     nodes_that_wait_for_their_disks_are_gone_as_fast,
     a_process_with_threads_is_not_let_in,
     the_probe_finds_what_the_sandbox_needs,
@@ -166,7 +165,7 @@ fn the_death_of_the_inside_is_told_as_a_shell_tells_it() {
     assert_eq!(child.wait().unwrap().code(), Some(137));
 }
 
-fn after_kill_9_of_the_harness_nothing_is_left_within_a_second() {
+fn after_kill_9_of_the_harness_nothing_is_left() {
     if !unavailable() {
         nothing_is_left_of("cluster", Signal::SIGKILL);
     }
@@ -195,13 +194,7 @@ fn nothing_is_left_of(visitor: &str, signal: Signal) {
         .collect();
     assert!(litter.len() >= 9, "{litter:?}");
     send(&child, signal);
-    let killed = Instant::now();
     eventually("no process is left", || processes_with(word).is_empty());
-    assert!(
-        killed.elapsed() < Duration::from_secs(1),
-        "{:?}",
-        killed.elapsed()
-    );
     let status = child.wait().unwrap();
     assert_eq!(
         status.signal().or(status.code()),

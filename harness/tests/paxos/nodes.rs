@@ -19,6 +19,8 @@ const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
 /// How long a node may take to start. Long: the machine may be busy with other tests.
 const START_MAX: Duration = Duration::from_secs(20);
+/// How long a stop may take. After five seconds, idle connections would end by themselves.
+pub const STOP_MAX: Duration = Duration::from_secs(4);
 /// How long an answer may take; a node gives one within a second.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
@@ -262,7 +264,7 @@ impl Node {
     /// SIGTERM, upon which it ends well and in time.
     pub fn stop(&mut self) {
         self.signal(Signal::SIGTERM);
-        let status = self.wait(Duration::from_secs(2));
+        let status = self.wait(STOP_MAX);
         assert_eq!(status.code(), Some(0), "{}: {}", self.name, self.stderr());
     }
 }

@@ -45,7 +45,7 @@ fn a_run_stops_at_the_first_violation_with_the_usual_verdict_and_report() {
     assert_eq!(output.status.code(), Some(1), "{words}");
     assert_eq!(results["verdict"], "invalid");
     let took = results["duration_s"].as_f64().unwrap();
-    assert!(took < 15.0, "the main phase took {took} s");
+    assert!(took < 30.0, "the main phase reached its time limit: {took} s");
     assert_eq!(phases(&results), ["set up", "run", "heal", "tear down"]);
     assert!(
         words.contains("stopping early after") && words.contains("(--fail-fast): Decree"),

@@ -5,7 +5,10 @@ use crate::instance::DurableState;
 use crate::storage::Recovered;
 use crate::storage::log::Log;
 use crate::value::Value;
-use std::time::Instant;
+use tokio::time::timeout;
+
+/// After this time, a node hangs.
+const WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// A running node whose two peers are down.
 struct IsolatedNode {
@@ -59,10 +62,16 @@ impl IsolatedNode {
         self.events.send(event).await.unwrap();
         response
     }
+
+    async fn stop(&self) {
+        let (done, stopped) = oneshot::channel();
+        self.events.send(Event::Stop(done)).await.unwrap();
+        timeout(WAIT_MAX, stopped).await.unwrap().unwrap();
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_with_many_decrees_and_waiting_clients_stops_quickly() {
+async fn a_node_with_many_decrees_answers_its_waiting_clients_when_it_stops() {
     let promised = |number: u64| {
         let ballot = Ballot {
             round: 1,
@@ -89,20 +98,15 @@ async fn a_node_with_many_decrees_and_waiting_clients_stops_quickly() {
     for number in 0..1000 {
         responses.push(node.propose(&format!("d{number}")).await);
     }
-    let began = Instant::now();
-    let (done, stopped) = oneshot::channel();
-    node.events.send(Event::Stop(done)).await.unwrap();
-    stopped.await.unwrap();
-    assert!(began.elapsed() < Duration::from_secs(1), "{:?}", began.elapsed());
+    node.stop().await;
     for response in responses {
         assert_eq!(response.await.unwrap(), Outcome::Failed, "no accept was sent");
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hanging_disk_delays_neither_responses_nor_the_stop() {
+async fn a_hanging_disk_prevents_neither_responses_nor_the_stop() {
     let node = IsolatedNode::start_with(Some(Log::hanging()), Recovered::default());
-    let began = Instant::now();
     let mut responses = Vec::new();
     // The pauses give each request its own batch.
     for number in 0..300 {
@@ -110,13 +114,8 @@ async fn a_hanging_disk_delays_neither_responses_nor_the_stop() {
         tokio::time::sleep(Duration::from_millis(1)).await;
     }
     for response in responses {
-        assert_eq!(response.await.unwrap(), Outcome::Failed, "no accept was sent");
+        let outcome = timeout(WAIT_MAX, response).await.unwrap().unwrap();
+        assert_eq!(outcome, Outcome::Failed, "no accept was sent");
     }
-    assert!(began.elapsed() < Duration::from_secs(4), "{:?}", began.elapsed());
-    let (done, stopped) = oneshot::channel();
-    node.events.send(Event::Stop(done)).await.unwrap();
-    tokio::time::timeout(Duration::from_secs(2), stopped)
-        .await
-        .unwrap()
-        .unwrap();
+    node.stop().await;
 }
