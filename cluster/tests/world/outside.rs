@@ -273,7 +273,11 @@ fn as_nobody(tun_mode: &str, fuse_mode: &str, arguments: &[&str], dir: &Path) ->
          exec setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps=-all \"$@\"",
         dir.display()
     );
-    let program = std::env::current_exe().unwrap();
+    // The project may be in a private folder. Not in /tmp, because nodes have their own.
+    let public = tempfile::tempdir_in("/var/tmp").unwrap();
+    std::fs::set_permissions(public.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
+    let program = public.path().join("world");
+    std::fs::copy(std::env::current_exe().unwrap(), &program).unwrap();
     Command::new("unshare")
         .args(["--mount", "sh", "-c", &script, "sh"])
         .arg(program)
