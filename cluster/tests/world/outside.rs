@@ -16,7 +16,7 @@ tests![
     a_signal_that_nobody_handles_ends_both,
     the_death_of_the_inside_is_told_as_a_shell_tells_it,
     after_kill_9_of_the_harness_nothing_is_left,
-    nodes_that_wait_for_their_disks_are_gone_as_fast,
+    nodes_that_wait_for_their_disks_are_gone_too,
     a_process_with_threads_is_not_let_in,
     the_probe_finds_what_the_sandbox_needs,
     the_probe_tells_about_clock_faults_by_themselves,
@@ -172,7 +172,7 @@ fn after_kill_9_of_the_harness_nothing_is_left() {
 }
 
 /// The harness serves their disks: with it go the answers that they wait for, and so must they.
-fn nodes_that_wait_for_their_disks_are_gone_as_fast() {
+fn nodes_that_wait_for_their_disks_are_gone_too() {
     if !unavailable() && !disks_unavailable() {
         for signal in [Signal::SIGKILL, Signal::SIGTERM] {
             nothing_is_left_of("disks", signal);

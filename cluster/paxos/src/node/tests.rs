@@ -7,7 +7,7 @@ use crate::storage::log::Log;
 use crate::value::Value;
 use tokio::time::timeout;
 
-/// After this time, a node hangs.
+/// A node that has not answered by then counts as hanging.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// A running node whose two peers are down.
