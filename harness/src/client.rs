@@ -60,7 +60,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use switch::ClientSwitch;
-use usage::LAST_ANSWER_MAX;
+use usage::{LAST_ANSWER_MAX, Owner};
 
 /// Maximum number of keys of which a client remembers the last value.
 const LAST_VALUES_MAX: usize = 1024;
@@ -228,14 +228,19 @@ impl Client {
         spec: &ClientSpec,
     ) -> Result<Client> {
         let switch = ClientSwitch::new(number, Arc::clone(&spec.recorder));
+        let owner = Owner {
+            number,
+            timeout: spec.timeout,
+            recorder: Arc::clone(&spec.recorder),
+        };
         let connection = match &*spec.operations {
             Operations::Maelstrom(_) => {
                 let asking = asking.context("Maelstrom nodes need a network of messages")?;
                 Connection::Messages(MessageConnection::new(asking, spec.timeout))
             }
-            Operations::Http(_) => Connection::Http(HttpConnection::new(spec.timeout)),
-            Operations::Resp(_) => Connection::Resp(RespConnection::new(spec.timeout)),
-            Operations::Sql(..) => Connection::Sql(SqlConnection::new(spec.timeout)),
+            Operations::Http(_) => Connection::Http(HttpConnection::new(owner)),
+            Operations::Resp(_) => Connection::Resp(RespConnection::new(owner)),
+            Operations::Sql(..) => Connection::Sql(SqlConnection::new(owner)),
             Operations::Program(command) => {
                 let program = ClientProgram::new(command, spec)?;
                 Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&switch))))
@@ -295,7 +300,7 @@ impl Client {
     /// Closes the connection at the end of a run, and notes whether it had more answers than requests.
     pub async fn end(&mut self) {
         // Only a system that is known to send extra answers is worth the whole timeout.
-        let wait = match self.spec.recorder.has_wrong_answers() {
+        let wait = match self.spec.recorder.has_extra_answers() {
             true => self.spec.timeout.max(LAST_ANSWER_MAX),
             false => LAST_ANSWER_MAX,
         };
@@ -307,22 +312,8 @@ impl Client {
             Connection::Http(connection) => connection.close(wait).await,
             Connection::Resp(connection) => connection.close(wait).await,
             Connection::Sql(connection) => connection.close(wait).await,
-            Connection::Program(_) | Connection::Messages(_) => {}
-        }
-        self.note_wrong_answers();
-    }
-
-    /// Records that answers since some time may belong to earlier requests.
-    fn note_wrong_answers(&mut self) {
-        let since = match &mut self.connection {
-            Connection::Http(connection) => connection.wrong_since.take(),
-            Connection::Resp(connection) => connection.wrong_since.take(),
-            Connection::Sql(connection) => connection.wrong_since.take(),
             // Their answers name the request.
-            Connection::Program(_) | Connection::Messages(_) => None,
-        };
-        if let Some(since) = since {
-            self.spec.recorder.note_wrong_answers(self.number(), since);
+            Connection::Program(_) | Connection::Messages(_) => {}
         }
     }
 
@@ -470,7 +461,6 @@ impl Client {
                 unreachable!("the connection was created for these operations")
             }
         };
-        self.note_wrong_answers();
         let (Ok(mut outcome) | Err(mut outcome)) = answered;
         outcome.value = outcome.value.map(|value| keys.result(value));
         outcome

@@ -7,12 +7,14 @@
 //! After a failed write, as on a full disk, nothing more is written: the file stays a valid prefix
 //! of the history, and [`Recorder::failed`] ends the run.
 //!
-//! Read next: `subscriptions` for what subscribers receive.
+//! Read next: `subscriptions` for what subscribers receive; `extra_answers` for systems that answer twice.
 
+mod extra_answers;
 mod subscriptions;
 
 use crate::events::OperationCount;
 use crate::mutex::lock;
+use extra_answers::ExtraAnswers;
 use history::timeline::FaultSpan;
 use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Writer};
 use serde_json::Value;
@@ -50,8 +52,7 @@ struct State {
     disk_faults: Vec<(u64, Note)>,
     /// The revisions that clients have seen, if the system has any.
     revisions: Revisions,
-    /// Whether any connection had an extra answer.
-    has_wrong_answers: bool,
+    extra_answers: ExtraAnswers,
 }
 
 /// Counters for the live display. The report counts the events of the file instead.
@@ -94,7 +95,7 @@ impl Recorder {
             primary: None,
             disk_faults: Vec::new(),
             revisions: Revisions::default(),
-            has_wrong_answers: false,
+            extra_answers: ExtraAnswers::default(),
         };
         Ok(Recorder {
             epoch,
@@ -165,20 +166,6 @@ impl Recorder {
             None if is_redelivery => writer.redelivery(&mut event),
             None => writer.event(&mut event),
         });
-    }
-
-    /// Records that a client had an extra answer, so that its answers since then may belong to earlier
-    /// requests.
-    pub fn note_wrong_answers(&self, client: u64, since: Instant) {
-        let since_ns = since.saturating_duration_since(self.epoch).as_nanos();
-        let since_ns = u64::try_from(since_ns).unwrap_or(u64::MAX);
-        nemesis::Journal::note(self, Note::ExtraAnswer { client, since_ns });
-        lock(&self.state).has_wrong_answers = true;
-    }
-
-    /// Whether any client has had an extra answer.
-    pub fn has_wrong_answers(&self) -> bool {
-        lock(&self.state).has_wrong_answers
     }
 
     pub fn enter(&self, phase: Phase) {

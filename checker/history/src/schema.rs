@@ -43,7 +43,7 @@ enum Line {
     PrimaryLog(PrimaryLogLine),
     /// A client ended while it may have held a lock.
     ClientEnd(ClientEndLine),
-    /// A client had one answer more than it had sent requests.
+    /// A client had one answer more than it had sent requests, or may have had one.
     ExtraAnswer(ExtraAnswerLine),
 }
 
@@ -140,8 +140,8 @@ struct PrimaryLogLine(NoteLine<PrimaryLog>);
 #[schemars(transform = fixed("process", "harness"), transform = fixed("f", "client-end"))]
 struct ClientEndLine(NoteLine<ClientEnd>);
 
-/// A client had one answer more than it had sent requests. So the outcomes of its operations that
-/// completed since a time, until this line, are unknown.
+/// A client had one answer more than it had sent requests, or may have had one. So the outcomes of its
+/// operations that completed since a time, until this line, are unknown.
 #[derive(JsonSchema)]
 #[schemars(transform = fixed("process", "harness"), transform = fixed("f", "extra-answer"))]
 struct ExtraAnswerLine(NoteLine<ExtraAnswer>);

@@ -6,8 +6,10 @@
 use super::Outcome;
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{self, Tap};
-use super::usage::Usage;
+use super::usage::{Owner, Usage};
 use cluster::system::{HttpOperation, HttpRequest, RequestVariables};
+use cluster::unasked::Unasked;
+use futures_util::future::join_all;
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
 use hyper::client::conn::http1::{self, SendRequest};
@@ -29,34 +31,28 @@ const END_MAX: Duration = Duration::from_secs(1);
 
 /// At most one connection for each address, which is opened on demand and closed after any error.
 pub(super) struct HttpConnection {
-    timeout: Duration,
+    owner: Owner,
     /// Connections that can be used again, by host and port. Functions may have different ports.
-    idle: HashMap<String, OpenConnection>,
-    /// Time since which answers may belong to earlier requests, because there was an extra one.
-    pub wrong_since: Option<std::time::Instant>,
+    idle: HashMap<String, (OpenConnection, Usage)>,
 }
 
 pub(super) struct OpenConnection {
     pub requests: SendRequest<Full<Bytes>>,
     /// Sends and receives. Returns the bytes that belong to no answer.
     exchange: JoinHandle<Bytes>,
-    usage: Usage,
 }
 
 impl HttpConnection {
-    pub fn new(timeout: Duration) -> HttpConnection {
+    pub fn new(owner: Owner) -> HttpConnection {
         HttpConnection {
-            timeout,
+            owner,
             idle: HashMap::new(),
-            wrong_since: None,
         }
     }
 
     /// Closes all connections, after waiting this long for extra answers.
     pub async fn close(&mut self, wait: Duration) {
-        for open in std::mem::take(&mut self.idle).into_values() {
-            self.end(open, wait).await;
-        }
+        join_all(self.idle.drain().map(|(_, (open, usage))| open.end(usage, wait))).await;
     }
 
     pub async fn send(
@@ -74,57 +70,62 @@ impl HttpConnection {
 
     /// Returns the status and the body of the response, or the outcome if there is none.
     async fn exchange(&mut self, request: &HttpRequest, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.timeout);
+        let (connect_deadline, deadline) = deadlines(self.owner.timeout);
         let address = exchange::address(request).unwrap_or_default();
         tap.record(|it| it.address = Some(address.clone()));
         tap.record(|it| it.sent = exchange::format_request(request));
         let request = build(request).map_err(|error| unknown(&error))?;
-        let mut open = match self.reuse(&address, connect_deadline).await {
-            Some(open) => open,
-            None => connect(&address, connect_deadline).await?,
+        let (mut open, mut usage) = match self.reuse(&address, connect_deadline).await {
+            Some(reused) => reused,
+            None => self.open(&address, connect_deadline).await?,
         };
         let exchange = async {
-            open.usage.begin_request();
+            usage.begin_request();
             let response = match open.requests.try_send_request(request).await {
                 Ok(response) => response,
                 Err(mut error) => {
                     let Some(unsent) = error.take_message() else {
                         return Err(unknown(&error.into_error()));
                     };
-                    // The node closed the connection before anything was written.
-                    let ended = std::mem::replace(&mut open, connect(&address, connect_deadline).await?);
-                    self.end(ended, END_MAX).await;
-                    open.usage.begin_request();
+                    // The connection ended before anything was written.
+                    open.end(usage, END_MAX).await;
+                    (open, usage) = self.open(&address, connect_deadline).await?;
+                    usage.begin_request();
                     let sent = open.requests.try_send_request(unsent).await;
                     sent.map_err(|error| unknown(&error.into_error()))?
                 }
             };
-            read(response, tap).await
+            Ok((read(response, tap).await?, (open, usage)))
         };
-        let answer = answered_by(deadline, exchange).await??;
-        self.idle.insert(address, open);
+        let (answer, connection) = answered_by(deadline, exchange).await??;
+        self.idle.insert(address, connection);
         Ok(answer)
     }
 
-    /// The open connection to an address, if it can be used again.
-    async fn reuse(&mut self, address: &str, deadline: Instant) -> Option<OpenConnection> {
-        let mut open = self.idle.remove(address)?;
-        if matches!(timeout_at(deadline, open.requests.ready()).await, Ok(Ok(()))) {
-            return Some(open);
-        }
-        self.end(open, END_MAX).await;
-        None
+    async fn open(&self, address: &str, deadline: Instant) -> Result<(OpenConnection, Usage), Outcome> {
+        Ok((connect(address, deadline).await?, Usage::new(&self.owner)))
     }
 
-    /// Closes a connection, and notes whether it had an extra answer. Waits at most this long for its
-    /// end.
-    async fn end(&mut self, mut open: OpenConnection, wait: Duration) {
-        if let Ok(Ok(rest)) = timeout(wait, &mut open.exchange).await
-            && is_answer(&rest)
-        {
-            let since = open.usage.wrong_since();
-            self.wrong_since = self.wrong_since.into_iter().chain([since]).min();
+    /// The open connection to an address, if it can be used again.
+    async fn reuse(&mut self, address: &str, deadline: Instant) -> Option<(OpenConnection, Usage)> {
+        let (mut open, usage) = self.idle.remove(address)?;
+        if matches!(timeout_at(deadline, open.requests.ready()).await, Ok(Ok(()))) {
+            return Some((open, usage));
         }
+        open.end(usage, END_MAX).await;
+        None
+    }
+}
+
+impl OpenConnection {
+    /// Closes it, and notes whether it had an extra answer. Waits at most this long for its end.
+    async fn end(mut self, usage: Usage, wait: Duration) {
+        let unasked = match timeout(wait, &mut self.exchange).await {
+            Err(_) => Unasked::Nothing,
+            Ok(Ok(rest)) if is_answer(&rest) => Unasked::Answer,
+            Ok(_) => Unasked::End,
+        };
+        usage.end(unasked, wait);
     }
 }
 
@@ -149,11 +150,7 @@ pub(super) async fn connect(address: &str, deadline: Instant) -> Result<OpenConn
         let _ = poll_fn(|context| connection.poll_without_shutdown(context)).await;
         connection.into_parts().read_buf
     });
-    Ok(OpenConnection {
-        requests,
-        exchange,
-        usage: Usage::default(),
-    })
+    Ok(OpenConnection { requests, exchange })
 }
 
 pub(super) fn build(request: &HttpRequest) -> Result<Request<Full<Bytes>>, hyper::http::Error> {
@@ -217,6 +214,7 @@ fn unknown(error: &dyn std::error::Error) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::usage::tests::owner;
     use history::EventType;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
@@ -250,7 +248,8 @@ mod tests {
             body: None,
         };
         let server = tokio::spawn(serve(listener, connections));
-        let mut client = HttpConnection::new(Duration::from_secs(10));
+        let (owner, mut notes) = owner();
+        let mut client = HttpConnection::new(owner);
         let mut bodies = Vec::new();
         for _ in 0..count {
             let answer = client.exchange(&request, &mut Tap::new(false)).await;
@@ -258,7 +257,7 @@ mod tests {
                 Ok((_, body)) => String::from_utf8(body).unwrap(),
                 Err(outcome) => outcome.error.unwrap(),
             };
-            bodies.push((body, client.wrong_since.take().is_some()));
+            bodies.push((body, notes.try_recv().is_ok()));
         }
         server.abort();
         bodies

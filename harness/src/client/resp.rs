@@ -3,10 +3,10 @@
 use super::Outcome;
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{Inspector, Tap};
-use super::usage::Usage;
+use super::usage::{Owner, Usage};
 use cluster::resp;
 use cluster::system::{RequestVariables, RespOperation};
-use cluster::unasked;
+use cluster::unasked::{self, Unasked};
 use std::time::Duration;
 use tokio::io::{AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
@@ -14,10 +14,8 @@ use tokio_util::io::InspectReader;
 
 /// At most one connection, which is opened on demand and closed after any error.
 pub(super) struct RespConnection {
-    timeout: Duration,
+    owner: Owner,
     open: Option<OpenConnection>,
-    /// Time since which replies may belong to earlier commands, because there was an extra one.
-    pub wrong_since: Option<std::time::Instant>,
 }
 
 struct OpenConnection {
@@ -26,33 +24,27 @@ struct OpenConnection {
     usage: Usage,
 }
 
-impl RespConnection {
-    pub fn new(timeout: Duration) -> RespConnection {
-        RespConnection {
-            timeout,
-            open: None,
-            wrong_since: None,
+impl OpenConnection {
+    async fn unasked(&mut self, wait: Duration) -> Unasked {
+        match unasked::arrived(&mut self.stream, wait).await {
+            None => Unasked::Nothing,
+            Some([]) => Unasked::End,
+            Some(_) => Unasked::Answer,
         }
+    }
+}
+
+impl RespConnection {
+    pub fn new(owner: Owner) -> RespConnection {
+        RespConnection { owner, open: None }
     }
 
     /// Closes the connection, after waiting this long for extra replies. The next operation opens
     /// another one, perhaps to another node.
     pub async fn close(&mut self, wait: Duration) {
         if let Some(mut open) = self.open.take() {
-            self.is_usable(&mut open, wait).await;
-        }
-    }
-
-    /// Whether the node has neither closed the connection nor sent an extra reply, which is noted. A
-    /// command sent on a closed connection would have an unknown outcome for no reason.
-    async fn is_usable(&mut self, open: &mut OpenConnection, wait: Duration) -> bool {
-        match unasked::arrived(&mut open.stream, wait).await {
-            None => true,
-            Some([]) => false,
-            Some(_) => {
-                self.wrong_since = Some(open.usage.wrong_since());
-                false
-            }
+            let unasked = open.unasked(wait).await;
+            open.usage.end(unasked, wait);
         }
     }
 
@@ -62,7 +54,7 @@ impl RespConnection {
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
     ) -> Result<Outcome, Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.timeout);
+        let (connect_deadline, deadline) = deadlines(self.owner.timeout);
         let command = operation.command(variables);
         tap.record(|it| it.address = Some(format!("{}:{}", variables.ip, operation.port)));
         tap.record(|it| it.sent.clone_from(&command));
@@ -81,20 +73,21 @@ impl RespConnection {
         Ok(operation.judge(&reply, variables.value).into())
     }
 
-    /// Reuses the open connection if possible, else opens a new one.
+    /// Reuses the open connection if possible, else opens a new one. A command sent on a connection that
+    /// the node has closed would have an unknown outcome for no reason.
     async fn connect(&mut self, ip: &str, port: u16, tap: &Tap) -> std::io::Result<OpenConnection> {
-        if let Some(mut open) = self.open.take()
-            && self.is_usable(&mut open, Duration::ZERO).await
-            && open.port == port
-        {
-            return Ok(open);
+        if let Some(mut open) = self.open.take() {
+            match open.unasked(Duration::ZERO).await {
+                Unasked::Nothing if open.port == port => return Ok(open),
+                unasked => open.usage.end(unasked, Duration::ZERO),
+            }
         }
         let stream = TcpStream::connect(format!("{ip}:{port}")).await?;
         stream.set_nodelay(true)?;
         Ok(OpenConnection {
             port,
             stream: BufReader::new(InspectReader::new(stream, tap.inspector())),
-            usage: Usage::default(),
+            usage: Usage::new(&self.owner),
         })
     }
 }
@@ -102,6 +95,7 @@ impl RespConnection {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::client::usage::tests::{TIMEOUT, owner};
     use tokio::net::TcpListener;
 
     #[tokio::test]
@@ -109,15 +103,16 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         for (extra, is_wrong) in [(&b"+OK\r\n"[..], true), (b"", false)] {
-            let mut client = RespConnection::new(Duration::from_secs(10));
+            let (owner, mut notes) = owner();
+            let mut client = RespConnection::new(owner);
             let tap = Tap::new(false);
             let (open, accepted) = tokio::join!(client.connect("127.0.0.1", port, &tap), listener.accept());
             client.open = Some(open.unwrap());
             let (mut node, _) = accepted.unwrap();
             node.write_all(extra).await.unwrap();
             drop(node);
-            client.close(Duration::from_secs(10)).await;
-            assert_eq!(client.wrong_since.take().is_some(), is_wrong);
+            client.close(TIMEOUT).await;
+            assert_eq!(notes.try_recv().is_ok(), is_wrong);
         }
     }
 }

@@ -3,7 +3,7 @@
 use super::Outcome;
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::Tap;
-use super::usage::{LAST_ANSWER_MAX, Usage};
+use super::usage::{LAST_ANSWER_MAX, Owner, Usage};
 use cluster::sql::{Connection, Request, ServerError, SqlError, StatementResult};
 use cluster::system::{Database, RequestVariables, SqlOperation};
 use cluster::unasked::Unasked;
@@ -11,35 +11,31 @@ use std::time::Duration;
 
 /// At most one connection, which is opened on demand and closed when its state is unknown.
 pub(super) struct SqlConnection {
-    timeout: Duration,
+    owner: Owner,
     open: Option<(Connection, Usage)>,
-    /// Time since which answers may belong to earlier statements, because there was an extra one.
-    pub wrong_since: Option<std::time::Instant>,
 }
 
 impl SqlConnection {
-    pub fn new(timeout: Duration) -> SqlConnection {
-        SqlConnection {
-            timeout,
-            open: None,
-            wrong_since: None,
-        }
+    pub fn new(owner: Owner) -> SqlConnection {
+        SqlConnection { owner, open: None }
     }
 
     /// Closes the connection, after waiting this long for extra answers. The next operation opens
     /// another one, perhaps to another node.
     pub async fn close(&mut self, wait: Duration) {
-        self.take_usable(wait).await;
+        if let Some((mut connection, usage)) = self.open.take() {
+            usage.end(connection.unasked(wait).await, wait);
+        }
     }
 
-    /// Returns the open connection if it can be used again, and notes whether it had an extra answer.
-    async fn take_usable(&mut self, wait: Duration) -> Option<(Connection, Usage)> {
+    /// Returns the open connection if it can be used again.
+    async fn take_usable(&mut self) -> Option<(Connection, Usage)> {
         let (mut connection, usage) = self.open.take()?;
-        let unasked = connection.unasked(wait).await;
-        if unasked == Unasked::Answer {
-            self.wrong_since = Some(usage.wrong_since());
+        match connection.unasked(Duration::ZERO).await {
+            Unasked::Nothing => return Some((connection, usage)),
+            unasked => usage.end(unasked, Duration::ZERO),
         }
-        (unasked == Unasked::Nothing).then_some((connection, usage))
+        None
     }
 
     /// Executes the statements of an operation, once.
@@ -50,16 +46,16 @@ impl SqlConnection {
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
     ) -> Result<Outcome, Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.timeout);
+        let (connect_deadline, deadline) = deadlines(self.owner.timeout);
         let request = operation.request(variables);
         let url = database.url(variables.node, variables.ip);
         tap.record(|it| it.address = Some(cluster::sql::address(&url)));
         tap.record(|it| it.sent = sql_script(&request).into_bytes());
-        let (mut open, mut usage) = match self.take_usable(Duration::ZERO).await {
+        let (mut open, mut usage) = match self.take_usable().await {
             Some(open) => open,
             None => {
                 let open = connected_by(connect_deadline, Connection::open(&url)).await?;
-                (open, Usage::default())
+                (open, Usage::new(&self.owner))
             }
         };
         // Each statement has an answer, which may already be wrong within this request.

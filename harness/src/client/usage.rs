@@ -1,51 +1,178 @@
-//! How a connection was used, to tell which answers are wrong if it has more answers than requests.
+//! How a connection was used, to tell which answers are wrong if a system sends more answers than it gets
+//! requests.
 //!
 //! A server may answer a request twice. If the extra answer arrives after the next request was sent,
 //! it is taken for the answer to that one, and each later request gets the answer to the one before.
 //! Nothing in the answers tells where that began. So the outcomes of all requests on that connection
 //! but the first are unknown.
+//!
+//! It shows only when one answer is left over, and a connection may end before that. So every connection
+//! is in doubt, however it ends, unless it stays silent for as long as an answer may take. Doubts count
+//! only in a run that has an extra answer.
 
+use crate::recorder::Recorder;
+use cluster::unasked::Unasked;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Least time to wait for an extra answer at the end of a run. If answers are wrong, the right answer to
 /// the last request is still on its way.
 pub(super) const LAST_ANSWER_MAX: Duration = Duration::from_millis(100);
 
-/// The use of one connection.
-#[derive(Debug, Default)]
+/// The client that connections belong to.
+#[derive(Clone, Debug)]
+pub(super) struct Owner {
+    pub number: u64,
+    /// Time after which it gives up on an answer.
+    pub timeout: Duration,
+    pub recorder: Arc<Recorder>,
+}
+
+/// The use of one connection. Dropping it puts the answers in doubt.
+#[derive(Debug)]
 pub(super) struct Usage {
+    owner: Owner,
     is_used: bool,
-    second_request: Option<Instant>,
+    /// Time of the second request, since which answers may belong to earlier ones.
+    doubtful_since: Option<Instant>,
 }
 
 impl Usage {
+    pub fn new(owner: &Owner) -> Usage {
+        Usage {
+            owner: owner.clone(),
+            is_used: false,
+            doubtful_since: None,
+        }
+    }
+
     /// Notes that a request is about to be sent.
     pub fn begin_request(&mut self) {
         if self.is_used {
-            self.second_request.get_or_insert_with(Instant::now);
+            self.doubtful_since.get_or_insert_with(Instant::now);
         }
         self.is_used = true;
     }
 
-    /// Time since which answers may belong to earlier requests, if there was an extra one.
-    pub fn wrong_since(&self) -> Instant {
-        self.second_request.unwrap_or_else(Instant::now)
+    /// Notes what arrived after the last answer, within the time that the client `waited` for it.
+    pub fn end(mut self, unasked: Unasked, waited: Duration) {
+        match unasked {
+            Unasked::Answer => {
+                let since = self.doubtful_since.take().unwrap_or_else(Instant::now);
+                self.owner.recorder.note_extra_answer(self.owner.number, since);
+            }
+            Unasked::Nothing if waited >= self.owner.timeout => self.doubtful_since = None,
+            Unasked::Nothing | Unasked::End => {}
+        }
+    }
+}
+
+impl Drop for Usage {
+    fn drop(&mut self) {
+        if let Some(since) = self.doubtful_since {
+            self.owner.recorder.doubt_answers(self.owner.number, since);
+        }
     }
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use super::*;
+    use history::{Note, Promises};
+    use serde_json::json;
+    use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+
+    pub const TIMEOUT: Duration = Duration::from_secs(10);
+
+    /// Client 0 of a run, and the notes of that run.
+    pub fn owner() -> (Owner, UnboundedReceiver<(u64, Note)>) {
+        let header = json!({
+            "schema": "harness.history/v1", "run": "r", "system": "s", "workload": "register",
+            "model": "register", "seed": 0, "nodes": ["n1"], "clients": 2, "nemesis": [],
+            "client_timeout_ns": 0, "started_at": "",
+        });
+        let header = serde_json::from_value(header).unwrap();
+        let (folder, (sender, notes)) = (tempfile::tempdir().unwrap(), unbounded_channel());
+        let path = folder.path().join("history.jsonl");
+        let recorder = Recorder::create(&path, &header, Promises::default(), Instant::now(), sender);
+        let owner = Owner {
+            number: 0,
+            timeout: TIMEOUT,
+            recorder: Arc::new(recorder.unwrap()),
+        };
+        (owner, notes)
+    }
+
+    fn used(owner: &Owner, requests: usize) -> Usage {
+        let mut usage = Usage::new(owner);
+        (0..requests).for_each(|_| usage.begin_request());
+        usage
+    }
+
+    /// The notes since the last call: the client, and the time since which its answers are unknown.
+    fn unknown(owner: &Owner, notes: &mut UnboundedReceiver<(u64, Note)>) -> Vec<(u64, Instant)> {
+        let span = |(_, note)| match note {
+            Note::ExtraAnswer { client, since_ns } => {
+                (client, owner.recorder.epoch() + Duration::from_nanos(since_ns))
+            }
+            other => panic!("{other:?}"),
+        };
+        std::iter::from_fn(|| notes.try_recv().ok()).map(span).collect()
+    }
 
     #[test]
     fn only_the_first_answer_of_a_connection_is_certainly_right() {
-        let mut usage = Usage::default();
-        usage.begin_request();
+        let (owner, mut notes) = owner();
+        let usage = used(&owner, 1);
         let after_first = Instant::now();
-        assert!(usage.wrong_since() >= after_first, "no answer is wrong yet");
+        usage.end(Unasked::Answer, Duration::ZERO);
+        assert!(unknown(&owner, &mut notes)[0].1 >= after_first, "none is wrong");
+
+        let mut usage = used(&owner, 1);
+        let after_first = Instant::now();
         usage.begin_request();
         let after_second = Instant::now();
         usage.begin_request();
-        assert!((after_first..=after_second).contains(&usage.wrong_since()));
+        usage.end(Unasked::Answer, Duration::ZERO);
+        let unknown = unknown(&owner, &mut notes);
+        assert_eq!(unknown.len(), 1);
+        assert!((after_first..=after_second).contains(&unknown[0].1));
+    }
+
+    #[test]
+    fn doubts_count_once_any_connection_has_an_extra_answer() {
+        let (owner, mut notes) = owner();
+        let other = Owner {
+            number: 1,
+            ..owner.clone()
+        };
+        drop(used(&other, 2));
+        let after_first_doubt = Instant::now();
+        drop(used(&other, 2));
+        assert_eq!(unknown(&owner, &mut notes), []);
+
+        used(&owner, 1).end(Unasked::Answer, Duration::ZERO);
+        let unknown = unknown(&owner, &mut notes);
+        assert!(matches!(unknown[..], [(0, _), (1, since)] if since <= after_first_doubt));
+    }
+
+    #[test]
+    fn only_silence_for_the_whole_timeout_removes_a_doubt() {
+        let (owner, mut notes) = owner();
+        used(&owner, 1).end(Unasked::Answer, Duration::ZERO);
+        unknown(&owner, &mut notes);
+        for (requests, unasked, waited, doubts) in [
+            (2, Unasked::Nothing, TIMEOUT, 0),
+            (2, Unasked::Nothing, LAST_ANSWER_MAX, 1),
+            (2, Unasked::End, TIMEOUT, 1),
+            (1, Unasked::End, Duration::ZERO, 0),
+        ] {
+            used(&owner, requests).end(unasked, waited);
+            assert_eq!(
+                unknown(&owner, &mut notes).len(),
+                doubts,
+                "{unasked:?} {waited:?}"
+            );
+        }
     }
 }

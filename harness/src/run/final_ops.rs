@@ -84,7 +84,7 @@ pub async fn run(
                 tokio::time::sleep(pause).await;
                 for key in std::mem::take(&mut unanswered) {
                     if *failed.borrow() {
-                        return;
+                        return client;
                     }
                     if !perform(&mut client, &workload.final_ops(key), &backlog, served_by).await {
                         unanswered.push(key);
@@ -102,16 +102,27 @@ pub async fn run(
                 round += 1;
                 tokio::time::sleep(EMPTY_RESULT_PAUSE).await;
             }
-            client.end().await;
+            client
         });
     }
     let total = keys.count() * (node_count - crashed.len());
+    // The wait for extra answers does not count toward the time limit.
+    let mut ending = JoinSet::new();
+    let completed = async {
+        while let Some(task) = tasks.join_next().await {
+            if let Ok(mut client) = task {
+                ending.spawn(async move { client.end().await });
+            }
+        }
+    };
     tokio::select! {
-        () = async { while tasks.join_next().await.is_some() {} } => {}
+        () = completed => {}
         () = time_out(&spec.backlog, plan.redelivered_within()) => {
             tracing::warn!("not all of the {total} final reads completed in time");
         }
     }
+    tasks.shutdown().await;
+    ending.join_all().await;
 }
 
 /// Waits for the time limit, and longer while the number of missing messages goes down.

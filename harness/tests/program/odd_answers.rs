@@ -6,35 +6,41 @@ use serde_json::Value;
 
 /// Keeps a value for each path over HTTP, with one oddity: `busy` loses elements and answers one read of
 /// a set with a text, `twice` repeats some answers a little later and is slow with the last reads, and
-/// `keys` has two values in each.
+/// `keys` has two values in each. `broken` and `stale` repeat one answer at once. Besides, `broken` is one
+/// answer behind on early connections and closes them before that shows, and `stale` keeps only first writes.
 const HTTP: &str = r#"
 import json, socket, sys, threading, time
 odd, values, lock, count, reads = sys.argv[2], {}, threading.Lock(), 0, 0
 def serve(client):
     global count, reads
-    file, answer = client.makefile("rb"), b""
+    file, answer, requests = client.makefile("rb"), b"", 0
+    is_behind = odd == "broken" and count < 350
     while line := file.readline():
         method, path = line.split()[:2]
         length = 0
         while header := file.readline().strip():
             if header.lower().startswith(b"content-length:"): length = int(header[15:])
         body = file.read(length)
+        requests += 1
+        if is_behind and (requests == 6 or count >= 350): return client.shutdown(socket.SHUT_RDWR)
         with lock:
             count += 1
             if method == b"PUT" and odd == "busy":
                 if count % 10: values.setdefault(path, []).append(json.loads(body))
+            elif method == b"PUT" and odd == "stale": values.setdefault(path, json.loads(body))
             elif method == b"PUT": values[path] = json.loads(body)
             value = values.get(path, [] if odd == "busy" else None)
             if method == b"GET" and odd == "busy":
                 reads += 1
                 if reads == 20: value = "busy"
             text, again = json.dumps({"value": value}), odd == "twice" and count % 10 == 0
+            copies = 2 if odd in ("broken", "stale") and count == 300 else 1
         if odd == "twice" and method == b"GET" and path in (b"/45", b"/46", b"/47", b"/48"):
             client.sendall(answer)
             time.sleep(0.3)
         if odd == "keys": text = text.replace("}", ', "value": null}')
-        answer = f"HTTP/1.1 200 OK\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
-        client.sendall(answer)
+        before, answer = answer, f"HTTP/1.1 200 OK\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode()
+        client.sendall((before if is_behind and before else answer) * copies)
         if again: threading.Timer(0.01, repeat, (client, answer)).start()
 def repeat(client, answer):
     try: client.sendall(answer)
@@ -139,18 +145,29 @@ fn one_odd_answer_does_not_hide_lost_elements() {
     );
 }
 
-#[test]
-fn answers_behind_an_extra_one_are_no_violation() {
-    let Some((code, results)) = over_http("twice", "register", "write") else {
+/// Tests a server that sends extra answers, which the results must mention.
+fn expect_with_extra_answers(odd: &str, is_invalid: bool) {
+    let Some((code, results)) = over_http(odd, "register", "write") else {
         return;
     };
-    assert_ne!(code, Some(1), "{results}");
-    assert!(
-        results["remarks"]
-            .to_string()
-            .contains("had more answers than requests"),
-        "{results}"
-    );
+    assert_eq!(code == Some(1), is_invalid, "{results}");
+    let remarks = results["remarks"].to_string();
+    assert!(remarks.contains("had more answers than requests"), "{results}");
+}
+
+#[test]
+fn answers_behind_an_extra_one_are_no_violation() {
+    expect_with_extra_answers("twice", false);
+}
+
+#[test]
+fn answers_on_a_connection_that_broke_before_its_extra_one_are_no_violation() {
+    expect_with_extra_answers("broken", false);
+}
+
+#[test]
+fn an_extra_answer_does_not_hide_a_violation_on_other_connections() {
+    expect_with_extra_answers("stale", true);
 }
 
 #[test]

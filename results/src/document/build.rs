@@ -178,16 +178,10 @@ fn truncation_remark(history: &History) -> Option<String> {
 }
 
 fn extra_answers_remark(history: &History) -> Option<String> {
-    let is_extra = |(_, note): &&(u64, Note)| matches!(note, Note::ExtraAnswer { .. });
-    let connections = match history.notes.iter().filter(is_extra).count() {
-        0 => return None,
-        1 => "One connection".to_owned(),
-        several => format!("{} connections", count(several)),
-    };
-    Some(format!(
-        "{connections} had more answers than requests. Answers may then belong to earlier requests, so all outcomes \
-         there but the first are unknown."
-    ))
+    let is_extra = |(_, note): &(u64, Note)| matches!(note, Note::ExtraAnswer { .. });
+    let remark = "At least one connection had more answers than requests, so answers may belong to earlier requests. \
+                  Outcomes are unknown there, and on connections that ended before an extra answer could show.";
+    history.notes.iter().any(is_extra).then(|| remark.to_owned())
 }
 
 fn invalid_output_remarks(history: &History) -> impl Iterator<Item = String> {

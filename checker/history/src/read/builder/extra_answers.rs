@@ -1,11 +1,11 @@
-//! The outcomes that are unknown because a client had more answers than it had sent requests
+//! The outcomes that are unknown because a system sent more answers than it got requests
 //! ([`Note::ExtraAnswer`]).
 
 use crate::{History, Note, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
 const REASON: &str =
-    "the connection had more answers than requests, so this one may belong to an earlier request";
+    "a connection had more answers than requests, so this answer may belong to an earlier request";
 
 /// Makes these outcomes unknown.
 pub fn apply(history: &mut History) {
