@@ -60,7 +60,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use switch::ClientSwitch;
-use usage::{LAST_ANSWER_MAX, Owner};
+use usage::{ClientHandle, LAST_ANSWER_MAX};
 
 /// Maximum number of keys of which a client remembers the last value.
 const LAST_VALUES_MAX: usize = 1024;
@@ -228,7 +228,7 @@ impl Client {
         spec: &ClientSpec,
     ) -> Result<Client> {
         let switch = ClientSwitch::new(number, Arc::clone(&spec.recorder));
-        let owner = Owner {
+        let handle = ClientHandle {
             number,
             timeout: spec.timeout,
             recorder: Arc::clone(&spec.recorder),
@@ -238,9 +238,9 @@ impl Client {
                 let asking = asking.context("Maelstrom nodes need a network of messages")?;
                 Connection::Messages(MessageConnection::new(asking, spec.timeout))
             }
-            Operations::Http(_) => Connection::Http(HttpConnection::new(owner)),
-            Operations::Resp(_) => Connection::Resp(RespConnection::new(owner)),
-            Operations::Sql(..) => Connection::Sql(SqlConnection::new(owner)),
+            Operations::Http(_) => Connection::Http(HttpConnection::new(handle)),
+            Operations::Resp(_) => Connection::Resp(RespConnection::new(handle)),
+            Operations::Sql(..) => Connection::Sql(SqlConnection::new(handle)),
             Operations::Program(command) => {
                 let program = ClientProgram::new(command, spec)?;
                 Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&switch))))

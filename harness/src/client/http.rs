@@ -6,7 +6,7 @@
 use super::Outcome;
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{self, Tap};
-use super::usage::{Owner, Usage};
+use super::usage::{ClientHandle, Usage};
 use cluster::system::{HttpOperation, HttpRequest, RequestVariables};
 use cluster::unasked::Unasked;
 use futures_util::future::join_all;
@@ -31,7 +31,7 @@ const END_MAX: Duration = Duration::from_secs(1);
 
 /// At most one connection for each address, which is opened on demand and closed after any error.
 pub(super) struct HttpConnection {
-    owner: Owner,
+    handle: ClientHandle,
     /// Connections that can be used again, by host and port. Functions may have different ports.
     idle: HashMap<String, (OpenConnection, Usage)>,
 }
@@ -43,9 +43,9 @@ pub(super) struct OpenConnection {
 }
 
 impl HttpConnection {
-    pub fn new(owner: Owner) -> HttpConnection {
+    pub fn new(handle: ClientHandle) -> HttpConnection {
         HttpConnection {
-            owner,
+            handle,
             idle: HashMap::new(),
         }
     }
@@ -70,7 +70,7 @@ impl HttpConnection {
 
     /// Returns the status and the body of the response, or the outcome if there is none.
     async fn exchange(&mut self, request: &HttpRequest, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.owner.timeout);
+        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
         let address = exchange::address(request).unwrap_or_default();
         tap.record(|it| it.address = Some(address.clone()));
         tap.record(|it| it.sent = exchange::format_request(request));
@@ -103,7 +103,7 @@ impl HttpConnection {
     }
 
     async fn open(&self, address: &str, deadline: Instant) -> Result<(OpenConnection, Usage), Outcome> {
-        Ok((connect(address, deadline).await?, Usage::new(&self.owner)))
+        Ok((connect(address, deadline).await?, Usage::new(&self.handle)))
     }
 
     /// The open connection to an address, if it can be used again.
@@ -214,7 +214,7 @@ fn unknown(error: &dyn std::error::Error) -> Outcome {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::usage::tests::owner;
+    use crate::client::usage::tests::handle;
     use history::EventType;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
@@ -248,8 +248,8 @@ mod tests {
             body: None,
         };
         let server = tokio::spawn(serve(listener, connections));
-        let (owner, mut notes) = owner();
-        let mut client = HttpConnection::new(owner);
+        let (handle, mut notes) = handle();
+        let mut client = HttpConnection::new(handle);
         let mut bodies = Vec::new();
         for _ in 0..count {
             let answer = client.exchange(&request, &mut Tap::new(false)).await;

@@ -3,7 +3,7 @@
 use super::Outcome;
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{Inspector, Tap};
-use super::usage::{Owner, Usage};
+use super::usage::{ClientHandle, Usage};
 use cluster::resp;
 use cluster::system::{RequestVariables, RespOperation};
 use cluster::unasked::{self, Unasked};
@@ -14,7 +14,7 @@ use tokio_util::io::InspectReader;
 
 /// At most one connection, which is opened on demand and closed after any error.
 pub(super) struct RespConnection {
-    owner: Owner,
+    handle: ClientHandle,
     open: Option<OpenConnection>,
 }
 
@@ -35,8 +35,8 @@ impl OpenConnection {
 }
 
 impl RespConnection {
-    pub fn new(owner: Owner) -> RespConnection {
-        RespConnection { owner, open: None }
+    pub fn new(handle: ClientHandle) -> RespConnection {
+        RespConnection { handle, open: None }
     }
 
     /// Closes the connection, after waiting this long for extra replies. The next operation opens
@@ -54,7 +54,7 @@ impl RespConnection {
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
     ) -> Result<Outcome, Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.owner.timeout);
+        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
         let command = operation.command(variables);
         tap.record(|it| it.address = Some(format!("{}:{}", variables.ip, operation.port)));
         tap.record(|it| it.sent.clone_from(&command));
@@ -87,7 +87,7 @@ impl RespConnection {
         Ok(OpenConnection {
             port,
             stream: BufReader::new(InspectReader::new(stream, tap.inspector())),
-            usage: Usage::new(&self.owner),
+            usage: Usage::new(&self.handle),
         })
     }
 }
@@ -95,7 +95,7 @@ impl RespConnection {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::client::usage::tests::{TIMEOUT, owner};
+    use crate::client::usage::tests::{TIMEOUT, handle};
     use tokio::net::TcpListener;
 
     #[tokio::test]
@@ -103,8 +103,8 @@ mod tests {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         for (extra, is_wrong) in [(&b"+OK\r\n"[..], true), (b"", false)] {
-            let (owner, mut notes) = owner();
-            let mut client = RespConnection::new(owner);
+            let (handle, mut notes) = handle();
+            let mut client = RespConnection::new(handle);
             let tap = Tap::new(false);
             let (open, accepted) = tokio::join!(client.connect("127.0.0.1", port, &tap), listener.accept());
             client.open = Some(open.unwrap());

@@ -3,7 +3,7 @@
 use super::Outcome;
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::Tap;
-use super::usage::{LAST_ANSWER_MAX, Owner, Usage};
+use super::usage::{ClientHandle, LAST_ANSWER_MAX, Usage};
 use cluster::sql::{Connection, Request, ServerError, SqlError, StatementResult};
 use cluster::system::{Database, RequestVariables, SqlOperation};
 use cluster::unasked::Unasked;
@@ -11,13 +11,13 @@ use std::time::Duration;
 
 /// At most one connection, which is opened on demand and closed when its state is unknown.
 pub(super) struct SqlConnection {
-    owner: Owner,
+    handle: ClientHandle,
     open: Option<(Connection, Usage)>,
 }
 
 impl SqlConnection {
-    pub fn new(owner: Owner) -> SqlConnection {
-        SqlConnection { owner, open: None }
+    pub fn new(handle: ClientHandle) -> SqlConnection {
+        SqlConnection { handle, open: None }
     }
 
     /// Closes the connection, after waiting this long for extra answers. The next operation opens
@@ -46,7 +46,7 @@ impl SqlConnection {
         variables: &RequestVariables<'_>,
         tap: &mut Tap,
     ) -> Result<Outcome, Outcome> {
-        let (connect_deadline, deadline) = deadlines(self.owner.timeout);
+        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
         let request = operation.request(variables);
         let url = database.url(variables.node, variables.ip);
         tap.record(|it| it.address = Some(cluster::sql::address(&url)));
@@ -55,7 +55,7 @@ impl SqlConnection {
             Some(open) => open,
             None => {
                 let open = connected_by(connect_deadline, Connection::open(&url)).await?;
-                (open, Usage::new(&self.owner))
+                (open, Usage::new(&self.handle))
             }
         };
         // Each statement has an answer, which may already be wrong within this request.

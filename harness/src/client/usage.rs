@@ -19,11 +19,11 @@ use std::time::{Duration, Instant};
 /// the last request is still on its way.
 pub(super) const LAST_ANSWER_MAX: Duration = Duration::from_millis(100);
 
-/// The client that connections belong to.
+/// What a connection needs of its client.
 #[derive(Clone, Debug)]
-pub(super) struct Owner {
+pub(super) struct ClientHandle {
     pub number: u64,
-    /// Time after which it gives up on an answer.
+    /// Time after which the client gives up on an answer.
     pub timeout: Duration,
     pub recorder: Arc<Recorder>,
 }
@@ -31,16 +31,16 @@ pub(super) struct Owner {
 /// The use of one connection. Dropping it puts the answers in doubt.
 #[derive(Debug)]
 pub(super) struct Usage {
-    owner: Owner,
+    handle: ClientHandle,
     is_used: bool,
     /// Time of the second request, since which answers may belong to earlier ones.
     doubtful_since: Option<Instant>,
 }
 
 impl Usage {
-    pub fn new(owner: &Owner) -> Usage {
+    pub fn new(handle: &ClientHandle) -> Usage {
         Usage {
-            owner: owner.clone(),
+            handle: handle.clone(),
             is_used: false,
             doubtful_since: None,
         }
@@ -59,9 +59,9 @@ impl Usage {
         match unasked {
             Unasked::Answer => {
                 let since = self.doubtful_since.take().unwrap_or_else(Instant::now);
-                self.owner.recorder.note_extra_answer(self.owner.number, since);
+                self.handle.recorder.note_extra_answer(self.handle.number, since);
             }
-            Unasked::Nothing if waited >= self.owner.timeout => self.doubtful_since = None,
+            Unasked::Nothing if waited >= self.handle.timeout => self.doubtful_since = None,
             Unasked::Nothing | Unasked::End => {}
         }
     }
@@ -70,7 +70,7 @@ impl Usage {
 impl Drop for Usage {
     fn drop(&mut self) {
         if let Some(since) = self.doubtful_since {
-            self.owner.recorder.doubt_answers(self.owner.number, since);
+            self.handle.recorder.doubt_answers(self.handle.number, since);
         }
     }
 }
@@ -85,7 +85,7 @@ pub(super) mod tests {
     pub const TIMEOUT: Duration = Duration::from_secs(10);
 
     /// Client 0 of a run, and the notes of that run.
-    pub fn owner() -> (Owner, UnboundedReceiver<(u64, Note)>) {
+    pub fn handle() -> (ClientHandle, UnboundedReceiver<(u64, Note)>) {
         let header = json!({
             "schema": "harness.history/v1", "run": "r", "system": "s", "workload": "register",
             "model": "register", "seed": 0, "nodes": ["n1"], "clients": 2, "nemesis": [],
@@ -95,25 +95,25 @@ pub(super) mod tests {
         let (folder, (sender, notes)) = (tempfile::tempdir().unwrap(), unbounded_channel());
         let path = folder.path().join("history.jsonl");
         let recorder = Recorder::create(&path, &header, Promises::default(), Instant::now(), sender);
-        let owner = Owner {
+        let handle = ClientHandle {
             number: 0,
             timeout: TIMEOUT,
             recorder: Arc::new(recorder.unwrap()),
         };
-        (owner, notes)
+        (handle, notes)
     }
 
-    fn used(owner: &Owner, requests: usize) -> Usage {
-        let mut usage = Usage::new(owner);
+    fn used(handle: &ClientHandle, requests: usize) -> Usage {
+        let mut usage = Usage::new(handle);
         (0..requests).for_each(|_| usage.begin_request());
         usage
     }
 
     /// The notes since the last call: the client, and the time since which its answers are unknown.
-    fn unknown(owner: &Owner, notes: &mut UnboundedReceiver<(u64, Note)>) -> Vec<(u64, Instant)> {
+    fn unknown(handle: &ClientHandle, notes: &mut UnboundedReceiver<(u64, Note)>) -> Vec<(u64, Instant)> {
         let span = |(_, note)| match note {
             Note::ExtraAnswer { client, since_ns } => {
-                (client, owner.recorder.epoch() + Duration::from_nanos(since_ns))
+                (client, handle.recorder.epoch() + Duration::from_nanos(since_ns))
             }
             other => panic!("{other:?}"),
         };
@@ -122,54 +122,54 @@ pub(super) mod tests {
 
     #[test]
     fn only_the_first_answer_of_a_connection_is_certainly_right() {
-        let (owner, mut notes) = owner();
-        let usage = used(&owner, 1);
+        let (handle, mut notes) = handle();
+        let usage = used(&handle, 1);
         let after_first = Instant::now();
         usage.end(Unasked::Answer, Duration::ZERO);
-        assert!(unknown(&owner, &mut notes)[0].1 >= after_first, "none is wrong");
+        assert!(unknown(&handle, &mut notes)[0].1 >= after_first, "none is wrong");
 
-        let mut usage = used(&owner, 1);
+        let mut usage = used(&handle, 1);
         let after_first = Instant::now();
         usage.begin_request();
         let after_second = Instant::now();
         usage.begin_request();
         usage.end(Unasked::Answer, Duration::ZERO);
-        let unknown = unknown(&owner, &mut notes);
+        let unknown = unknown(&handle, &mut notes);
         assert_eq!(unknown.len(), 1);
         assert!((after_first..=after_second).contains(&unknown[0].1));
     }
 
     #[test]
     fn doubts_count_once_any_connection_has_an_extra_answer() {
-        let (owner, mut notes) = owner();
-        let other = Owner {
+        let (handle, mut notes) = handle();
+        let other = ClientHandle {
             number: 1,
-            ..owner.clone()
+            ..handle.clone()
         };
         drop(used(&other, 2));
         let after_first_doubt = Instant::now();
         drop(used(&other, 2));
-        assert_eq!(unknown(&owner, &mut notes), []);
+        assert_eq!(unknown(&handle, &mut notes), []);
 
-        used(&owner, 1).end(Unasked::Answer, Duration::ZERO);
-        let unknown = unknown(&owner, &mut notes);
+        used(&handle, 1).end(Unasked::Answer, Duration::ZERO);
+        let unknown = unknown(&handle, &mut notes);
         assert!(matches!(unknown[..], [(0, _), (1, since)] if since <= after_first_doubt));
     }
 
     #[test]
     fn only_silence_for_the_whole_timeout_removes_a_doubt() {
-        let (owner, mut notes) = owner();
-        used(&owner, 1).end(Unasked::Answer, Duration::ZERO);
-        unknown(&owner, &mut notes);
+        let (handle, mut notes) = handle();
+        used(&handle, 1).end(Unasked::Answer, Duration::ZERO);
+        unknown(&handle, &mut notes);
         for (requests, unasked, waited, doubts) in [
             (2, Unasked::Nothing, TIMEOUT, 0),
             (2, Unasked::Nothing, LAST_ANSWER_MAX, 1),
             (2, Unasked::End, TIMEOUT, 1),
             (1, Unasked::End, Duration::ZERO, 0),
         ] {
-            used(&owner, requests).end(unasked, waited);
+            used(&handle, requests).end(unasked, waited);
             assert_eq!(
-                unknown(&owner, &mut notes).len(),
+                unknown(&handle, &mut notes).len(),
                 doubts,
                 "{unasked:?} {waited:?}"
             );
