@@ -137,9 +137,9 @@ pub enum Note {
         /// Its logical process.
         process: u64,
     },
-    /// A client had one answer more than it had sent requests, or may have had one, in a run where a
-    /// client did. So those that arrived since a time may belong to earlier requests, and the outcomes of
-    /// its operations until this note are unknown.
+    /// A client had one answer more than it had sent requests, or may have had one. So those that arrived
+    /// since a time may belong to earlier requests, and the outcomes of its operations until this note are
+    /// unknown.
     ExtraAnswer {
         /// Number of the client.
         client: u64,
