@@ -5,19 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::process::Command;
 
 /// What each crate may depend on among ours, tests and benches included.
-const ALLOWED: [(&str, &[&str]); 13] = [
+const ALLOWED: [(&str, &[&str]); 14] = [
     ("harness-client", &[]),
+    ("requirements", &[]),
     ("history", &[]),
     ("isolation", &["history"]),
     ("linearizable-core", &[]),
     ("linearizable", &["linearizable-core"]),
     ("checker", &["history", "isolation", "linearizable-core"]),
     ("evidence", &["history", "checker"]),
-    ("cluster", &["history"]),
-    ("images", &["history"]),
+    ("cluster", &["history", "requirements"]),
+    ("images", &["history", "requirements"]),
     ("nemesis", &["cluster", "history"]),
     ("paxos", &[]),
-    ("results", &["history", "checker", "evidence"]),
+    ("results", &["history", "checker", "evidence", "requirements"]),
     (
         "harness",
         &[
@@ -29,6 +30,7 @@ const ALLOWED: [(&str, &[&str]); 13] = [
             "images",
             "nemesis",
             "paxos",
+            "requirements",
             "results",
         ],
     ),

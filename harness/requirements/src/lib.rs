@@ -1,0 +1,237 @@
+//! What live tests need from the machine: programs, kernel features and privileges.
+//!
+//! A test that needs more than Linux and Rust has `#[ignore = "needs etcd"]` and starts with
+//! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing. No test
+//! skips itself. `docs/contributing.md` describes both tiers of tests.
+
+use std::fs::File;
+use std::path::Path;
+use std::process::{Command, Stdio};
+
+/// A program, kernel feature or privilege that a machine may lack.
+#[derive(Clone, Copy, Debug)]
+pub struct Requirement {
+    /// The name in error messages and in the reasons of ignored tests.
+    pub name: &'static str,
+    probe: Probe,
+    source: Source,
+}
+
+/// How to find out whether a requirement is met.
+#[derive(Clone, Copy, Debug)]
+enum Probe {
+    /// The program is on the `PATH`.
+    Program(&'static str),
+    /// The command succeeds.
+    Command(&'static [&'static str]),
+    /// The file or directory exists.
+    File(&'static str),
+    /// The function returns `true`.
+    Function(fn() -> bool),
+}
+
+/// Where a missing requirement comes from.
+#[derive(Clone, Copy, Debug)]
+enum Source {
+    /// Debian packages, separated by spaces.
+    Debian(&'static str),
+    /// A package of conda-forge.
+    CondaForge(&'static str),
+    /// A crate in `cluster/systems`.
+    Example(&'static str),
+    /// A setting of the machine, as an instruction.
+    Setting(&'static str),
+}
+
+macro_rules! requirements {
+    ($($constant:ident: $name:literal, $probe:expr, $source:expr;)*) => {
+        $(
+            #[doc = concat!("Requires ", $name, ".")]
+            pub const $constant: Requirement = {
+                use {Probe::*, Source::*};
+                Requirement { name: $name, probe: $probe, source: $source }
+            };
+        )*
+        #[cfg(test)]
+        const ALL: &[Requirement] = &[$($constant),*];
+    };
+}
+
+requirements! {
+    NAMESPACES: "namespaces", Function(has_namespaces),
+        Setting("allow user namespaces and access to /dev/net/tun; `harness doctor` shows how");
+    FUSE: "FUSE", Function(|| can_open("/dev/fuse")), Setting("allow access to /dev/fuse; `harness doctor` shows how");
+    ROOT_USER: "root", Command(&["sh", "-c", "[ $(id -u) -eq 0 ]"]), Setting("run the test as root");
+
+    CHROMIUM: "Chromium", Program("chromium"), Debian("chromium");
+    CURL: "curl", Program("curl"), Debian("curl");
+    DOCKER_REGISTRY: "docker-registry", Program("docker-registry"), Debian("docker-registry");
+    FAKETIME: "faketime", Program("faketime"), Debian("faketime");
+    GO: "Go", Program("go"), Debian("golang-go");
+    IPROUTE2: "ip", Program("ip"), Debian("iproute2");
+    JAVA: "Java", Program("javac"), Debian("default-jdk-headless");
+    NFTABLES: "nft", Program("nft"), Debian("nftables");
+    NODE_JS: "Node.js", Program("node"), Debian("nodejs");
+    PDFTOTEXT: "pdftotext", Program("pdftotext"), Debian("poppler-utils");
+    PYTHON: "Python", Program("python3"), Debian("python3");
+    SSHD: "sshd", File("/usr/sbin/sshd"), Debian("openssh-server");
+    UIDMAP: "newuidmap", Program("newuidmap"), Debian("uidmap");
+
+    ETCD: "etcd", Command(&["sh", "-c", "command -v etcd && command -v etcdctl"]), Debian("etcd-server etcd-client");
+    H2: "H2", File("/usr/share/java/h2.jar"), Debian("libh2-java");
+    MARIADB: "MariaDB", Function(|| exist(&["/usr/sbin/mariadbd", "/usr/lib/galera/libgalera_smm.so"])),
+        Debian("mariadb-server galera-4");
+    MOSQUITTO: "Mosquitto", File("/usr/sbin/mosquitto"), Debian("mosquitto");
+    NATS: "NATS", Program("nats-server"), Debian("nats-server");
+    OMNIPAXOS: "the OmniPaxos example", Program("omnipaxos-kv"), Example("omnipaxos");
+    OPENRAFT: "the openraft example", Program("openraft-kv"), Example("openraft");
+    PATRONI: "Patroni", Command(&["/usr/bin/python3", "-c", "import patroni, etcd, psycopg2"]),
+        Debian("patroni python3-etcd python3-psycopg2");
+    POSTGRES: "PostgreSQL", File("/usr/lib/postgresql"), Debian("postgresql");
+    RABBITMQ: "RabbitMQ",
+        Function(|| exist(&["/usr/lib/rabbitmq/bin/rabbitmq-server", "/usr/lib/python3/dist-packages/pika"])),
+        Debian("rabbitmq-server python3-pika");
+    REDIS: "Redis", Function(|| is_on_path("redis-server") && exist(&["/usr/lib/python3/dist-packages/redis"])),
+        Debian("redis-server python3-redis");
+    SEAWEEDFS: "SeaweedFS", Program("weed"), CondaForge("seaweedfs");
+    TARANTOOL: "Tarantool", Program("tarantool"), Debian("tarantool");
+    VALKEY: "Valkey", Program("valkey-server"), CondaForge("valkey-server");
+    ZOOKEEPER: "ZooKeeper",
+        Function(|| exist(&["/usr/share/java/zookeeper.jar", "/usr/lib/python3/dist-packages/kazoo"])),
+        Debian("zookeeper python3-kazoo");
+}
+
+/// Checks that the machine meets the requirements of a live test.
+///
+/// # Panics
+///
+/// If a requirement is missing; the message names the package. Also if the calling test lacks `#[ignore]`, so that its
+/// author notices on a machine that has everything.
+#[track_caller]
+pub fn require(requirements: &[Requirement]) {
+    let is_live_tier = std::env::args().any(|flag| flag == "--ignored" || flag == "--include-ignored");
+    if let Some(error) = error(requirements, is_live_tier) {
+        panic!("{error}");
+    }
+}
+
+fn error(requirements: &[Requirement], is_live_tier: bool) -> Option<String> {
+    if !is_live_tier {
+        let reason = reason(requirements);
+        return Some(format!(
+            "this test belongs to the live tier: add #[ignore = \"{reason}\"]"
+        ));
+    }
+    let missing = requirements.iter().filter(|requirement| !requirement.is_met());
+    let lines: Vec<String> = missing
+        .map(|requirement| format!("this test needs {}: {}", requirement.name, requirement.remedy()))
+        .collect();
+    (!lines.is_empty()).then(|| lines.join("\n"))
+}
+
+/// The reason for ignoring a test by default, such as "needs namespaces, etcd".
+pub fn reason(requirements: &[Requirement]) -> String {
+    let names: Vec<&str> = requirements.iter().map(|requirement| requirement.name).collect();
+    format!("needs {}", names.join(", "))
+}
+
+impl Requirement {
+    fn is_met(&self) -> bool {
+        match self.probe {
+            Probe::Program(program) => is_on_path(program),
+            Probe::Command(command) => succeeds(command),
+            Probe::File(path) => exist(&[path]),
+            Probe::Function(is_met) => is_met(),
+        }
+    }
+
+    fn remedy(&self) -> String {
+        match self.source {
+            Source::Debian(packages) => format!("run `apt-get install {packages}`, or `.ci/install`"),
+            Source::CondaForge(package) => {
+                format!("install {package} from conda-forge, or run `.ci/install`")
+            }
+            Source::Example(name) => {
+                format!("run `cargo install --path cluster/systems/{name}`, or `.ci/install`")
+            }
+            Source::Setting(instruction) => instruction.to_owned(),
+        }
+    }
+}
+
+fn is_on_path(program: &str) -> bool {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    std::env::split_paths(&path).any(|directory| directory.join(program).is_file())
+}
+
+fn exist(paths: &[&str]) -> bool {
+    paths.iter().all(|path| Path::new(path).exists())
+}
+
+fn succeeds(command: &[&str]) -> bool {
+    let output = Command::new(command[0])
+        .args(&command[1..])
+        .stdin(Stdio::null())
+        .output();
+    output.is_ok_and(|output| output.status.success())
+}
+
+fn can_open(device: &str) -> bool {
+    File::options().read(true).write(true).open(device).is_ok()
+}
+
+fn has_namespaces() -> bool {
+    can_open("/dev/net/tun")
+        && succeeds(&["unshare", "--user", "--map-root-user", "--net", "--mount", "true"])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const SHELL: Requirement = Requirement {
+        name: "a shell",
+        probe: Probe::Program("sh"),
+        source: Source::Debian("dash"),
+    };
+
+    #[test]
+    fn a_missing_requirement_is_an_error_that_names_the_package() {
+        assert_eq!(error(&[SHELL], true), None);
+        for probe in [
+            Probe::Program("no-such-database"),
+            Probe::Command(&["sh", "-c", "exit 1"]),
+            Probe::Command(&["no-such-database"]),
+            Probe::File("/no/such/database"),
+        ] {
+            assert_eq!(
+                error(&[SHELL, Requirement { probe, ..NATS }], true).unwrap(),
+                "this test needs NATS: run `apt-get install nats-server`, or `.ci/install`"
+            );
+        }
+    }
+
+    #[test]
+    fn a_default_test_cannot_have_requirements_even_if_they_are_met() {
+        assert_eq!(
+            error(&[SHELL], false).unwrap(),
+            "this test belongs to the live tier: add #[ignore = \"needs a shell\"]"
+        );
+    }
+
+    #[test]
+    fn the_install_script_has_every_package() {
+        let script =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../../.ci/install")).unwrap();
+        let words: Vec<&str> = script.split([' ', '\n', '=', '(', ')', ';']).collect();
+        for requirement in ALL {
+            if let Source::Debian(names) | Source::CondaForge(names) | Source::Example(names) =
+                requirement.source
+            {
+                for name in names.split(' ') {
+                    assert!(words.contains(&name), "add {name} to .ci/install");
+                }
+            }
+        }
+    }
+}
