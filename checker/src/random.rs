@@ -5,7 +5,7 @@
 //! responses, defines the legal orders, and gets its tests from [`compare`].
 //!
 //! `CHECKER_RANDOM_HISTORIES=1000000` compares more histories of each object than the default of
-//! 1,000 (5,000 in CI), and `CHECKER_RANDOM_SEED=2` others. With `--nocapture` the tests print the
+//! 200, and `CHECKER_RANDOM_SEED=2` others. With `--nocapture` the tests print the
 //! number of illegal histories and the sizes of counterexamples.
 //!
 //! Read next: [`spec`] for the second implementations, [`generate`] for the histories, [`brute`] for the
@@ -65,8 +65,7 @@ pub(crate) use compare;
 
 /// Number of random histories for each object.
 fn histories() -> u64 {
-    let is_ci = std::env::var_os("CI").is_some();
-    from_environment("CHECKER_RANDOM_HISTORIES", if is_ci { 5_000 } else { 1_000 })
+    from_environment("CHECKER_RANDOM_HISTORIES", 200)
 }
 
 fn seed() -> u64 {
@@ -108,4 +107,18 @@ fn history(events: &[Event]) -> History {
         ..ReadOptions::default()
     };
     read_bytes_as(&lines, options).unwrap()
+}
+
+#[test]
+#[ignore = "needs a long run"]
+fn all_comparisons_hold_for_thousands_of_histories() {
+    // A new process, because all tests share the environment of this one.
+    let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
+    tests.arg("::random::").env("CHECKER_RANDOM_HISTORIES", "5000");
+    let output = tests.output().unwrap();
+    let text = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        output.status.success() && text.contains("::the_checker_and_brute_force_agree ... ok"),
+        "{text}"
+    );
 }

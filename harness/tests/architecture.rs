@@ -160,9 +160,11 @@ fn linearizable_is_cheap_to_depend_on() {
 #[test]
 fn running_and_testing_share_their_dependencies() {
     let built = |of: &str, edges: &str| -> BTreeSet<String> {
-        let form = ["tree", "--prefix=none", "--no-dedupe", "--format={p} {f}"];
+        let form = ["tree", "--prefix=none", "--format={p} {f}"];
         let lines = cargo(&[&form[..], &[of, "--edges", edges]].concat());
-        lines.lines().map(ToOwned::to_owned).collect()
+        // A star marks a package that was listed before.
+        let packages = lines.lines().map(|line| line.trim_end_matches(" (*)"));
+        packages.map(ToOwned::to_owned).collect()
     };
     // Macros have their own build of a crate, with other features. In one list, it would hide a difference.
     let mut built_twice = BTreeSet::new();

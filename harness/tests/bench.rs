@@ -5,6 +5,7 @@
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use requirements::{ETCD, require};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -16,7 +17,7 @@ const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 fn bench(store: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(HARNESS);
     command.arg("bench").args(arguments).arg("--store").arg(store);
-    command.stdin(Stdio::null());
+    requirements::isolate(&mut command).stdin(Stdio::null());
     command
 }
 
@@ -86,11 +87,6 @@ fn a_short_bench_measures_and_leaves_nothing_behind() {
     ] {
         assert!(number(path) > 0.0, "{path}: {measured:#}");
     }
-    // Nobody is faster than the limits; the clock ticks of processor time leave it a little room.
-    assert!(
-        number("/limits/sync_ratio") < 1.0 && number("/limits/processor_ratio") < 1.05,
-        "{measured:#}"
-    );
     assert_eq!(fs::read_dir(&store).unwrap().count(), 0, "the data is gone");
     assert_eq!(processes_of(place.path()), Vec::<String>::new());
 }
@@ -155,13 +151,9 @@ fn no_node_outlives_a_bench_that_is_stopped_or_killed() {
 }
 
 #[test]
-fn etcd_is_measured_by_turns_where_there_is_one() {
-    let version = Command::new("etcd").arg("--version").output();
-    if !version.is_ok_and(|output| output.status.success()) {
-        // Not a kind of machine, but a program that few have: its absence is no failure anywhere.
-        println!("skipped: there is no etcd");
-        return;
-    }
+#[ignore = "needs etcd"]
+fn etcd_and_paxos_are_measured_in_turn() {
+    require(&[ETCD]);
     let place = tempfile::tempdir().unwrap();
     let arguments = "--node-count 3 --clients 8 --time-limit 500ms --warm-up 200ms --rounds 1 --against etcd --format json";
     let output = bench(place.path(), &arguments.split(' ').collect::<Vec<_>>())

@@ -4,6 +4,7 @@
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use requirements::{FUSE, NAMESPACES, require};
 use serde_json::Value;
 use std::fs;
 use std::io::{BufRead, BufReader};
@@ -13,21 +14,10 @@ use std::time::{Duration, Instant};
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
-/// Whether this machine has what a run needs. Where it has not, a test says so and is skipped; in CI it fails.
-fn has_sandbox() -> bool {
-    let doctor = Command::new(HARNESS).arg("doctor").output().unwrap();
-    let why = String::from_utf8_lossy(&doctor.stdout).replace('\n', " ");
-    if !doctor.status.success() {
-        assert!(std::env::var_os("CI").is_none(), "skipped: {why}");
-        println!("skipped: {why}");
-    }
-    doctor.status.success()
-}
-
 fn scorecard(store: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(HARNESS);
     command.arg("scorecard").args(arguments).arg("--store").arg(store);
-    command.stdin(Stdio::null());
+    requirements::isolate(&mut command).stdin(Stdio::null());
     command
 }
 
@@ -36,10 +26,9 @@ fn err(output: &Output) -> String {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_small_scorecard_finds_its_bugs_and_leaves_the_correct_system_alone() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
     let file = place.path().join("scorecard.json");
@@ -138,10 +127,9 @@ fn a_small_scorecard_finds_its_bugs_and_leaves_the_correct_system_alone() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_them_in_turn() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
     let bugs = "skip-phase-1,learn-from-one-accept";
@@ -177,31 +165,21 @@ fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_th
 /// Some scenarios depend on milliseconds. That is why this test is here, where it soon has the machine to itself.
 /// It looks for the first bug of each scenario, or for all with `SCENARIO_BUGS=9`.
 #[test]
+#[ignore = "needs namespaces, FUSE, luck"]
 fn every_scenario_shows_what_it_is_there_for() {
+    require(&[NAMESPACES, FUSE]);
     /// So many runs have to show a bug.
     const RUNS_MAX: usize = 12;
-    if !has_sandbox() {
-        return;
-    }
     let bugs_max = std::env::var("SCENARIO_BUGS").map_or(1, |count| count.parse().unwrap());
     let harness = |arguments: &str| {
         let (mut command, place) = (Command::new(HARNESS), tempfile::tempdir().unwrap());
         command.args(arguments.split(' ')).current_dir(place.path());
         command.stdin(Stdio::null()).output().unwrap()
     };
-    let has_disks = String::from_utf8_lossy(&harness("doctor").stdout).contains("✓ disk: ");
     let scenarios: Vec<Value> =
         serde_json::from_slice(&harness("list scenarios --format json").stdout).unwrap();
     for scenario in scenarios.iter().filter(|scenario| scenario["system"] == "paxos") {
         let name = scenario["name"].as_str().unwrap();
-        if name.contains("power") && !has_disks {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "skipped: no disks that can lose power"
-            );
-            println!("skipped: no disks that can lose power");
-            continue;
-        }
         for bug in scenario["bugs"].as_str().unwrap().split(' ').take(bugs_max) {
             // This one is safe, and stands still: that is for the evidence to say.
             let expected = if bug == "need-all-acceptors" { 2 } else { 1 };
@@ -295,10 +273,9 @@ fn all_gone(scorecard: u32) {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn ctrl_c_stops_the_runs_and_shows_what_there_is() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let child = under_way(place.path());
     let id = child.id();
@@ -314,10 +291,9 @@ fn ctrl_c_stops_the_runs_and_shows_what_there_is() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn no_run_outlives_a_scorecard_that_is_killed() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let mut child = under_way(place.path());
     let id = child.id();

@@ -1,8 +1,8 @@
 //! Networks of proxies and the nodes between them, for real and without a sandbox: loopback addresses, TCP by the
 //! kernel, SIGKILL.
 //!
-//! A test runner of its own, for the reaper must be posted before any thread exists. By its first argument it is also
-//! a node, or a harness that is killed. What proxies cost is measured beside the switch, in `world/measure`.
+//! Each test has its own process ([`suite`]). Depending on its first argument, this program is also a node, or a
+//! harness that is killed. `world/measure` compares the speed of proxies and the switch.
 
 #![expect(
     clippy::unwrap_used,
@@ -25,7 +25,6 @@ mod pauses;
 #[expect(dead_code, reason = "disks need the sandbox")]
 mod processes;
 #[path = "../world/suite.rs"]
-#[expect(dead_code, reason = "the tests in the sandbox skip what these do not")]
 mod suite;
 use wire as network;
 
@@ -33,31 +32,31 @@ use wire as network;
 const BACKEND: cluster::Backend = cluster::Backend::Proxy;
 
 use std::process::ExitCode;
-use std::time::Duration;
-use suite::Suite;
+use suite::Group;
 
-fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    match words.as_slice() {
-        ["node", rest @ ..] => return node::main(rest),
-        ["harness", rest @ ..] => return nodes::harness(rest),
-        _ => {}
-    }
-    let mut suite = Suite::new(words.iter().find(|word| !word.starts_with('-')).copied());
-    let all = [
+const TESTS: Group = Group {
+    modules: &[
         streams::TESTS,
         faults::TESTS,
         nodes::TESTS,
         processes::TESTS,
         pauses::TESTS,
         logs::TESTS,
-    ];
-    if words.contains(&"--list") {
-        return suite.list(&all);
+    ],
+    requirements: &[],
+    run: |test| {
+        cluster::reaper::start().unwrap();
+        test();
+        ExitCode::SUCCESS
+    },
+};
+
+fn main() -> ExitCode {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    match words.as_slice() {
+        ["node", rest @ ..] => node::main(rest),
+        ["harness", rest @ ..] => nodes::harness(rest),
+        _ => suite::main(&[TESTS]),
     }
-    cluster::reaper::start().unwrap();
-    suite.end_by(Duration::from_secs(120));
-    all.iter().for_each(|tests| suite.run(tests));
-    suite.finish()
 }

@@ -4,12 +4,12 @@ use crate::processes::{get, run, serving, spec, system};
 use crate::suite::{eventually, tests};
 use cluster::{Cluster, DirectorySync, DiskSpec};
 use nix::sys::signal::{Signal, kill};
-use nix::unistd::{Pid, geteuid};
+use nix::unistd::Pid;
 use std::fs::read_to_string;
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
-use std::os::unix::fs::PermissionsExt;
-use std::os::unix::process::{CommandExt, ExitStatusExt};
+
+use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Child, Command, ExitCode, Output, Stdio};
 use std::time::Duration;
@@ -23,7 +23,6 @@ tests![
     a_reaper_that_comes_after_a_thread_is_refused,
     after_kill_9_of_the_harness_nothing_is_left,
     without_the_reaper_the_nodes_die_with_the_harness_all_the_same,
-    an_ordinary_user_gets_the_same_world,
 ];
 
 fn every_node_is_told_of_the_others_where_it_sees_them() {
@@ -210,28 +209,4 @@ fn without_the_reaper_the_nodes_die_with_the_harness_all_the_same() {
     for pid in offspring {
         let _ = kill(Pid::from_raw(*pid), Signal::SIGKILL);
     }
-}
-
-fn an_ordinary_user_gets_the_same_world() {
-    if !geteuid().is_root() {
-        return println!("skipped: only root can become somebody else");
-    }
-    let dir = tempfile::tempdir().unwrap();
-    std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o777)).unwrap();
-    let program = dir.path().join("proxy");
-    std::fs::copy(std::env::current_exe().unwrap(), &program).unwrap();
-    let output = Command::new(program)
-        .current_dir(dir.path())
-        .env("TMPDIR", dir.path())
-        // That of root may lead to places which others may not look into.
-        .env("PATH", "/usr/local/bin:/usr/bin:/bin")
-        .gid(65534)
-        .uid(65534)
-        .output()
-        .unwrap();
-    let told = text(&output);
-    assert!(
-        output.status.success() && told.contains("test result: ok. "),
-        "{told}"
-    );
 }

@@ -13,7 +13,7 @@ tests![
     a_host_without_a_process_refuses_and_one_that_does_not_listen_resets,
     megabytes_arrive_as_they_were_sent,
     who_does_not_read_makes_the_other_wait,
-    a_program_that_is_not_ours_notices_nothing,
+    a_program_that_is_not_ours_notices_nothing: [CURL],
     who_hangs_up_without_listening_resets_the_other_end,
     two_networks_of_one_seed_do_not_meet,
     a_network_without_ports_is_refused_with_the_field_that_is_missing,
@@ -134,10 +134,8 @@ fn a_program_that_is_not_ours_notices_nothing() {
     let curl = Command::new("curl")
         .args(["--silent", "--noproxy", "*", &url])
         .stdout(Stdio::piped())
-        .spawn();
-    let Ok(curl) = curl else {
-        return println!("skipped: there is no curl");
-    };
+        .spawn()
+        .unwrap();
     let mut theirs = wire.accept();
     let mut request = [0; 1024];
     let bytes = theirs.read(&mut request).unwrap();

@@ -1,9 +1,9 @@
 //! Nodes are as far apart as machines: none finds in memory, among its processes or in `/tmp` what another one has.
 
 use crate::processes::{run, serving, serving_on_disks, sh, spec, system};
-use crate::suite::{Test, tests};
+use crate::suite::tests;
 use cluster::LossPolicy;
-use std::fs::read_to_string;
+
 use std::path::Path;
 
 tests![
@@ -11,8 +11,9 @@ tests![
     the_machines_own_files_in_tmp_are_there_when_a_command_names_them,
     a_node_that_misses_a_file_of_the_machine_is_told_how_to_get_it,
     a_lock_file_of_another_node_or_life_names_no_process,
-    a_node_sees_its_own_processes_and_no_others,
+    a_node_sees_its_own_processes_and_no_others: [PRIVATE_PROC],
     a_node_is_the_user_that_its_descriptor_names,
+    a_power_failure_empties_memory_and_tmp: [FUSE],
 ];
 
 /// Leaves a file in `/tmp`, one in `/dev/shm` and a shared memory segment, and prints them, one a line: two paths and a key.
@@ -127,11 +128,6 @@ fn a_lock_file_of_another_node_or_life_names_no_process() {
 }
 
 fn a_node_sees_its_own_processes_and_no_others() {
-    // Where parts of /proc are hidden, as in most containers, there is only one for all.
-    let own = read_to_string("/proc/1/status").unwrap();
-    if !own.contains(&format!("NSpid:\t{}\n", std::process::id())) {
-        return println!("skipped: the sandbox has no /proc of its own");
-    }
     run(async |dir| {
         let cluster = serving(dir, 2);
         let first = cluster.start("n1").await.unwrap().pid;
@@ -187,11 +183,6 @@ fn a_node_is_the_user_that_its_descriptor_names() {
         );
     });
 }
-
-pub const DISK_TESTS: &[Test] = &[(
-    "a_power_failure_empties_memory_and_tmp",
-    a_power_failure_empties_memory_and_tmp,
-)];
 
 fn a_power_failure_empties_memory_and_tmp() {
     run(async |dir| {

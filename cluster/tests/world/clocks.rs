@@ -1,7 +1,7 @@
 //! Nodes whose clocks are changed while they run, as they see it themselves and as `date` sees it.
 
 use crate::processes::{get, run, serving, spec, system};
-use crate::suite::{must_not_skip, tests};
+use crate::suite::tests;
 use cluster::clock::check_program;
 use cluster::{Clock, Cluster, NodeState};
 use history::fault::ClockEffect;
@@ -16,7 +16,7 @@ tests![
     a_node_that_does_not_ask_for_the_time_is_found_out,
     programs_with_timers_go_on_under_every_fault,
     nodes_that_are_killed_all_the_time_start_all_the_same,
-    a_program_that_cannot_be_reached_is_refused_before_the_run,
+    a_program_that_cannot_be_reached_is_refused_before_the_run: [ETCD],
     without_clocks_nothing_is_preloaded,
 ];
 
@@ -26,24 +26,15 @@ const HOUR_NS: i128 = 3_600_000_000_000;
 /// Well over what it takes to ask a node on a busy machine, well under what is tested.
 const NEAR_NS: i128 = 1_000_000_000;
 
-/// Nodes with clocks of their own, up. Where libfaketime is not installed there is nothing to test.
-async fn clocked(dir: &Path, nodes: usize) -> Option<Cluster> {
+/// Starts nodes with adjustable clocks.
+async fn clocked(dir: &Path, nodes: usize) -> Cluster {
     let mut spec = spec(dir, nodes, system("serve", "timeout_ms = 10000"));
     spec.clocks = true;
-    match Cluster::new(spec) {
-        Ok(cluster) => {
-            for node in cluster.nodes() {
-                cluster.start(node).await.unwrap();
-            }
-            Some(cluster)
-        }
-        Err(missing) if missing.to_string().contains("not installed") => {
-            assert!(!must_not_skip(), "nothing is skipped in CI: {missing}");
-            println!("skipped: {missing}");
-            None
-        }
-        Err(why) => panic!("{why}"),
+    let cluster = Cluster::new(spec).unwrap();
+    for node in cluster.nodes() {
+        cluster.start(node).await.unwrap();
     }
+    cluster
 }
 
 fn real_ns() -> i128 {
@@ -71,9 +62,7 @@ fn clock(cluster: &Cluster) -> &Clock {
 
 fn an_offset_is_felt_by_the_node_and_by_date_and_heals() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 2).await else {
-            return;
-        };
+        let cluster = clocked(dir, 2).await;
         assert_off(&cluster, "n1", 0).await;
         for (ms, expected) in [(HOUR_MS, HOUR_NS), (-HOUR_MS, -HOUR_NS)] {
             clock(&cluster).set(ClockEffect::Offset { ms }).unwrap();
@@ -93,9 +82,7 @@ fn an_offset_is_felt_by_the_node_and_by_date_and_heals() {
 
 fn a_rate_begins_and_ends_where_the_clock_is() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 1).await else {
-            return;
-        };
+        let cluster = clocked(dir, 1).await;
         let clock = clock(&cluster);
         clock.set(ClockEffect::Offset { ms: -HOUR_MS }).unwrap();
         // Every time the node and a program that was started since agree with the arithmetic.
@@ -135,9 +122,7 @@ fn a_rate_begins_and_ends_where_the_clock_is() {
 
 fn a_strobe_shows_two_times_until_it_is_healed() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 1).await else {
-            return;
-        };
+        let cluster = clocked(dir, 1).await;
         let clock = clock(&cluster);
         clock
             .set(ClockEffect::Strobe {
@@ -160,9 +145,7 @@ fn a_strobe_shows_two_times_until_it_is_healed() {
 
 fn a_restart_does_not_repair_a_clock() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 1).await else {
-            return;
-        };
+        let cluster = clocked(dir, 1).await;
         clock(&cluster).set(ClockEffect::Offset { ms: HOUR_MS }).unwrap();
         cluster.kill("n1").await.unwrap();
         cluster.start("n1").await.unwrap();
@@ -173,9 +156,7 @@ fn a_restart_does_not_repair_a_clock() {
 
 fn a_node_that_does_not_ask_for_the_time_is_found_out() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 1).await else {
-            return;
-        };
+        let cluster = clocked(dir, 1).await;
         let clock = clock(&cluster);
         clock.set(ClockEffect::Offset { ms: HOUR_MS }).unwrap();
         for _ in 0..2 {
@@ -194,9 +175,7 @@ fn a_node_that_does_not_ask_for_the_time_is_found_out() {
 
 fn programs_with_timers_go_on_under_every_fault() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 1).await else {
-            return;
-        };
+        let cluster = clocked(dir, 1).await;
         let faults = [
             ClockEffect::Offset { ms: HOUR_MS },
             ClockEffect::Offset { ms: -HOUR_MS },
@@ -230,9 +209,7 @@ fn programs_with_timers_go_on_under_every_fault() {
 
 fn nodes_that_are_killed_all_the_time_start_all_the_same() {
     run(async |dir| {
-        let Some(cluster) = clocked(dir, 1).await else {
-            return;
-        };
+        let cluster = clocked(dir, 1).await;
         clock(&cluster)
             .set(ClockEffect::Rate { per_mille: 2_000 })
             .unwrap();
@@ -259,9 +236,6 @@ fn nodes_that_are_killed_all_the_time_start_all_the_same() {
 
 fn a_program_that_cannot_be_reached_is_refused_before_the_run() {
     run(async |dir| {
-        if clocked(dir, 1).await.is_none() {
-            return;
-        }
         let text = r#"
             name = "test"
             description = ""
@@ -272,15 +246,12 @@ fn a_program_that_cannot_be_reached_is_refused_before_the_run() {
         let told = Cluster::new(spec).unwrap_err().to_string();
         let expected = "cannot give the nodes adjustable clocks: there is no program no-such-program";
         assert!(told.starts_with(expected), "{told}");
-        // A real Go program, where there is one.
-        if std::env::split_paths(&std::env::var_os("PATH").unwrap()).any(|dir| dir.join("etcd").is_file()) {
-            let told = check_program(&["etcd".to_owned()]).unwrap_err();
-            assert!(
-                told.reason
-                    .ends_with("etcd is a Go program, which does not ask the C library for the time"),
-                "{told}"
-            );
-        }
+        let told = check_program(&["etcd".to_owned()]).unwrap_err();
+        assert!(
+            told.reason
+                .ends_with("etcd is a Go program, which does not ask the C library for the time"),
+            "{told}"
+        );
         assert_eq!(check_program(&["date".to_owned(), "+%s".to_owned()]), Ok(()));
     });
 }

@@ -17,9 +17,9 @@ tests![
     a_script_loses_what_it_did_not_sync,
     a_removal_and_a_rename_need_a_sync_of_their_directory,
     a_write_to_a_file_that_was_opened_for_synchronous_writes_is_synced,
-    a_database_loses_what_it_committed_without_a_sync,
-    a_database_keeps_what_it_committed_whatever_a_disk_may_hold,
-    a_shared_mapping_is_synced_by_msync_only,
+    a_database_loses_what_it_committed_without_a_sync: [SQLITE],
+    a_database_keeps_what_it_committed_whatever_a_disk_may_hold: [SQLITE],
+    a_shared_mapping_is_synced_by_msync_only: [PYTHON],
     a_sync_of_the_whole_file_system_is_none,
     what_was_synced_survives_many_power_failures,
     power_may_fail_in_the_middle_of_everything,
@@ -39,15 +39,6 @@ pub fn spec() -> DiskSpec {
         sync_backing: false,
         directories: DirectorySync::Posix,
     }
-}
-
-/// Why this machine has no disks for the tests here, if it has none.
-pub fn unavailable() -> Option<String> {
-    let dir = tempfile::tempdir().unwrap();
-    let data = dir.path().join("data");
-    std::fs::create_dir(&data).unwrap();
-    let refused = Disk::mount(&data, &dir.path().join("removed"), spec()).err()?;
-    Some(refused.to_string())
 }
 
 /// A disk in a temporary directory.
@@ -116,19 +107,6 @@ impl Place {
 
 pub fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
-}
-
-/// Whether a program that is not ours and not part of every system is here.
-fn has(program: &str) -> bool {
-    let found = Command::new(program).arg("--version").output().is_ok();
-    if !found {
-        assert!(
-            !crate::suite::must_not_skip(),
-            "nothing is skipped in CI: {program} is missing"
-        );
-        println!("skipped: no {program} here");
-    }
-    found
 }
 
 /// Number of random calls for each seed.
@@ -233,9 +211,6 @@ fn a_write_to_a_file_that_was_opened_for_synchronous_writes_is_synced() {
 const TABLE: &str = "CREATE TABLE IF NOT EXISTS t (n INTEGER);";
 
 fn a_database_loses_what_it_committed_without_a_sync() {
-    if !has("sqlite3") {
-        return;
-    }
     let place = Place::new();
     place.sqlite(&format!(
         "PRAGMA synchronous=EXTRA; {TABLE} INSERT INTO t VALUES (1);"
@@ -253,9 +228,6 @@ fn a_database_loses_what_it_committed_without_a_sync() {
 }
 
 fn a_database_keeps_what_it_committed_whatever_a_disk_may_hold() {
-    if !has("sqlite3") {
-        return;
-    }
     let place = Place::new();
     place.sqlite(TABLE);
     place.sh("sync db .");
@@ -279,9 +251,6 @@ fn a_database_keeps_what_it_committed_whatever_a_disk_may_hold() {
 }
 
 fn a_shared_mapping_is_synced_by_msync_only() {
-    if !has("python3") {
-        return;
-    }
     let script = "import mmap, os, sys
 file = os.open('map', os.O_RDWR)
 memory = mmap.mmap(file, 8192)

@@ -1,7 +1,7 @@
 //! Nodes in container images: they see the files of the image, their own data, and each other by name.
 
 use crate::processes::{get, run};
-use crate::suite::{Test, tests};
+use crate::suite::tests;
 use cluster::system::{Image, ImageUser};
 use cluster::{Cluster, ClusterSpec, DiskSpec, LossPolicy, System};
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,12 +14,8 @@ tests![
     a_node_in_an_image_sees_the_image_its_data_and_the_others_by_name,
     what_a_node_changes_in_its_image_is_its_own_and_outlives_its_process,
     links_of_an_image_lead_nowhere_else,
+    a_node_in_an_image_loses_what_it_did_not_sync: [FUSE],
 ];
-
-pub const DISK_TESTS: &[Test] = &[(
-    "a_node_in_an_image_loses_what_it_did_not_sync",
-    a_node_in_an_image_loses_what_it_did_not_sync,
-)];
 
 const SYSTEM: &str = r#"
 name = "test"

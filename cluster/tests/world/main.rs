@@ -1,15 +1,12 @@
 //! The sandbox, the network, processes and disks, for real: namespaces, TUN devices, SIGKILL, FUSE.
 //!
-//! This is a test runner of its own, for the sandbox must be entered before any thread exists. It runs the tests
-//! that look at the sandbox from outside, enters it, and runs the others inside. It is also, by its first argument,
-//! every program that the tests need: a node ([`node`]), somebody who enters the sandbox ([`visitor`]), a user of a disk
-//! ([`conformance`]), and the measurements ([`measure`]):
+//! These are live tests: `cargo test --workspace --test world -- --ignored`. Each one has its own process ([`suite`]).
+//! Depending on its first argument, this program is also a node ([`node`]), a program that enters the sandbox
+//! ([`visitor`]), a user of a disk ([`conformance`]), or the measurements ([`measure`]):
 //!
 //! ```text
 //! cargo test --release -p cluster --test world -- measure
 //! ```
-//!
-//! Where namespaces cannot be had it says why and skips; with CI=true in the environment that is a failure.
 
 #![expect(
     clippy::unwrap_used,
@@ -36,29 +33,24 @@ mod suite;
 mod visitor;
 
 use cluster::sandbox::{Side, enter};
-use std::process::{Command, ExitCode};
-use std::time::Duration;
-use suite::Suite;
+use requirements::{FAKETIME, FUSE, NAMESPACES};
+use std::process::ExitCode;
+use suite::Group;
 
 /// How nodes are connected in the tests of processes, which are those of the proxies as well.
 const BACKEND: cluster::Backend = cluster::Backend::Switch;
 
-fn main() -> ExitCode {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
-    match words.as_slice() {
-        ["node", rest @ ..] => return node::main(rest),
-        ["disk-work", rest @ ..] => return measure::disk::main(rest),
-        ["conformance", rest @ ..] => return conformance::main(rest),
-        ["visitor", rest @ ..] => return visitor::main(rest),
-        _ => {}
-    }
-    let filter = words.iter().find(|word| !word.starts_with('-')).copied();
-    let mut suite = Suite::new(filter);
-    if words.contains(&"--list") {
-        return suite.list(&[
-            outside::TESTS,
-            &[outside::ORDINARY_USER],
+const GROUPS: &[Group] = &[
+    Group {
+        modules: &[outside::TESTS],
+        requirements: &[NAMESPACES],
+        run: |test| {
+            test();
+            ExitCode::SUCCESS
+        },
+    },
+    Group {
+        modules: &[
             network::TESTS,
             faults::TESTS,
             captures::TESTS,
@@ -68,51 +60,45 @@ fn main() -> ExitCode {
             postgres::TESTS,
             pauses::TESTS,
             logs::TESTS,
-            clocks::TESTS,
-            disks::TESTS,
-            disk_faults::TESTS,
-        ]);
+        ],
+        requirements: &[NAMESPACES],
+        run: test_in_sandbox,
+    },
+    Group {
+        modules: &[clocks::TESTS],
+        requirements: &[NAMESPACES, FAKETIME],
+        run: test_in_sandbox,
+    },
+    Group {
+        modules: &[disks::TESTS, disk_faults::TESTS],
+        requirements: &[NAMESPACES, FUSE],
+        run: test_in_sandbox,
+    },
+];
+
+fn main() -> ExitCode {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    let words: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    match words.as_slice() {
+        ["node", rest @ ..] => node::main(rest),
+        ["disk-work", rest @ ..] => measure::disk::main(rest),
+        ["conformance", rest @ ..] => conformance::main(rest),
+        ["visitor", rest @ ..] => visitor::main(rest),
+        ["measure", ..] => in_sandbox(measure::main),
+        _ => suite::main(GROUPS),
     }
-    if filter != Some("measure") {
-        suite.run(outside::TESTS);
-    }
-    let mut ordinary_user = None;
-    if filter.is_some() {
-        suite.run(&[outside::ORDINARY_USER]);
-    } else {
-        let mut again = Command::new(std::env::current_exe().unwrap());
-        ordinary_user = Some(again.arg(outside::ORDINARY_USER.0).spawn().unwrap());
-    }
-    let with_ordinary_user = |code: ExitCode| match ordinary_user.map(|mut test| test.wait().unwrap()) {
-        Some(status) if !status.success() => ExitCode::FAILURE,
-        _ => code,
-    };
-    match enter() {
-        Err(why) => with_ordinary_user(suite.skip_rest(&why)),
-        Ok(Side::Outside { exit_code }) => with_ordinary_user(u8::try_from(exit_code).unwrap_or(255).into()),
-        Ok(Side::Inside) if filter == Some("measure") => measure::main(),
-        Ok(Side::Inside) => {
-            suite.end_by(Duration::from_secs(240));
-            suite.run(network::TESTS);
-            suite.run(faults::TESTS);
-            suite.run(captures::TESTS);
-            suite.run(processes::TESTS);
-            suite.run(apart::TESTS);
-            suite.run(images::TESTS);
-            suite.run(postgres::TESTS);
-            suite.run(pauses::TESTS);
-            suite.run(logs::TESTS);
-            suite.run(clocks::TESTS);
-            match disks::unavailable() {
-                None => {
-                    suite.run(disks::TESTS);
-                    suite.run(apart::DISK_TESTS);
-                    suite.run(images::DISK_TESTS);
-                    suite.run(disk_faults::TESTS);
-                }
-                Some(why) => suite.skip("disks", &why),
-            }
-            suite.finish()
-        }
+}
+
+fn test_in_sandbox(test: fn()) -> ExitCode {
+    in_sandbox(|| {
+        test();
+        ExitCode::SUCCESS
+    })
+}
+
+fn in_sandbox(main: impl FnOnce() -> ExitCode) -> ExitCode {
+    match enter().unwrap() {
+        Side::Outside { exit_code } => u8::try_from(exit_code).unwrap_or(255).into(),
+        Side::Inside => main(),
     }
 }

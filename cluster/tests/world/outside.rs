@@ -1,6 +1,6 @@
 //! The sandbox, looked at from outside: what it leaves behind, what it answers, whom it lets in.
 
-use crate::suite::{Test, eventually, must_not_skip, tests};
+use crate::suite::{eventually, tests};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::{Pid, geteuid};
 use std::io::{BufRead, BufReader};
@@ -16,46 +16,19 @@ tests![
     a_signal_that_nobody_handles_ends_both,
     the_death_of_the_inside_is_told_as_a_shell_tells_it,
     after_kill_9_of_the_harness_nothing_is_left,
-    nodes_that_wait_for_their_disks_are_gone_too,
+    nodes_that_wait_for_their_disks_are_gone_too: [FUSE],
     a_process_with_threads_is_not_let_in,
-    the_probe_finds_what_the_sandbox_needs,
-    the_probe_tells_about_clock_faults_by_themselves,
-    a_closed_tun_device_is_named_with_its_remedy,
-    a_closed_fuse_device_costs_the_disks_and_nothing_else,
+    the_probe_finds_what_the_sandbox_needs: [FUSE],
+    the_probe_tells_about_clock_faults_by_themselves: [FAKETIME],
+    a_closed_tun_device_is_named_with_its_remedy: [ROOT_USER],
+    a_closed_fuse_device_costs_the_disks_and_nothing_else: [FUSE, ROOT_USER],
+    an_ordinary_user_gets_the_same_world: [FUSE, ROOT_USER],
 ];
-
-/// It runs all other tests once more, so it has a process of its own beside them.
-pub const ORDINARY_USER: Test = (
-    "an_ordinary_user_gets_the_same_world",
-    an_ordinary_user_gets_the_same_world,
-);
 
 fn visitor(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.arg("visitor").args(arguments).stdout(Stdio::piped());
     command
-}
-
-/// Whether the sandbox can be had; else the test has nothing to look at.
-fn unavailable() -> bool {
-    let output = visitor(&["exit", "0"]).output().unwrap();
-    let refused = !output.status.success();
-    if refused {
-        assert!(!must_not_skip(), "nothing is skipped in CI: {}", text(&output));
-        println!("skipped: {}", text(&output).trim());
-    }
-    refused
-}
-
-/// Whether disks can be had in it.
-fn disks_unavailable() -> bool {
-    let told = text(&visitor(&["probe"]).output().unwrap());
-    let refused = !told.contains("yes private disks");
-    if refused {
-        assert!(!must_not_skip(), "nothing is skipped in CI: {told}");
-        println!("skipped: {told}");
-    }
-    refused
 }
 
 fn text(output: &Output) -> String {
@@ -92,9 +65,6 @@ fn processes_with(word: &str) -> Vec<u32> {
 }
 
 fn the_exit_code_is_that_of_the_inside() {
-    if unavailable() {
-        return;
-    }
     for code in [0, 1, 2, 254, 255] {
         let status = visitor(&["exit", &code.to_string()]).status().unwrap();
         assert_eq!(status.code(), Some(code));
@@ -102,9 +72,6 @@ fn the_exit_code_is_that_of_the_inside() {
 }
 
 fn the_inside_is_process_one_and_user_zero() {
-    if unavailable() {
-        return;
-    }
     let told = text(&visitor(&["whoami"]).output().unwrap());
     assert!(told.starts_with("pid 1 uid 0 map "), "{told}");
     if geteuid().is_root() {
@@ -115,35 +82,13 @@ fn the_inside_is_process_one_and_user_zero() {
 }
 
 fn a_signal_that_is_handled_arrives_once_and_the_outside_waits_for_the_end() {
-    if unavailable() {
-        return;
-    }
     let mut child = visitor_that_is_here(&["wait-for-terminate"]);
     send(&child, Signal::SIGTERM);
     assert_eq!(child.wait().unwrap().code(), Some(7));
 }
 
-/// The mask of ignored signals, bit 0 for signal 1.
-fn signals_ignored_here() -> u64 {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap();
-    let mask = status
-        .lines()
-        .find_map(|line| line.strip_prefix("SigIgn:"))
-        .unwrap();
-    u64::from_str_radix(mask.trim(), 16).unwrap()
-}
-
 fn a_signal_that_nobody_handles_ends_both() {
-    if unavailable() {
-        return;
-    }
-    // What this test was started with as ignored (by `nohup`, or in the background of a script) stays ignored.
-    let ignored = signals_ignored_here();
-    let signals = [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP, Signal::SIGQUIT];
-    for signal in signals
-        .into_iter()
-        .filter(|signal| ignored >> (*signal as u32 - 1) & 1 == 0)
-    {
+    for signal in [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP, Signal::SIGQUIT] {
         let mut child = visitor_that_is_here(&["wait"]);
         send(&child, signal);
         assert_eq!(
@@ -155,9 +100,6 @@ fn a_signal_that_nobody_handles_ends_both() {
 }
 
 fn the_death_of_the_inside_is_told_as_a_shell_tells_it() {
-    if unavailable() {
-        return;
-    }
     let mut child = visitor_that_is_here(&["wait"]);
     let children = format!("/proc/{0}/task/{0}/children", child.id());
     let inside: i32 = std::fs::read_to_string(children).unwrap().trim().parse().unwrap();
@@ -166,17 +108,13 @@ fn the_death_of_the_inside_is_told_as_a_shell_tells_it() {
 }
 
 fn after_kill_9_of_the_harness_nothing_is_left() {
-    if !unavailable() {
-        nothing_is_left_of("cluster", Signal::SIGKILL);
-    }
+    nothing_is_left_of("cluster", Signal::SIGKILL);
 }
 
 /// The harness serves their disks: with it go the answers that they wait for, and so must they.
 fn nodes_that_wait_for_their_disks_are_gone_too() {
-    if !unavailable() && !disks_unavailable() {
-        for signal in [Signal::SIGKILL, Signal::SIGTERM] {
-            nothing_is_left_of("disks", signal);
-        }
+    for signal in [Signal::SIGKILL, Signal::SIGTERM] {
+        nothing_is_left_of("disks", signal);
     }
 }
 
@@ -223,9 +161,6 @@ fn a_process_with_threads_is_not_let_in() {
 }
 
 fn the_probe_finds_what_the_sandbox_needs() {
-    if unavailable() {
-        return;
-    }
     let told = text(&visitor(&["probe"]).output().unwrap());
     assert_eq!(
         told.lines().filter(|line| line.starts_with("yes ")).count(),
@@ -236,16 +171,8 @@ fn the_probe_finds_what_the_sandbox_needs() {
 }
 
 fn the_probe_tells_about_clock_faults_by_themselves() {
-    if unavailable() {
-        return;
-    }
     let there = text(&visitor(&["clocks"]).output().unwrap());
-    let installed = there.starts_with("yes clock faults: through /");
-    assert!(
-        installed || there.starts_with("no clock faults: libfaketime is not installed"),
-        "{there}"
-    );
-    assert!(installed || !must_not_skip(), "nothing is skipped in CI: {there}");
+    assert!(there.starts_with("yes clock faults: through /"), "{there}");
     let mut elsewhere = visitor(&["clocks"]);
     elsewhere.env("HARNESS_LIBFAKETIME", "/no/such/library.so");
     let told = text(&elsewhere.output().unwrap());
@@ -256,12 +183,10 @@ fn the_probe_tells_about_clock_faults_by_themselves() {
     // A library that can be preloaded and does nothing to clocks.
     let libc = std::fs::read_to_string("/proc/self/maps").unwrap();
     let libc = libc.split_whitespace().find(|word| word.ends_with("/libc.so.6"));
-    if let Some(libc) = libc {
-        let mut harmless = visitor(&["clocks"]);
-        harmless.env("HARNESS_LIBFAKETIME", libc);
-        let told = text(&harmless.output().unwrap());
-        assert!(told.contains("does not do what clock faults need"), "{told}");
-    }
+    let mut harmless = visitor(&["clocks"]);
+    harmless.env("HARNESS_LIBFAKETIME", libc.unwrap());
+    let told = text(&harmless.output().unwrap());
+    assert!(told.contains("does not do what clock faults need"), "{told}");
 }
 
 /// As user 65534, who owns nothing, with a /dev/net/tun and a /dev/fuse of these modes, which only its own mounts show.
@@ -289,20 +214,7 @@ fn as_nobody(tun_mode: &str, fuse_mode: &str, arguments: &[&str], dir: &Path) ->
         .unwrap()
 }
 
-fn not_root() -> bool {
-    let ordinary = !geteuid().is_root();
-    if ordinary {
-        println!(
-            "skipped: only root can become somebody else; the whole suite runs as an ordinary user already"
-        );
-    }
-    ordinary
-}
-
 fn an_ordinary_user_gets_the_same_world() {
-    if not_root() || unavailable() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     let whoami = as_nobody("0666", "0666", &["visitor", "whoami"], dir.path());
@@ -311,21 +223,16 @@ fn an_ordinary_user_gets_the_same_world() {
         "{}",
         text(&whoami)
     );
-    // The whole suite once more, but for what only root can try: this test and the next two.
-    let output = as_nobody("0666", "0666", &[], dir.path());
+    // All tests once more, except those that need root.
+    let output = as_nobody("0666", "0666", &["--ignored", "--skip", ", root]"], dir.path());
     let told = text(&output);
     assert!(
-        output.status.success() && told.contains("test result: ok. "),
+        output.status.success() && told.contains("::power_may_fail_in_the_middle_of_everything"),
         "{told}"
     );
-    let only_root = told.matches("skipped: only root").count();
-    assert_eq!(only_root, 3, "{told}");
 }
 
 fn a_closed_tun_device_is_named_with_its_remedy() {
-    if not_root() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     let output = as_nobody("0600", "0666", &["visitor", "exit", "0"], dir.path());
@@ -339,9 +246,6 @@ fn a_closed_tun_device_is_named_with_its_remedy() {
 }
 
 fn a_closed_fuse_device_costs_the_disks_and_nothing_else() {
-    if not_root() || unavailable() {
-        return;
-    }
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     let told = text(&as_nobody("0666", "0600", &["visitor", "probe"], dir.path()));

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-tests![servers_with_default_settings_are_killed_and_restarted_and_leave_nothing];
+tests![servers_with_default_settings_are_killed_and_restarted_and_leave_nothing: [POSTGRES]];
 
 /// It refuses to run as root. An ordinary user is the only one inside, and root there; he becomes another one in a user
 /// namespace, but not the one who may write to `/run/postgresql`.
@@ -60,11 +60,7 @@ fn litter() -> BTreeSet<String> {
 }
 
 fn servers_with_default_settings_are_killed_and_restarted_and_leave_nothing() {
-    let Some(programs) = programs().filter(|_| nix::unistd::geteuid().is_root()) else {
-        return println!(
-            "skipped: it takes PostgreSQL in /usr/lib/postgresql, and root, who can become its user"
-        );
-    };
+    let programs = programs().unwrap();
     let before = litter();
     run(async |dir| {
         std::fs::set_permissions(dir, std::fs::Permissions::from_mode(0o755)).unwrap();

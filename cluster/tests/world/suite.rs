@@ -1,117 +1,107 @@
-//! A small test runner: names, a filter, a summary in the words of the standard one.
+//! The runner of tests that need a fresh process, because the sandbox and the reaper must start before any thread.
+//!
+//! It starts this program once more for each test, and takes the usual flags, such as `--ignored` and `--list`.
 
-use cluster::SandboxError;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::process::ExitCode;
+use libtest_mimic::{Arguments, Failed, Trial};
+use requirements::{Requirement, isolate, require};
+use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 
-/// A test: its name, a statement, and the function that shows it.
-pub type Test = (&'static str, fn());
+/// The first argument of the process of a single test. The second one is the name of the test.
+const RUN_TEST: &str = "run-test";
 
-/// Names a list of functions as tests.
+/// A test that takes longer is killed.
+const TEST_TIMEOUT: Duration = Duration::from_secs(600);
+
+pub struct Test {
+    /// The path of the function, with its crate.
+    pub path: &'static str,
+    pub requirements: &'static [Requirement],
+    pub function: fn(),
+}
+
+impl Test {
+    fn name(&self) -> &'static str {
+        self.path.split_once("::").unwrap().1
+    }
+}
+
+/// Lists the tests of a module. `name: [FUSE]` gives a test requirements, which makes it a live test.
 macro_rules! tests {
-    ($($name:ident),* $(,)?) => { pub const TESTS: &[crate::suite::Test] = &[$((concat!(module_path!(), "::", stringify!($name)), $name)),*]; };
+    ($($name:ident $(: [$($requirement:ident),*])?),* $(,)?) => {
+        pub const TESTS: &[crate::suite::Test] = &[$(crate::suite::Test {
+            path: concat!(module_path!(), "::", stringify!($name)),
+            requirements: &[$($(requirements::$requirement),*)?],
+            function: $name,
+        }),*];
+    };
 }
 pub(crate) use tests;
 
-/// The name of a test as the standard runner has it: with its module, without the crate.
-fn shown(name: &'static str) -> &'static str {
-    name.split_once("::").map_or(name, |(_, rest)| rest)
+/// The tests of modules that need the same preparation.
+pub struct Group {
+    pub modules: &'static [&'static [Test]],
+    /// The requirements of every test in the group.
+    pub requirements: &'static [Requirement],
+    /// Prepares the process, and calls the test.
+    pub run: fn(fn()) -> ExitCode,
 }
 
-/// What has been run so far.
-pub struct Suite {
-    filter: Option<String>,
-    passed: usize,
-    failed: Vec<&'static str>,
-    filtered: usize,
+/// Runs the tests that the command line selects.
+pub fn main(groups: &[Group]) -> ExitCode {
+    let mut tests = groups.iter().flat_map(|group| {
+        let tests = group.modules.iter().copied().flatten();
+        tests.map(move |test| (group, test))
+    });
+    if let [_, first, name] = &std::env::args().collect::<Vec<_>>()[..]
+        && first == RUN_TEST
+    {
+        let (group, test) = tests.find(|(_, test)| test.name() == name).unwrap();
+        return (group.run)(test.function);
+    }
+    let trials =
+        tests.map(|(group, test)| trial(test.name(), [group.requirements, test.requirements].concat()));
+    libtest_mimic::run(&Arguments::from_args(), trials.collect()).exit_code()
 }
 
-impl Suite {
-    pub fn new(filter: Option<&str>) -> Suite {
-        Suite {
-            filter: filter.map(str::to_owned),
-            passed: 0,
-            failed: Vec::new(),
-            filtered: 0,
-        }
+fn trial(name: &'static str, requirements: Vec<Requirement>) -> Trial {
+    if requirements.is_empty() {
+        return Trial::test(name, move || run_in_new_process(name));
     }
-
-    pub fn run(&mut self, tests: &[Test]) {
-        for (name, test) in tests {
-            let name = shown(name);
-            if self.filter.as_ref().is_some_and(|filter| !name.contains(filter)) {
-                self.filtered += 1;
-                continue;
-            }
-            let begun = Instant::now();
-            let outcome = catch_unwind(AssertUnwindSafe(test));
-            let verdict = if outcome.is_ok() { "ok" } else { "FAILED" };
-            println!("test {name} ... {verdict} ({} ms)", begun.elapsed().as_millis());
-            match outcome {
-                Ok(()) => self.passed += 1,
-                Err(_) => self.failed.push(name),
-            }
-        }
-    }
-
-    /// Ends this process, and with it the sandbox, when the tests hang. Not before the sandbox is entered: it is a
-    /// thread.
-    pub fn end_by(&self, deadline: Duration) {
-        std::thread::spawn(move || {
-            std::thread::sleep(deadline);
-            println!("test result: FAILED. a test has hung; not done after {deadline:?}");
-            std::process::exit(1);
-        });
-    }
-
-    pub fn list(&self, all: &[&[Test]]) -> ExitCode {
-        all.iter()
-            .copied()
-            .flatten()
-            .for_each(|(name, _)| println!("{}: test", shown(name)));
-        ExitCode::SUCCESS
-    }
-
-    pub fn finish(self) -> ExitCode {
-        let failed = self.failed.len();
-        let verdict = if failed == 0 { "ok" } else { "FAILED" };
-        self.failed.iter().for_each(|name| println!("failed: {name}"));
-        println!(
-            "test result: {verdict}. {} passed; {failed} failed; {} filtered out",
-            self.passed, self.filtered
-        );
-        if failed == 0 {
-            ExitCode::SUCCESS
-        } else {
-            ExitCode::FAILURE
-        }
-    }
-
-    /// Something that tests need cannot be had here.
-    pub fn skip(&mut self, what: &str, why: &str) {
-        println!("skipped: {what}: {why}");
-        if must_not_skip() {
-            self.failed.push("nothing is skipped in CI");
-        }
-    }
-
-    /// The sandbox cannot be had here.
-    pub fn skip_rest(mut self, why: &SandboxError) -> ExitCode {
-        self.skip("what is inside the sandbox", &why.to_string());
-        self.finish()
-    }
+    let reason = requirements::reason(&requirements);
+    let run = move || {
+        require(&requirements);
+        run_in_new_process(name)
+    };
+    Trial::test(name, run).with_ignored_flag(true).with_kind(reason)
 }
 
-pub fn must_not_skip() -> bool {
-    std::env::var_os("CI").is_some_and(|value| value == "true")
+fn run_in_new_process(name: &str) -> Result<(), Failed> {
+    // A file, because a process that a failed test leaves behind would keep a pipe open.
+    let log = tempfile::NamedTempFile::new()?;
+    let mut command = Command::new(std::env::current_exe()?);
+    isolate(&mut command).args([RUN_TEST, name]).stdin(Stdio::null());
+    command
+        .stdout(log.as_file().try_clone()?)
+        .stderr(log.as_file().try_clone()?);
+    let mut child = command.spawn()?;
+    let deadline = Instant::now() + TEST_TIMEOUT;
+    while child.try_wait()?.is_none() && Instant::now() < deadline {
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    child.kill()?;
+    let status = child.wait()?;
+    if status.success() {
+        return Ok(());
+    }
+    Err(format!("{}{status}", String::from_utf8_lossy(&std::fs::read(log.path())?)).into())
 }
 
-/// Waits until something has come about, and panics when it does not.
+/// Waits for a condition, and panics after a minute.
 pub fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while !holds() {
-        assert!(Instant::now() < deadline, "after 10 s still not: {what}");
+        assert!(Instant::now() < deadline, "timed out waiting until {what}");
         std::thread::sleep(Duration::from_millis(1));
     }
 }

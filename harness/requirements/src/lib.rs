@@ -4,6 +4,10 @@
 //! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing. No test
 //! skips itself. `docs/contributing.md` describes both tiers of tests.
 
+mod isolation;
+
+pub use isolation::isolate;
+
 use std::fs::File;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -61,6 +65,8 @@ requirements! {
     NAMESPACES: "namespaces", Function(has_namespaces),
         Setting("allow user namespaces and access to /dev/net/tun; `harness doctor` shows how");
     FUSE: "FUSE", Function(|| can_open("/dev/fuse")), Setting("allow access to /dev/fuse; `harness doctor` shows how");
+    PRIVATE_PROC: "a private /proc", Command(&["unshare", "--user", "--map-root-user", "--pid", "--fork", "--mount-proc", "true"]),
+        Setting("run the test outside a container, or in one that hides no part of /proc");
     ROOT_USER: "root", Command(&["sh", "-c", "[ $(id -u) -eq 0 ]"]), Setting("run the test as root");
 
     CHROMIUM: "Chromium", Program("chromium"), Debian("chromium");
@@ -71,9 +77,9 @@ requirements! {
     IPROUTE2: "ip", Program("ip"), Debian("iproute2");
     JAVA: "Java", Program("javac"), Debian("default-jdk-headless");
     NFTABLES: "nft", Program("nft"), Debian("nftables");
-    NODE_JS: "Node.js", Program("node"), Debian("nodejs");
     PDFTOTEXT: "pdftotext", Program("pdftotext"), Debian("poppler-utils");
     PYTHON: "Python", Program("python3"), Debian("python3");
+    SQLITE: "sqlite3", Program("sqlite3"), Debian("sqlite3");
     SSHD: "sshd", File("/usr/sbin/sshd"), Debian("openssh-server");
     UIDMAP: "newuidmap", Program("newuidmap"), Debian("uidmap");
 

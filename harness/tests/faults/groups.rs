@@ -1,7 +1,8 @@
 //! Faults that belong together, and faults that end on an event.
 
-use crate::place::{Place, Run, can_have};
+use crate::place::{Place, Run};
 use crate::primary::{descriptor, only};
+use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 
 const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "300", "--seed", "6"];
@@ -12,10 +13,9 @@ fn requested_s(run: &Run, id: u64) -> f64 {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_group_waits_for_its_first_fault_and_has_one_primary() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n3"));
     let n4_is_back = json!({"log": {"node": "n4", "line": "^listening on"}});
@@ -33,7 +33,7 @@ fn a_group_waits_for_its_first_fault_and_has_one_primary() {
         {"group": 8, "start_ms": 150, "end_ms": 200, "fault": {"kind": "pause", "nodes": ["n1"]}},
     ]);
     let run = place.run_schedule(&faults, &[&[file.as_str()], &LOAD[..]].concat());
-    assert_ne!(run.code, Some(1), "{}", run.text);
+    run.assert_no_violation();
 
     assert_eq!(run.fault(2)["beginning"], "pause n5");
     let evidence = Run::evidence(run.fault(2));
@@ -65,10 +65,9 @@ fn a_group_waits_for_its_first_fault_and_has_one_primary() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_fault_ends_when_its_event_happens() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     // Without their events, both would last until the end of the run.
     let faults = json!([
@@ -80,7 +79,7 @@ fn a_fault_ends_when_its_event_happens() {
          "fault": {"kind": "packet", "links": [["n2", "n5"]], "effect": {"does": "drop"}}},
     ]);
     let run = place.run_schedule(&faults, &LOAD);
-    assert_ne!(run.code, Some(1), "{}", run.text);
+    run.assert_no_violation();
     for (id, event) in [
         (1, "ended after n4 printed \"listening on 10.0.0.4:7000\""),
         (3, "ended after a packet from n2 to n5"),

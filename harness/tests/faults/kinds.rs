@@ -1,7 +1,8 @@
 //! Each kind of fault by itself, and all of them: felt by a correct system, which gets over them.
 
 use crate::page::is_silent;
-use crate::place::{HARNESS, Place, Run, can_have};
+use crate::place::{HARNESS, Place, Run};
+use requirements::{CHROMIUM, FAKETIME, FUSE, NAMESPACES, require};
 use serde_json::{Value, json};
 use std::process::Command;
 
@@ -11,9 +12,6 @@ const LOAD: [&str; 2] = ["--rate", "300"];
 /// A run of the correct system that is valid under one kind of fault: it was felt, of which the evidence has figures,
 /// and it was undone, after which every node answered again.
 fn is_felt_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
-    if !can_have(kind) {
-        return;
-    }
     let place = match kind {
         "clock" => Place::in_shared_memory(),
         _ => Place::new(),
@@ -80,45 +78,58 @@ fn every_form_is_in_the_documentation() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn partitions_are_felt_and_heal() {
+    require(&[NAMESPACES]);
     is_felt_and_heals("partition", "3", &["packets dropped on", "links cut"]);
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn kills_are_felt_and_nodes_start_again() {
+    require(&[NAMESPACES]);
     is_felt_and_heals("kill", "3", &["gone after", "answering after"]);
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn pauses_are_felt_and_nodes_go_on() {
+    require(&[NAMESPACES]);
     is_felt_and_heals("pause", "3", &["stopped after", "resumed after"]);
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn terminations_are_felt_and_nodes_start_again() {
+    require(&[NAMESPACES]);
     is_felt_and_heals("terminate", "3", &["exit status 0", "answering after"]);
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn disturbances_of_packets_are_felt_and_end() {
+    require(&[NAMESPACES]);
     is_felt_and_heals("packet", "3", &["packets"]);
 }
 
 #[test]
-fn disks_misbehave_and_get_well() {
+#[ignore = "needs namespaces, FUSE"]
+fn disk_faults_are_injected_and_healed() {
+    require(&[NAMESPACES, FUSE]);
     is_felt_and_heals("disk", "3", &["requests"]);
 }
 
 #[test]
+#[ignore = "needs namespaces, faketime"]
 fn clocks_go_wrong_and_right_again() {
+    require(&[NAMESPACES, FAKETIME]);
     is_felt_and_heals("clock", "3", &["ms off"]);
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, faketime, Chromium"]
 fn all_kinds_at_once_leave_a_correct_system_right_and_a_page_that_can_be_read() {
-    if !["disk", "clock"].into_iter().all(can_have) {
-        return;
-    }
+    require(&[NAMESPACES, FUSE, FAKETIME, CHROMIUM]);
     let place = Place::new();
     let all = ["--nemesis", "all", "--time-limit", "10", "--seed", "3"];
     let run = place.run(&[&all[..], &LOAD[..]].concat());

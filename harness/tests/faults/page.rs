@@ -1,20 +1,13 @@
 //! The page of a run in a real browser, and the packets of a run in a file.
 
-use crate::place::{Place, Run, can_have};
+use crate::place::{Place, Run};
+use requirements::{CHROMIUM, NAMESPACES, require};
 use serde_json::json;
 use std::fs;
 use std::process::Command;
 
 /// The report opens in a browser without a word on the console, and draws every fault that was in force.
 pub fn is_silent(run: &Run) {
-    if Command::new("chromium").arg("--version").output().is_err() {
-        assert!(
-            std::env::var_os("CI").is_none(),
-            "skipped: chromium is not installed"
-        );
-        println!("skipped: chromium is not installed");
-        return;
-    }
     let profile = tempfile::tempdir().unwrap();
     let output = Command::new("chromium")
         .args(["--headless", "--no-sandbox", "--disable-gpu", "--no-first-run"])
@@ -59,10 +52,9 @@ fn packets(file: &[u8]) -> usize {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_capture_has_the_packets_of_the_run_and_of_a_longer_one_more() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let held = json!([{
         "start_ms": 100, "end_ms": 400,
@@ -99,10 +91,9 @@ fn a_capture_has_the_packets_of_the_run_and_of_a_longer_one_more() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Chromium"]
 fn a_captured_violation_has_its_messages_in_the_report() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES, CHROMIUM]);
     let place = Place::new();
     // n3 is told nothing by n1; what should have reached it is crossed out.
     let cut = json!([{

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
-use std::sync::{Condvar, LazyLock, Mutex};
+use std::sync::{Condvar, Mutex};
 
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
@@ -30,24 +30,6 @@ impl Drop for Turn {
         *RUNS.lock().unwrap() -= 1;
         RUN_ENDED.notify_one();
     }
-}
-
-/// The output of `harness doctor`, whose probes take half a second.
-static DOCTOR: LazyLock<String> = LazyLock::new(|| {
-    let doctor = Command::new(HARNESS).arg("doctor").output().unwrap();
-    String::from_utf8_lossy(&doctor.stdout).into_owned()
-});
-
-/// Whether this machine can have runs with this kind of fault. Where it cannot, a test says so and is skipped; in CI
-/// it fails.
-pub fn can_have(kind: &str) -> bool {
-    let can = DOCTOR.contains(&format!("✓ {kind}: "));
-    if !can {
-        let why = DOCTOR.replace('\n', " ");
-        assert!(std::env::var_os("CI").is_none(), "skipped: no {kind}: {why}");
-        println!("skipped: no {kind}: {why}");
-    }
-    can
 }
 
 /// A folder of its own, with a store in it.
@@ -84,7 +66,7 @@ impl Place {
     pub fn output(&self, arguments: &[&str]) -> Output {
         let _turn = Turn::wait();
         let mut command = Command::new(HARNESS);
-        command
+        requirements::isolate(&mut command)
             .arg("test")
             .args(arguments)
             .arg("--store")
@@ -125,9 +107,16 @@ pub struct Run {
 }
 
 impl Run {
-    /// Whether a short run has enough evidence to be valid depends on the machine.
+    /// Checks that the checker found the history valid. A short run on a busy machine may fail the rules of evidence.
+    #[track_caller]
     pub fn assert_no_violation(&self) {
-        assert!(matches!(self.code, Some(0 | 2)), "{}", self.text);
+        assert_eq!(self.results["checks"][0]["verdict"], "valid", "{}", self.text);
+        assert_eq!(
+            self.results["crashes"].as_array().map_or(0, Vec::len),
+            0,
+            "{}",
+            self.text
+        );
     }
 
     /// The faults of `results.json`.

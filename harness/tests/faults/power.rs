@@ -1,13 +1,13 @@
 //! Power failures: named as such, and the only fault that finds what was answered before it was durable.
 
-use crate::place::{Place, Run, can_have};
+use crate::place::{Place, Run};
+use requirements::{FUSE, NAMESPACES, require};
 use serde_json::json;
 
 #[test]
+#[ignore = "needs namespaces, FUSE"]
 fn a_power_failure_is_named_everywhere_and_says_what_was_lost() {
-    if !can_have("disk") {
-        return;
-    }
+    require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let faults = json!([
         // Syncs take their time, so that something is unsynced at every moment.
@@ -39,10 +39,9 @@ fn a_power_failure_is_named_everywhere_and_says_what_was_lost() {
 const BUG: [&str; 2] = ["--bug", "answer-before-durable"];
 
 #[test]
+#[ignore = "needs namespaces, FUSE, luck"]
 fn what_was_answered_before_it_was_durable_is_found_when_power_fails() {
-    if !can_have("disk") {
-        return;
-    }
+    require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let mut told = String::new();
     // The system keeps its own timing; what the power failure leaves may also be what a node refuses to read.
@@ -66,10 +65,9 @@ fn what_was_answered_before_it_was_durable_is_found_when_power_fails() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn and_is_not_found_when_processes_are_killed() {
-    if !can_have("kill") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let faults = ["--nemesis", "kill", "--time-limit", "3", "--seed", "1"];
     let run = place.run(&[&faults[..], &["--rate", "500"], &BUG].concat());

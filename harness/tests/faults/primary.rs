@@ -1,7 +1,8 @@
 //! Faults of the primary: the nodes are asked for it when the fault begins, the schedule keeps who it was, and a run whose
 //! descriptor does not tell how to ask is refused.
 
-use crate::place::{Place, Run, can_have};
+use crate::place::{Place, Run};
+use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -25,10 +26,9 @@ pub fn only(node: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
-    if !can_have("partition") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n3"));
     let faults = json!([
@@ -41,7 +41,7 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
         {"start_ms": 3000, "end_ms": 3200, "fault": {"kind": "kill", "nodes": ["primary"]}},
     ]);
     let run = place.run_schedule(&faults, &[&[file.as_str()], &LOAD[..]].concat());
-    assert_ne!(run.code, Some(1), "{}", run.text);
+    run.assert_no_violation();
     let beginnings = |run: &Run| -> Vec<String> {
         let begun = (1..=5)
             .map(|id| run.fault(id))
@@ -76,7 +76,7 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
     let other = descriptor(&elsewhere, &only("n1"));
     let stored = run.directory.join("schedule.json").display().to_string();
     let again = elsewhere.run(&[&[other.as_str(), "--schedule", &stored], &LOAD[..]].concat());
-    assert_ne!(again.code, Some(1), "{}", again.text);
+    again.assert_no_violation();
     let cut = "cut n1 ┊ n2 n3 n4 n5 (primary)";
     assert_eq!(
         beginnings(&again),
@@ -102,10 +102,9 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
-    if !can_have("pause") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     // n1 and n2 lead in turn, for two seconds each.
     let turns = r#"command = ["sh", "-c", "[ $(($(date +%s) / 2 % 2 + 1)) = {index} ]"]"#;
@@ -118,7 +117,7 @@ fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
          "fault": {"kind": "packet", "links": [["others", "primary"]], "effect": {"does": "late", "apart_ms": 20}}},
     ]);
     let run = place.run_schedule(&faults, &[&[file.as_str()], &LOAD[..]].concat());
-    assert_ne!(run.code, Some(1), "{}", run.text);
+    run.assert_no_violation();
     let late = run.fault(1);
     let evidence = Run::evidence(late);
     assert!(evidence.contains(" had led for 900 ms"), "{evidence}");
@@ -156,14 +155,13 @@ fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn what_is_drawn_asks_for_the_primary_each_time() {
-    if !can_have("kill") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n2"));
     let run = place.run(&[&[file.as_str(), "--nemesis", "kill:primary"], &LOAD[..]].concat());
-    assert_ne!(run.code, Some(1), "{}", run.text);
+    run.assert_no_violation();
     let hit = |fault: &&Value| fault["started_s"].is_f64();
     assert!(run.faults().iter().filter(hit).count() > 1, "{}", run.text);
     for fault in run.faults() {
@@ -179,16 +177,15 @@ fn what_is_drawn_asks_for_the_primary_each_time() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn several_are_hit_in_turn() {
-    if !can_have("pause") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, "url = \"http://{ip}:7000/health\"");
     let pause = |start_ms: u64| json!({"start_ms": start_ms, "end_ms": start_ms + 100, "fault": {"kind": "pause", "nodes": ["primary"]}});
     let faults = json!([pause(300), pause(900), pause(1500)]);
     let run = place.run_schedule(&faults, &[&[file.as_str()], &LOAD[..]].concat());
-    assert_ne!(run.code, Some(1), "{}", run.text);
+    run.assert_no_violation();
     for (id, node) in [(1, "n2"), (2, "n3"), (3, "n4")] {
         let evidence = Run::evidence(run.fault(id));
         let words = format!("n1 and n2 and n3 and n4 and n5 claim to be the primary, {node} is hit");
@@ -198,10 +195,9 @@ fn several_are_hit_in_turn() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn where_nobody_says_so_nothing_is_done_and_the_run_is_not_called_valid() {
-    if !can_have("kill") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     // Answers that mean no are in cluster/tests/descriptor/primary.rs.
     for (primary, said) in [

@@ -1,6 +1,7 @@
 //! Faults that cannot be: refused with their place and the way out, before anything is started.
 
-use crate::place::{HARNESS, Place, can_have};
+use crate::place::{HARNESS, Place};
+use requirements::{ETCD, FAKETIME, FUSE, NAMESPACES, require};
 use std::process::{Command, Output, Stdio};
 
 /// Refused with 254, in these words; nothing was started.
@@ -127,9 +128,16 @@ fn the_primary_is_refused_where_nobody_can_be_asked_for_it() {
         &["--nemesis", "kill:primaries"],
         &["unknown kill target `primaries`: did you mean `primary`?"],
     );
+    let with_primary = crate::primary::descriptor(&place, &crate::primary::only("n2"));
     refused(
         &place,
-        &["etcd", "--nemesis", "kill:primary", "--nodes", "primary,n2,n3"],
+        &[
+            &with_primary,
+            "--nemesis",
+            "kill:primary",
+            "--nodes",
+            "primary,n2,n3",
+        ],
         &["node name `primary` has a special meaning", "rename the node"],
     );
 }
@@ -157,12 +165,11 @@ fn without(what: &str, arguments: &[&str]) -> Output {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, faketime"]
 fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_doctor_says() {
+    require(&[NAMESPACES, FUSE, FAKETIME]);
     const NO_CLOCKS: &str = "export HARNESS_LIBFAKETIME=/no/such/library.so";
     const NO_DISKS: &str = "mount --bind /dev/null /dev/fuse";
-    if !["disk", "clock"].into_iter().all(can_have) {
-        return;
-    }
     let place = Place::new();
     let store = place.store().display().to_string();
     for (what, kind, nemesis, words) in [
@@ -208,17 +215,10 @@ fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_do
 }
 
 #[test]
+#[ignore = "needs namespaces, faketime, etcd"]
 fn a_program_whose_clock_cannot_be_changed_is_refused_before_anything_is_started() {
-    if !can_have("clock") {
-        return;
-    }
+    require(&[NAMESPACES, FAKETIME, ETCD]);
     // A Go program asks the kernel itself.
-    let version = Command::new("etcd").arg("--version").output();
-    if !version.is_ok_and(|output| output.status.success()) {
-        assert!(std::env::var_os("CI").is_none(), "skipped: there is no etcd");
-        println!("skipped: there is no etcd");
-        return;
-    }
     let place = Place::new();
     let output = place.output(&["etcd", "--nemesis", "clock"]);
     let told = String::from_utf8_lossy(&output.stderr).into_owned();

@@ -1,6 +1,7 @@
 //! `--schedule`: exactly the faults of a file, at their times, and a run's own file does it again.
 
-use crate::place::{Place, Run, can_have};
+use crate::place::{Place, Run};
+use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 
 /// The faults as they were asked for: number, what, to whom.
@@ -31,10 +32,9 @@ fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64) {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let pause = json!({"kind": "pause", "nodes": ["n2"]});
     let third_accept = json!({
@@ -102,10 +102,9 @@ fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn the_example_of_the_documentation_does_what_is_said_of_it() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/schedules.md");
     let docs = std::fs::read_to_string(docs).unwrap();
     let example = docs
@@ -137,10 +136,9 @@ fn the_example_of_the_documentation_does_what_is_said_of_it() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_drawn_schedule_fed_back_is_the_same_schedule() {
-    if !can_have("partition") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let faults = ["--nemesis", "partition,pause", "--time-limit", "2", "--seed", "8"];
     let drawn = place.run(&[&faults[..], &["--rate", "300"]].concat());
@@ -160,10 +158,9 @@ fn a_drawn_schedule_fed_back_is_the_same_schedule() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_slow_start_is_stopped_on_its_way_and_the_node_answers_later() {
-    if !can_have("kill") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let slow = |after_ms: u64| json!({"after_ms": after_ms, "stopped_ms": 400});
     let faults = json!([

@@ -1,6 +1,7 @@
 //! Faults that wait: for a line of a log, for operations, for a packet; and for what never comes.
 
-use crate::place::{Place, Run, can_have};
+use crate::place::{Place, Run};
+use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -49,10 +50,9 @@ fn proposals_under_way(run: &Run, id: u64) -> usize {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_fault_begins_when_what_it_waits_for_happens() {
-    if !can_have("packet") {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let faults = json!([
         // When 200 operations have begun.

@@ -1,6 +1,7 @@
 //! How a node treats its clients, the slow ones too, and how it leaves.
 
 use crate::nodes::{Cluster, Connection, STOP_MAX, proposal};
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -110,6 +111,9 @@ fn a_client_that_stalls_is_cut_off_and_its_request_has_failed() {
 
 #[test]
 fn connections_beyond_the_limit_are_closed_and_the_others_served() {
+    // The usual soft limit of 1,024 open files is too low for this test.
+    let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE).unwrap();
+    setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit).unwrap();
     let cluster = Cluster::of(1, &[]);
     let _nodes = cluster.start_all();
     let mut connections: Vec<Connection> = (0..1100).map(|_| cluster.connect(0).unwrap()).collect();
@@ -118,7 +122,7 @@ fn connections_beyond_the_limit_are_closed_and_the_others_served() {
     // That of the question whether the node is ready may not be closed yet.
     assert!((1000..=1024).contains(&served), "{served}");
     drop(connections);
-    let deadline = Instant::now() + Duration::from_secs(5);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while cluster.connect(0).and_then(|mut it| it.read("1")).is_err() {
         assert!(Instant::now() < deadline, "there is room again");
     }

@@ -1,7 +1,8 @@
 //! Answers that leave the outcome of an operation open, for the client programs and descriptors of
 //! `harness init`: redirects, and errors of a gateway.
 
-use crate::place::{GO_CACHE, HARNESS, Place, err, has, has_sandbox, out};
+use crate::place::{GO_CACHE, HARNESS, Place, err, nothing_is_wrong, out};
+use requirements::{CURL, GO, JAVA, NAMESPACES, PYTHON, require};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -78,10 +79,9 @@ fn answers(program: &[&str], folder: &Path, ip: &str, operations: &[(&str, Value
 }
 
 #[test]
+#[ignore = "needs Python, curl, Go, Java"]
 fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON, CURL, GO, JAVA]);
     let place = Place::new();
     let server = place.write("server.py", SERVER);
     let operations: Vec<(&str, Value)> = [200, 302, 303, 307, 408, 409, 429, 500]
@@ -93,34 +93,20 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
     let expected = [
         "ok", "info", "info", "info", "info", "info", "info", "info", "info", "fail", "ok",
     ];
-    /// The language, a probe of its tool, and the commands that build and start a client.
-    type Language<'a> = (&'a str, (&'a str, &'a str), &'a [&'a str], &'a [&'a str]);
+    /// The language, and the commands that build and start a client.
+    type Language<'a> = (&'a str, &'a [&'a str], &'a [&'a str]);
     let languages: [Language<'_>; 5] = [
-        ("python", ("python3", "--version"), &[], &["python3", "client.py"]),
-        ("shell", ("curl", "--version"), &[], &["bash", "client.sh"]),
-        (
-            "go",
-            ("go", "version"),
-            &["go", "build", "-o", "client", "client.go"],
-            &["./client"],
-        ),
+        ("python", &[], &["python3", "client.py"]),
+        ("shell", &[], &["bash", "client.sh"]),
+        ("go", &["go", "build", "-o", "client", "client.go"], &["./client"]),
         (
             "rust",
-            ("rustc", "--version"),
             &["rustc", "--edition", "2024", "-o", "client", "client.rs"],
             &["./client"],
         ),
-        (
-            "java",
-            ("javac", "-version"),
-            &["javac", "Client.java"],
-            &["java", "-cp", ".", "Client"],
-        ),
+        ("java", &["javac", "Client.java"], &["java", "-cp", ".", "Client"]),
     ];
-    for (number, (language, (needed, version), build, program)) in languages.into_iter().enumerate() {
-        if !has(needed, version) {
-            continue;
-        }
+    for (number, (language, build, program)) in languages.into_iter().enumerate() {
         let folder = place.folder.path().join(language);
         let written = place.run(&["init", "--lang", language, folder.to_str().unwrap(), "--no-check"]);
         assert!(written.status.success(), "{}", err(&written));
@@ -145,10 +131,9 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_408_of_a_gateway_has_an_unknown_outcome_under_the_rules_of_init() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     // Every tenth write takes effect, but has the answer of a gateway that timed out.
     let server = r#"
 import json, sys
@@ -194,7 +179,7 @@ ThreadingHTTPServer((sys.argv[1], 7000), Handler).serve_forever()
         "--op-limit",
         "300",
     ]);
-    assert_ne!(results["verdict"], "invalid", "{results}");
+    nothing_is_wrong(&results, &["read", "write"]);
     assert!(
         results["ops"]["by_f"]["write"]["info"].as_u64() > Some(0),
         "{results}"

@@ -1,14 +1,11 @@
 //! `harness campaign`: parallel runs with one list of violations, continued and merged afterwards.
 
-use crate::place::{Place, err, has_sandbox, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, err, out};
 use serde_json::Value;
 use std::path::Path;
 
 #[test]
 fn a_violation_of_parallel_runs_is_listed_once_and_a_finished_campaign_can_be_read_again() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let xml = place.folder.path().join("campaign.xml");
     let output = place
@@ -20,7 +17,9 @@ fn a_violation_of_parallel_runs_is_listed_once_and_a_finished_campaign_can_be_re
             "--time-limit",
             "30",
             "--bug",
-            "answer-own-value",
+            CERTAIN_BUG,
+            "--rate",
+            LIGHT,
             "--fail-fast",
         ])
         .output()
@@ -90,9 +89,6 @@ fn a_campaign_checks_the_options_of_its_runs_first() {
 
 #[test]
 fn a_combination_that_never_starts_is_left_out() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let broken = place.folder.path().join("broken.toml");
     let descriptor = r#"
@@ -100,6 +96,7 @@ name = "broken"
 description = "Exits at once"
 [node]
 command = ["false"]
+        ports = [8000]
 [node.ready]
 url = "http://{ip}:8000/ready"
 [workload.register]

@@ -1,6 +1,7 @@
 //! Client programs: those that `harness init` writes, one in Rust, and those that do everything wrong.
 
-use crate::place::{GO_CACHE, Place, ROOT, err, has, has_sandbox, nothing_is_wrong, out};
+use crate::place::{GO_CACHE, Place, ROOT, err, nothing_is_wrong, out};
+use requirements::{CURL, GO, JAVA, NAMESPACES, PYTHON, REDIS, require};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
@@ -36,10 +37,9 @@ fn is_right(place: &Place, descriptor: &str) {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn the_example_in_python_works_at_once_and_a_kill_shows_when_it_keeps_nothing() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
     is_right(&place, &descriptor);
@@ -47,8 +47,7 @@ fn the_example_in_python_works_at_once_and_a_kill_shows_when_it_keeps_nothing() 
     assert!(log.contains("started, pid"), "{log}");
     // With its folder it is right under kills as well; without, it keeps everything in memory.
     let kills = "--workload register --nemesis kill --time-limit 3";
-    let (code, results) = tested(&place, &descriptor, kills);
-    assert_ne!(code, Some(1), "{results}");
+    nothing_is_wrong(&tested(&place, &descriptor, kills).1, &["read", "write"]);
     let text = std::fs::read_to_string(&descriptor).unwrap();
     let in_memory = text.replace(r#", "{data}""#, "");
     assert_ne!(in_memory, text);
@@ -63,10 +62,9 @@ fn the_example_in_python_works_at_once_and_a_kill_shows_when_it_keeps_nothing() 
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_run_keeps_what_it_was_about_and_that_works_without_the_originals() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
     let quickly = "--workload register --nemesis none --op-limit 60 --time-limit 20";
@@ -83,13 +81,8 @@ fn a_run_keeps_what_it_was_about_and_that_works_without_the_originals() {
     nothing_is_wrong(&results, &["read", "write"]);
 }
 
-/// The example in a language works when each of these commands has been run in its folder; none of them finds anything to
-/// say about it. `needs` are programs that have to be here, each with what it answers to.
-fn example_works(language: &str, needs: &[(&str, &str)], commands: &[&[&str]]) {
-    let has = |(program, argument): &(&str, &str)| has(program, argument);
-    if !has_sandbox() || !needs.iter().chain(&[("python3", "--version")]).all(has) {
-        return;
-    }
+/// Checks that the example in a language works after these commands have run in its folder without any output.
+fn example_works(language: &str, commands: &[&[&str]]) {
     let place = Place::new();
     let descriptor = example(&place, language);
     for command in commands {
@@ -106,22 +99,24 @@ fn example_works(language: &str, needs: &[(&str, &str)], commands: &[&[&str]]) {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, curl"]
 fn the_example_in_shell_works_at_once() {
-    example_works("shell", &[("bash", "--version"), ("curl", "--version")], &[]);
+    require(&[NAMESPACES, PYTHON, CURL]);
+    example_works("shell", &[]);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, Go"]
 fn the_example_in_go_compiles_and_works() {
+    require(&[NAMESPACES, PYTHON, GO]);
     let build = ["go", "build", "-o", "client", "client.go"];
-    example_works(
-        "go",
-        &[("go", "version")],
-        &[&["gofmt", "-l", "client.go"], &build],
-    );
+    example_works("go", &[&["gofmt", "-l", "client.go"], &build]);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn the_example_in_rust_compiles_and_works() {
+    require(&[NAMESPACES, PYTHON]);
     let format = ["rustfmt", "--edition", "2024", "--check", "client.rs"];
     let build = [
         "rustc",
@@ -134,20 +129,21 @@ fn the_example_in_rust_compiles_and_works() {
         "client",
         "client.rs",
     ];
-    example_works("rust", &[("rustc", "--version")], &[&format, &build]);
+    example_works("rust", &[&format, &build]);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, Java"]
 fn the_example_in_java_compiles_and_works() {
+    require(&[NAMESPACES, PYTHON, JAVA]);
     let build = ["javac", "-Xlint:all", "-Werror", "Client.java"];
-    example_works("java", &[("javac", "-version")], &[&build]);
+    example_works("java", &[&build]);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_client_in_rust_is_built_outside_the_workspace_and_works() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let example = format!("{ROOT}/harness/client/examples/rust-client");
     let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("rust-client");
@@ -179,18 +175,14 @@ fn a_client_in_rust_is_built_outside_the_workspace_and_works() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, Redis"]
 fn what_speaks_http_or_resp_needs_no_program() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON, REDIS]);
     let examples = [
-        ("http", "python3", "cas-register", &["read", "write", "cas"][..]),
-        ("resp", "redis-server", "register", &["read", "write"]),
+        ("http", "cas-register", &["read", "write", "cas"][..]),
+        ("resp", "register", &["read", "write"]),
     ];
-    for (language, program, workload, functions) in examples {
-        if !has(program, "--version") {
-            continue;
-        }
+    for (language, workload, functions) in examples {
         let place = Place::new();
         let descriptor = example(&place, language);
         let folder = Path::new(&descriptor).parent().unwrap();
@@ -267,10 +259,9 @@ for line in sys.stdin:
 "#;
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn whatever_a_client_program_does_wrong_it_is_started_anew_and_nobody_is_accused() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
     std::fs::write(Path::new(&descriptor).with_file_name("client.py"), WRONG).unwrap();
@@ -305,10 +296,9 @@ fn whatever_a_client_program_does_wrong_it_is_started_anew_and_nobody_is_accused
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_client_program_that_does_not_begin_ends_the_run_with_its_own_words() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
     let program = Path::new(&descriptor).with_file_name("client.py");

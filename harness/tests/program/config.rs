@@ -1,6 +1,7 @@
 //! The sources of options: the command line, the environment and `harness.toml`.
 
-use crate::place::{HARNESS, Place, err, has, has_sandbox, out};
+use crate::place::{HARNESS, Place, err, out};
+use requirements::{NAMESPACES, REDIS, require};
 use std::process::{Command, Output};
 
 fn in_folder(place: &Place, arguments: &[&str], variables: &[(&str, &str)]) -> Output {
@@ -104,10 +105,9 @@ fn a_flag_that_is_set_to_false_conflicts_with_nothing() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis"]
 fn the_printed_faults_are_those_of_the_run() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let typed = "test redis --workload jobs/lease --node-count 3 --concurrency 1n --time-limit 1";
     let typed: Vec<&str> = typed.split(' ').collect();

@@ -4,9 +4,8 @@
 
 mod wrong;
 
-use crate::place::{
-    GO_CACHE, Place, err, has, has_disks, has_sandbox, loners, out, processes_of, two_at_a_time,
-};
+use crate::place::{GO_CACHE, Place, err, loners, out, processes_of, two_at_a_time};
+use requirements::{CURL, ETCD, FAKETIME, FUSE, GO, NAMESPACES, PYTHON, REDIS, require};
 use std::fs;
 use std::path::Path;
 use std::process::Output;
@@ -78,15 +77,10 @@ fn assert_passes(place: &Place, descriptor: &str, more: &[&str]) -> String {
     text
 }
 
-fn can_run() -> bool {
-    has_sandbox() && has("python3", "--version")
-}
-
 #[test]
+#[ignore = "needs namespaces, FUSE, faketime"]
 fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
-    if !has_sandbox() || !has_disks() || !has("faketime", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, FUSE, FAKETIME]);
     let with_helper = |place: &Place, start: &str, script: &str| {
         let helper = format!("[[node.also]]\nname = 'helper'\ncommand = [{start} 'sh', '-c', '{script}']\n");
         place.write("system.toml", &(loners("decrees") + &helper))
@@ -118,9 +112,6 @@ fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
 
 #[test]
 fn paxos_passes_all_checks() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let text = assert_passes(&place, "paxos", &["--node-count", "3"]);
     for line in [
@@ -144,10 +135,9 @@ fn paxos_passes_all_checks() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn unknown_answers_after_a_restart_are_retried() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // After each start, the server answers five times with a status that no rule matches.
     let text = assert_passes(
@@ -188,10 +178,9 @@ answers = [{ status = 200, outcome = "ok" }RULE]
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn the_checks_begin_when_the_first_election_is_over() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let rules = [
         "",
         r#", { status = 503, outcome = "fail" }"#,
@@ -210,10 +199,9 @@ fn the_checks_begin_when_the_first_election_is_over() {
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd, Redis"]
 fn etcd_and_redis_pass_all_checks() {
-    if !has_sandbox() || !has("etcd", "--version") || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD, REDIS]);
     let place = Place::new();
     let text = assert_passes(&place, "etcd", &["--node-count", "3"]);
     for line in [
@@ -236,10 +224,9 @@ fn etcd_and_redis_pass_all_checks() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_queue_in_memory_loses_its_elements_when_its_node_is_killed() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let objects = place.write("objects.toml", &crate::objects::descriptor(""));
     let output = doctor(&place, &objects, &["--node-count", "1", "--workload", "queue"]);
@@ -255,20 +242,18 @@ fn a_queue_in_memory_loses_its_elements_when_its_node_is_killed() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_system_can_be_checked_without_a_sandbox() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let right = descriptor(&place, "");
     assert_passes(&place, &right, &["--node-count", "1", "--network", "proxy"]);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn the_files_of_the_nodes_are_kept_with_keep_data() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let crashes = descriptor(&place, "crashes");
     let output = place
@@ -318,24 +303,24 @@ fn assert_example_passes(language: &str) {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn the_python_example_passes_all_checks() {
-    if can_run() {
-        assert_example_passes("python");
-    }
+    require(&[NAMESPACES, PYTHON]);
+    assert_example_passes("python");
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, curl"]
 fn the_shell_example_passes_all_checks() {
-    if can_run() && has("bash", "--version") && has("curl", "--version") {
-        assert_example_passes("shell");
-    }
+    require(&[NAMESPACES, PYTHON, CURL]);
+    assert_example_passes("shell");
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, Go"]
 fn the_go_example_passes_all_checks() {
-    if can_run() && has("go", "version") {
-        assert_example_passes("go");
-    }
+    require(&[NAMESPACES, PYTHON, GO]);
+    assert_example_passes("go");
 }
 
 #[test]

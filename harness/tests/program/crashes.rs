@@ -1,6 +1,7 @@
 //! Nodes that exit by themselves are told first, and are not started again.
 
-use crate::place::{Place, err, has, out};
+use crate::place::{Place, err, out};
+use requirements::{PYTHON, require};
 use std::process::Output;
 
 /// Issues numbers. n1 ends after the 20th, or when it starts again, in the way that its argument names.
@@ -48,10 +49,9 @@ fn starts(place: &Place, node: &str) -> usize {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_node_that_stops_on_purpose_is_the_reason_of_an_unknown_run() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let output = run(&place, "--evidence strict", "full 3");
     let text = format!("{}{}", out(&output), err(&output));
@@ -92,10 +92,9 @@ fn a_node_that_stops_on_purpose_is_the_reason_of_an_unknown_run() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_segmentation_fault_is_a_violation() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let output = run(&place, "--evidence off", "full SIGSEGV");
     let text = format!("{}{}", out(&output), err(&output));
@@ -114,10 +113,9 @@ fn a_segmentation_fault_is_a_violation() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_node_that_dies_when_it_starts_again_has_crashed() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let schedule = place.write(
         "kill.json",
@@ -132,10 +130,9 @@ fn a_node_that_dies_when_it_starts_again_has_crashed() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn crashes_of_several_runs_are_counted_by_their_cause() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let output = run(&place, "--test-count 2", "full 3");
     let text = format!("{}{}", out(&output), err(&output));

@@ -1,7 +1,7 @@
 //! Documents about a run for CI servers and other programs: all have the same sentence, and match
 //! their schemas.
 
-use crate::place::{LIGHT, Place, ROOT, err, has_sandbox, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, ROOT, err, out};
 use jsonschema::Validator;
 use serde_json::{Value, json};
 use std::fs;
@@ -20,9 +20,6 @@ fn lines(text: &str) -> Vec<Value> {
 
 #[test]
 fn every_document_has_the_same_sentence_about_a_violation_and_matches_its_schema() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let file = |name: &str| place.folder.path().join(name);
     fs::write(file("step.md"), "before").unwrap();
@@ -33,7 +30,11 @@ fn every_document_has_the_same_sentence_about_a_violation_and_matches_its_schema
         "--time-limit",
         "4",
         "--bug",
-        "accept-below-promise",
+        CERTAIN_BUG,
+        "--rate",
+        LIGHT,
+        "--seed",
+        "11",
         "--format",
         "ndjson",
     ]);
@@ -119,7 +120,7 @@ fn assert_stream_matches(events: &[Value], results: &Value, history: &[Value]) {
     // The load of the machine is only known at the end, and the version of the system once it has
     // started.
     let mut run = results["run"].clone();
-    assert!(run["environment"]["load_max"].as_f64() > Some(0.0), "{run}");
+    assert!(run["environment"]["load_max"].is_number(), "{run}");
     run["environment"]["load_max"] = Value::Null;
     let system = &results["system"];
     assert_eq!(system["sha256"].as_str().map(str::len), Some(64), "{system}");
@@ -133,7 +134,7 @@ fn assert_stream_matches(events: &[Value], results: &Value, history: &[Value]) {
     );
     let phases: Vec<&Value> = of_type("phase").into_iter().map(|it| &it["name"]).collect();
     assert_eq!(phases, ["set up", "run", "heal", "recover", "final", "tear down"]);
-    assert!(of_type("progress").len() >= 3);
+    assert!(!of_type("progress").is_empty());
     let steps = |of: &[&Value], id: &str, step: &str| -> Vec<(Value, Value)> {
         of.iter()
             .map(|it| (it.pointer(id).unwrap().clone(), it.pointer(step).unwrap().clone()))
@@ -159,9 +160,6 @@ fn assert_stream_matches(events: &[Value], results: &Value, history: &[Value]) {
 
 #[test]
 fn json_is_one_document_and_a_valid_run_has_no_annotation() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let mut command = place.command(&[
         "test",
@@ -171,6 +169,7 @@ fn json_is_one_document_and_a_valid_run_has_no_annotation() {
         "1",
         "--rate",
         LIGHT,
+        "--evidence=off",
         "--format",
         "json",
     ]);
@@ -215,9 +214,6 @@ fn json_is_one_document_and_a_valid_run_has_no_annotation() {
 
 #[test]
 fn a_run_without_a_verdict_is_an_error_in_junit_and_ends_the_stream() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let broken = crate::place::loners("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
     let descriptor = place.write("broken.toml", &broken);

@@ -4,7 +4,8 @@
 //! without their pages and logs. Only the path of the nodes' program was changed. Never update
 //! these files: every later version has to read them.
 
-use crate::place::{Place, ROOT, err, has_sandbox, out};
+use crate::place::{Place, ROOT, err, out};
+use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -72,13 +73,15 @@ fn a_run_of_the_first_version_is_listed_shown_checked_and_exported() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_run_of_the_first_version_is_replayed_with_its_own_faults() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = stored();
     let (code, text) = run_command(&place, &["replay", INVALID, "--times", "1"]);
-    assert!(matches!(code, Some(0..=2)), "{text}");
+    // Whether the race of the planted bug comes back is not the subject here.
+    let has_violation = place.results()["verdict"] == "invalid";
+    assert_eq!(code == Some(1), has_violation, "{text}");
+    assert!(text.contains(" of 1 replay had a violation"), "{text}");
     let read = |path: PathBuf| -> Value { serde_json::from_slice(&fs::read(path).unwrap()).unwrap() };
     let again = place.latest();
     assert_eq!(read(again.join("options.json"))["replay_of"], INVALID);

@@ -1,32 +1,33 @@
 //! Runs that end early: kill -9, Ctrl-C, SIGTERM, a full disk.
 
-use crate::place::{HARNESS, Place, err, has_sandbox, out, processes_of, wait_for_a_node, wait_until};
+use crate::place::{
+    HARNESS, LIGHT, Place, err, out, processes_of, wait_for_a_node, wait_for_operations, wait_until,
+};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use requirements::{NAMESPACES, require};
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Output, Stdio};
-use std::time::{Duration, Instant};
 
 /// Starts a long run, and waits until clients have recorded operations.
-fn start_run(place: &Place) -> Child {
-    let mut command = place.command(&["test", "--time-limit", "60", "--nemesis", "partition,kill"]);
-    let mut child = command
+fn start_run(place: &Place, more: &[&str]) -> Child {
+    let mut command = place.command(&[
+        "test",
+        "--time-limit",
+        "60",
+        "--nemesis",
+        "partition,kill",
+        "--rate",
+        LIGHT,
+    ]);
+    let child = command
+        .args(more)
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let deadline = Instant::now() + Duration::from_secs(30);
-    while Instant::now() < deadline {
-        let history = fs::read_to_string(place.store().join("current/history.jsonl")).unwrap_or_default();
-        if history.lines().count() > 500 {
-            return child;
-        }
-        std::thread::sleep(Duration::from_millis(20));
-    }
-    child.kill().unwrap();
-    child.wait().unwrap();
-    panic!("no operation was recorded within half a minute");
+        .spawn();
+    wait_for_operations(place);
+    child.unwrap()
 }
 
 fn signal(child: &Child, signal: Signal) {
@@ -35,11 +36,8 @@ fn signal(child: &Child, signal: Signal) {
 
 #[test]
 fn kill_9_of_the_harness_leaves_no_process_and_a_history_that_can_be_checked() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let mut child = start_run(&place);
+    let mut child = start_run(&place, &[]);
     wait_for_a_node(&place);
     child.kill().unwrap();
     assert_eq!(child.wait().unwrap().signal(), Some(9));
@@ -67,11 +65,8 @@ fn kill_9_of_the_harness_leaves_no_process_and_a_history_that_can_be_checked() {
 
 #[test]
 fn a_check_of_a_run_in_progress_is_unknown_and_writes_no_files() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let mut child = start_run(&place);
+    let mut child = start_run(&place, &[]);
     let checked = place.run(&["check", "current"]);
     let text = out(&checked);
     assert_eq!(checked.status.code(), Some(2), "{text}{}", err(&checked));
@@ -82,52 +77,25 @@ fn a_check_of_a_run_in_progress_is_unknown_and_writes_no_files() {
 }
 
 #[test]
-fn the_first_ctrl_c_ends_a_run_with_a_report_and_the_second_at_once() {
-    if !has_sandbox() {
-        return;
-    }
+fn ctrl_c_ends_a_run_with_a_verdict_and_a_report() {
     let place = Place::new();
-    let child = start_run(&place);
+    let child = start_run(&place, &["--evidence=off"]);
     signal(&child, Signal::SIGINT);
     let output = child.wait_with_output().unwrap();
+    let text = out(&output);
+    assert_eq!(output.status.code(), Some(0), "{text}{}", err(&output));
     assert!(
-        matches!(output.status.code(), Some(0 | 2)),
-        "{}{}",
-        out(&output),
-        err(&output)
+        text.contains(" VALID ") && text.contains(": stopped by Ctrl-C."),
+        "{text}"
     );
-    assert!(
-        out(&output).contains("VALID") || out(&output).contains("UNKNOWN"),
-        "{}",
-        out(&output)
-    );
-    assert!(out(&output).contains(": stopped by Ctrl-C."), "{}", out(&output));
-    let place = Place::new();
-    let mut child = start_run(&place);
-    signal(&child, Signal::SIGINT);
-    // Two signals are one if the program has not looked at the first yet, as on a busy machine.
-    while child.try_wait().unwrap().is_none() {
-        std::thread::sleep(Duration::from_millis(50));
-        signal(&child, Signal::SIGINT);
-    }
-    let output = child.wait_with_output().unwrap();
-    assert_eq!(
-        output.status.code(),
-        Some(130),
-        "{}{}",
-        out(&output),
-        err(&output)
-    );
-    assert!(processes_of(&place).is_empty());
+    assert!(place.read("report.html").contains("stopped by Ctrl-C"));
+    assert_eq!(processes_of(&place), Vec::<String>::new());
 }
 
 #[test]
 fn sigterm_ends_a_run_with_143() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let child = start_run(&place);
+    let child = start_run(&place, &[]);
     signal(&child, Signal::SIGTERM);
     let output = child.wait_with_output().unwrap();
     assert_eq!(
@@ -154,10 +122,9 @@ fn on_a_small_disk(place: &Place, size: &str, script: &str) -> Output {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_full_disk_ends_a_run_with_a_verdict_on_its_beginning() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let script = r#""$2" test -q --time-limit 20 --nemesis none --store "$1/store"; code=$?
         "$2" check latest --store "$1/store"; echo "checked $?"; exit $code"#;
@@ -174,10 +141,9 @@ fn a_full_disk_ends_a_run_with_a_verdict_on_its_beginning() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_run_in_a_read_only_or_full_store_can_be_checked() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     // The checks cannot replace the files of the run.
     let script = r#""$2" test -q --time-limit 2 --rate 50 --nemesis none --store "$1/store"

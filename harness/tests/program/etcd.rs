@@ -1,6 +1,7 @@
 //! A real system that is not ours: etcd, by its descriptor, found right and found wrong.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out, two_at_a_time};
+use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
+use requirements::{ETCD, NAMESPACES, require};
 use serde_json::Value;
 
 const LOAD: [&str; 8] = [
@@ -15,31 +16,22 @@ const LOAD: [&str; 8] = [
 ];
 
 #[test]
+#[ignore = "needs namespaces, etcd"]
 fn etcd_keeps_its_promise_while_members_are_cut_off_and_killed() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     // Elections take longer than faults do by default.
     let what =
         "test etcd --workload cas-register --nemesis partition,kill --nemesis-interval 1s --time-limit 8";
     let arguments: Vec<&str> = what.split(' ').chain(LOAD).collect();
-    let output = place.run(&arguments);
-    // Whether enough was seen in so short a time depends on the machine; that nothing wrong was, does not.
-    assert!(
-        matches!(output.status.code(), Some(0 | 2)),
-        "{}{}",
-        out(&output),
-        err(&output)
-    );
+    place.tested(&arguments);
     nothing_is_wrong(&place.results(), &["read", "write", "cas"]);
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd"]
 fn etcd_keeps_its_promise_while_members_come_and_go() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let what =
         "test etcd --nemesis member --time-limit 15 --rate 100 --seed 5 --progress none --evidence relaxed";
@@ -67,10 +59,9 @@ fn etcd_keeps_its_promise_while_members_come_and_go() {
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd"]
 fn reads_that_etcd_calls_serializable_are_found_stale() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let what = "test etcd --workload register/serializable --nemesis partition --time-limit 30 --fail-fast";
     let arguments: Vec<&str> = what.split(' ').chain(LOAD).collect();
@@ -81,10 +72,9 @@ fn reads_that_etcd_calls_serializable_are_found_stale() {
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd, luck"]
 fn a_late_answer_makes_etcd_return_an_old_value_and_one_that_is_too_late_does_not() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     // About three rounds a run. A busy machine may spoil a round, but hardly fifteen.
     const SEEDS: u32 = 5;
     let place = Place::new();
@@ -123,28 +113,24 @@ const OBJECTS: [(&str, &[&str]); 10] = [
 ];
 
 #[test]
+#[ignore = "needs namespaces, etcd"]
 fn etcd_keeps_its_promise_about_everything_that_it_has() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     two_at_a_time(OBJECTS, |(workload, functions)| {
         let place = Place::new();
         // The other tests have several members.
         let what = "test etcd --nemesis kill --time-limit 3 --evidence relaxed --node-count 1 --rate 200 --seed 31 \
                     --progress none --workload";
         let arguments: Vec<&str> = what.split(' ').chain([workload]).collect();
-        let output = place.run(&arguments);
-        let said = format!("{workload}: {}{}", out(&output), err(&output));
-        assert!(matches!(output.status.code(), Some(0 | 2)), "{said}");
+        place.tested(&arguments);
         nothing_is_wrong(&place.results(), functions);
     });
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd, luck"]
 fn faults_hit_the_leader_of_etcd() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     // Far enough apart for an election in between.
     let whom = r#"{"faults": [

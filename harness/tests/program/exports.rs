@@ -1,6 +1,6 @@
 //! `harness export`: every format, from a run and from a history file.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, out};
+use crate::place::{LIGHT, Place, err, out};
 use serde_json::Value;
 use std::fs;
 use std::process::Stdio;
@@ -38,9 +38,6 @@ fn a_history_file_is_exported_in_every_format_to_a_file_or_to_standard_output() 
 
 #[test]
 fn a_run_is_exported_by_its_name_with_its_faults_and_logs() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let run = place.run(&[
         "test",
@@ -52,8 +49,9 @@ fn a_run_is_exported_by_its_name_with_its_faults_and_logs() {
         LIGHT,
         "--seed",
         "31",
+        "--evidence=off",
     ]);
-    assert!(matches!(run.status.code(), Some(0 | 2)), "{}", err(&run));
+    assert_eq!(run.status.code(), Some(0), "{}", err(&run));
     let trace = place.run(&["export", "perfetto", "31"]);
     let trace: Value = serde_json::from_slice(&trace.stdout).unwrap();
     let events = trace["traceEvents"].as_array().unwrap();
@@ -82,11 +80,9 @@ fn a_run_is_exported_by_its_name_with_its_faults_and_logs() {
 
 #[test]
 fn a_bug_report_for_the_makers_stands_alone() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let options = "test --bug accept-below-promise --nemesis partition,kill --node-count 3 --time-limit 20 --fail-fast \
+
+    let options = "test --bug answer-own-value --nemesis partition,kill --node-count 3 --time-limit 2 --rate 300 \
                    --seed 7 --redact decree";
     let run = place.run(&options.split_whitespace().collect::<Vec<_>>());
     assert_eq!(run.status.code(), Some(1), "{}", err(&run));
@@ -101,7 +97,7 @@ fn a_bug_report_for_the_makers_stands_alone() {
         "\n## How to repeat it\n",
         "\n# B\ncurl ",
         "\nharness test ",
-        " --bug accept-below-promise ",
+        " --bug answer-own-value ",
         " --schedule schedule.json\n",
     ] {
         let part = part.replace("decree", "███");
@@ -115,16 +111,10 @@ fn a_bug_report_for_the_makers_stands_alone() {
     // The schedule in it is one that the harness accepts.
     let schedule = report.split("schedule.json:\n\n```\n").nth(1).unwrap();
     let schedule = place.write("schedule.json", schedule.split("\n```").next().unwrap());
-    let again = place.run(&[
-        "test",
-        "--schedule",
-        &schedule,
-        "--node-count",
-        "3",
-        "--time-limit",
-        "1",
-    ]);
-    assert!(matches!(again.status.code(), Some(0..=2)), "{}", err(&again));
+    place.expect(
+        0,
+        &format!("test --schedule {schedule} --node-count 3 --time-limit 1 --rate {LIGHT} --evidence off"),
+    );
     let file = place.write("twice.jsonl", LINES);
     let of_file = out(&place.run(&["export", "issue", &file]));
     assert!(

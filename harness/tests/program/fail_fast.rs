@@ -1,6 +1,6 @@
 //! `harness test --fail-fast`: a run ends at the first violation.
 
-use crate::place::{HARNESS, LIGHT, has_sandbox};
+use crate::place::{CERTAIN_BUG, HARNESS, LIGHT};
 use serde_json::Value;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -28,13 +28,12 @@ fn phases(results: &Value) -> Vec<&str> {
 
 #[test]
 fn a_run_stops_at_the_first_violation_with_the_usual_verdict_and_report() {
-    if !has_sandbox() {
-        return;
-    }
     let store = tempfile::tempdir().unwrap();
     let bug = [
         "--bug",
-        "accept-below-promise",
+        CERTAIN_BUG,
+        "--rate",
+        LIGHT,
         "--time-limit",
         "30",
         "--seed",
@@ -44,8 +43,7 @@ fn a_run_stops_at_the_first_violation_with_the_usual_verdict_and_report() {
     let words = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(1), "{words}");
     assert_eq!(results["verdict"], "invalid");
-    let took = results["duration_s"].as_f64().unwrap();
-    assert!(took < 30.0, "the main phase reached its time limit: {took} s");
+    assert_eq!(results["stopped"], "violation");
     assert_eq!(phases(&results), ["set up", "run", "heal", "tear down"]);
     assert!(
         words.contains("stopping early after") && words.contains("(--fail-fast): Decree"),
@@ -66,11 +64,16 @@ fn a_run_stops_at_the_first_violation_with_the_usual_verdict_and_report() {
 
 #[test]
 fn a_run_without_a_violation_is_not_stopped() {
-    if !has_sandbox() {
-        return;
-    }
     let store = tempfile::tempdir().unwrap();
-    let options = ["--nemesis", "none", "--time-limit", "2", "--rate", LIGHT];
+    let options = [
+        "--nemesis",
+        "none",
+        "--time-limit",
+        "2",
+        "--rate",
+        LIGHT,
+        "--evidence=off",
+    ];
     let (output, results) = test(store.path(), &options);
     let words = String::from_utf8_lossy(&output.stderr);
     assert_eq!(output.status.code(), Some(0), "{words}");

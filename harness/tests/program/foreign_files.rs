@@ -351,7 +351,8 @@ fn a_history_can_come_from_a_pipe() {
     for command in [
         format!("cat {file} | {program} check - --model register"),
         format!("{program} check - --model register < {file}"),
-        format!("bash -c '{program} check <(cat {file}) --model register'"),
+        // A named pipe, as from `<(…)` in bash.
+        format!("cat {file} | {program} check /dev/fd/3 --model register 3<&0 </dev/null"),
     ] {
         let output = std::process::Command::new("sh")
             .args(["-c", &command])

@@ -1,6 +1,7 @@
 //! H2, a database that is not built in, by the example in `docs/`: fewer than 30 lines, and no program.
 
-use crate::place::{Place, ROOT, has, has_file, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, ROOT, nothing_is_wrong};
+use requirements::{H2, JAVA, NAMESPACES, require};
 
 /// It writes to the disk half a second after a commit.
 const KILLS: &str = r#"{"faults": [
@@ -8,10 +9,9 @@ const KILLS: &str = r#"{"faults": [
   {"start_ms": 5000, "end_ms": 5100, "fault": {"kind": "kill", "nodes": ["n1"]}}]}"#;
 
 #[test]
+#[ignore = "needs namespaces, H2, Java"]
 fn a_short_descriptor_shows_that_h2_loses_writes_when_it_is_killed() {
-    if !has_sandbox() || !has("java", "-version") || !has_file("/usr/share/java/h2.jar") {
-        return;
-    }
+    require(&[NAMESPACES, H2, JAVA]);
     let place = Place::new();
     let descriptor = format!("{ROOT}/docs/examples/h2.toml");
     let lines = std::fs::read_to_string(&descriptor).unwrap().lines().count();

@@ -6,11 +6,12 @@
 mod faults;
 mod lab;
 
-use crate::place::{HARNESS, err, has_disks, has_file, out, wait_until, were_of_use};
-use lab::{Lab, has_lab, processes};
+use crate::place::{HARNESS, err, out, wait_until, were_of_use};
+use lab::{Lab, processes};
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use requirements::{FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -45,10 +46,9 @@ fn bound(variable: &str, default: u64) -> u64 {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn a_cluster_on_other_machines_is_tested_like_a_local_one_and_nothing_stays_there() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     for seed in 1..=bound("HOST_SEEDS", 1) {
         let results = tested(
@@ -72,10 +72,9 @@ fn a_cluster_on_other_machines_is_tested_like_a_local_one_and_nothing_stays_ther
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn a_planted_bug_is_found_on_other_machines() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let results = tested(
         &lab,
@@ -86,10 +85,9 @@ fn a_planted_bug_is_found_on_other_machines() {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let services = Services::start(&lab);
     lab.write_hosts("attach = { port = 7000 }");
@@ -211,10 +209,9 @@ impl Services<'_> {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn no_process_outlives_a_lab() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(1);
     let mark = lab.path("stays").display().to_string();
     let script = format!("setsid sh -c 'sleep 600; :' {mark} >/dev/null 2>&1 &");
@@ -230,10 +227,9 @@ fn no_process_outlives_a_lab() {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(2);
     let mut run = lab
         .harness("test --hosts hosts.toml --yes --nemesis partition --nemesis-interval 1s --time-limit 60 --rate 100")
@@ -272,10 +268,9 @@ fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(2);
     let refused = lab
         .harness("test --hosts hosts.toml --nemesis kill")
@@ -347,10 +342,9 @@ fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, faketime, root, sshd, ip, nft"]
 fn every_host_is_without_faults_ten_seconds_after_any_part_was_killed() {
-    if !has_lab() || !has_disks() || !has_file("/usr/bin/faketime") {
-        return;
-    }
+    require(&[NAMESPACES, FUSE, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     for number in 0..bound("HOST_KILLS", 4) {
         let victim = [

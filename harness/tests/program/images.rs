@@ -1,8 +1,9 @@
 //! Systems in container images, without Docker: the same verdicts as for installed programs. The images are made of this
 //! machine's own programs, in the form of the official ones.
 
-use crate::place::{HARNESS, Place, err, has, has_disks, has_sandbox, nothing_is_wrong, out};
+use crate::place::{HARNESS, Place, err, nothing_is_wrong, out};
 use images::testing::{Layer, TestImage};
+use requirements::{ETCD, FUSE, MARIADB, NAMESPACES, POSTGRES, REDIS, ROOT_USER, UIDMAP, require};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -119,10 +120,9 @@ fn tested(place: &Place, arguments: &[&str]) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, etcd"]
 fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
-    if !has_sandbox() || !has_disks() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, FUSE, ETCD]);
     let place = Place::new();
     let archive = place.folder.path().join("etcd.tar");
     let config = json!({ "Cmd": ["/usr/bin/etcd"], "ExposedPorts": { "2379/tcp": {} } });
@@ -151,21 +151,21 @@ fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
     std::fs::remove_file(&archive).unwrap();
     let replay = run(&place, &["replay", "latest", "--times", "1"]);
     assert!(
-        matches!(replay.status.code(), Some(0..=2)),
+        out(&replay).contains("0 of 1 replay had a violation"),
         "{}{}",
         out(&replay),
         err(&replay)
     );
+    nothing_is_wrong(&place.results(), &["read", "write"]);
     for node in ["n1", "n2", "n3"] {
         assert!(!place.latest().join("nodes").join(node).join("image").exists());
     }
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd"]
 fn a_node_changes_to_another_image_on_its_old_data() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let [old, new] = ["old", "new"].map(|name| {
         let archive = place.folder.path().join(format!("{name}.tar"));
@@ -202,10 +202,9 @@ fn a_node_changes_to_another_image_on_its_old_data() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis, luck"]
 fn redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let archive = place.folder.path().join("redis.tar");
     let config = json!({
@@ -265,7 +264,7 @@ fn as_nobody(place: &Place, descriptor: &str) -> Output {
     let folder = place.folder.path();
     let script = "cp \"$1\" harness; chmod 755 . harness; chown -R 65534 .
         exec setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps=-all ./harness test \"$2\" \
-          --node-count 1 --nemesis pause --time-limit 4 --rate 100 --progress none";
+          --node-count 1 --nemesis pause --time-limit 4 --rate 100 --evidence off --progress none";
     let mut command = Command::new("sh");
     command.args(["-ec", script, "sh", HARNESS, descriptor]);
     command
@@ -280,10 +279,9 @@ fn as_nobody(place: &Place, descriptor: &str) -> Output {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis, root, newuidmap"]
 fn an_image_that_changes_its_user_works_for_ordinary_users_who_have_ids_for_it() {
-    if !has_sandbox() || !has("redis-server", "--version") || !nix::unistd::geteuid().is_root() {
-        return;
-    }
+    require(&[NAMESPACES, REDIS, ROOT_USER, UIDMAP]);
     let place = Place::new();
     save_redis(&place.folder.path().join("redis.tar"));
     let one_redis = REDIS_CLUSTER.replace(
@@ -298,37 +296,17 @@ fn an_image_that_changes_its_user_works_for_ordinary_users_who_have_ids_for_it()
     let descriptor = place.write("redis.toml", &one_redis);
     // By default the nodes are the user who owns the data, which takes no further ids.
     let output = as_nobody(&place, &descriptor);
-    assert!(
-        matches!(output.status.code(), Some(0 | 2)),
-        "{}{}",
-        out(&output),
-        err(&output)
-    );
+    assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let as_root = one_redis.replace("[node]\n", "[node]\nuser = \"root\"\n");
     let descriptor = place.write("redis.toml", &as_root);
     let output = as_nobody(&place, &descriptor);
-    let has_ids = std::fs::read_to_string("/etc/subuid").is_ok_and(|text| text.contains("nobody:"));
-    match has_ids && Path::new("/usr/bin/newuidmap").exists() {
-        true => assert!(
-            matches!(output.status.code(), Some(0 | 2)),
-            "{}{}",
-            out(&output),
-            err(&output)
-        ),
-        false => assert!(
-            out(&output).contains("/etc/subuid"),
-            "{}{}",
-            out(&output),
-            err(&output)
-        ),
-    }
+    assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis"]
 fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let archive = place.folder.path().join("redis.tar");
     save_redis(&archive);
@@ -352,13 +330,10 @@ fn newest(folder: &str) -> Option<String> {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, PostgreSQL"]
 fn postgresql_in_an_image_keeps_what_it_promises_when_disks_fail_and_nodes_die() {
-    if !has_sandbox() || !has_disks() {
-        return;
-    }
-    let Some(server) = newest("/usr/lib/postgresql") else {
-        return println!("skipped: there is no PostgreSQL");
-    };
+    require(&[NAMESPACES, FUSE, POSTGRES]);
+    let server = newest("/usr/lib/postgresql").unwrap();
     let place = Place::new();
     let archive = place.folder.path().join("postgres.tar");
     let config =
@@ -380,10 +355,9 @@ fn postgresql_in_an_image_keeps_what_it_promises_when_disks_fail_and_nodes_die()
 }
 
 #[test]
+#[ignore = "needs namespaces, MariaDB"]
 fn mariadb_in_an_image_forms_a_cluster() {
-    if !has_sandbox() || !has("mariadbd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let archive = place.folder.path().join("mariadb.tar");
     let config = json!({ "Volumes": { "/data": {} }, "ExposedPorts": { "3306/tcp": {} } });

@@ -1,6 +1,7 @@
 //! `harness init`: jobs for CI servers, and descriptors of new systems.
 
-use crate::place::{Place, ROOT, err, has, has_sandbox, out};
+use crate::place::{Place, ROOT, err, out};
+use requirements::{NAMESPACES, PYTHON, require};
 use saphyr::{LoadableYamlNode, Yaml};
 use std::fs;
 
@@ -223,10 +224,9 @@ fn a_descriptor_without_a_program_has_the_functions_of_its_protocol() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_new_descriptor_is_checked_at_once_if_its_program_exists() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let folder = |name: &str| place.folder.path().join(name).display().to_string();
     let example = place.run(&["init", "--lang", "http", &folder("example")]);

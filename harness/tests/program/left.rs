@@ -1,7 +1,7 @@
 //! `--leave-db-running`: nodes that continue after their run, can be reached from this machine, and
 //! end with a signal.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, processes_of};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, err, processes_of};
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::fs::{self, File};
@@ -82,9 +82,6 @@ fn get(url: &str) -> std::io::Result<String> {
 
 #[test]
 fn detached_nodes_can_be_reached_until_they_are_stopped() {
-    if !has_sandbox() {
-        return;
-    }
     for (signal, more) in [
         (Signal::SIGINT, &["--rate", LIGHT][..]),
         (Signal::SIGTERM, &["--rate", LIGHT, "--network", "proxy"]),
@@ -128,13 +125,12 @@ fn detached_nodes_can_be_reached_until_they_are_stopped() {
 
 #[test]
 fn a_violation_is_reported_first_and_determines_the_exit_code() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let more = [
         "--bug",
-        "accept-below-promise",
+        CERTAIN_BUG,
+        "--rate",
+        LIGHT,
         "--nemesis",
         "none",
         "--format",

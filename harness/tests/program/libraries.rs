@@ -1,12 +1,10 @@
 //! The example services on openraft and OmniPaxos: right when they ask a quorum, and stale when they read their
 //! own state.
 
-use crate::place::{Place, has, has_sandbox, nothing_is_wrong, out};
+use crate::place::{Place, nothing_is_wrong, out};
+use requirements::{NAMESPACES, OMNIPAXOS, OPENRAFT, require};
 
 fn is_right_unless_it_reads_locally(system: &str) {
-    if !has_sandbox() || !has(&format!("{system}-kv"), "--version") {
-        return;
-    }
     let place = Place::new();
     let tested = |more: &str| {
         let what = format!("test {system} --rate 100 --concurrency 2n --progress none {more}");
@@ -19,20 +17,23 @@ fn is_right_unless_it_reads_locally(system: &str) {
 }
 
 #[test]
+#[ignore = "needs namespaces, the openraft example"]
 fn the_service_on_openraft_is_right_unless_it_reads_locally() {
+    require(&[NAMESPACES, OPENRAFT]);
     is_right_unless_it_reads_locally("openraft");
 }
 
 #[test]
+#[ignore = "needs namespaces, the OmniPaxos example"]
 fn doctor_accepts_a_system_that_refuses_a_cluster_of_one_node() {
-    if !has_sandbox() || !has("omnipaxos-kv", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, OMNIPAXOS]);
     let output = Place::new().run(&["doctor", "omnipaxos", "--workload", "register"]);
     assert!(out(&output).contains("✓ n3 is ready"), "{}", out(&output));
 }
 
 #[test]
+#[ignore = "needs namespaces, the OmniPaxos example"]
 fn the_service_on_omnipaxos_is_right_unless_it_reads_locally() {
+    require(&[NAMESPACES, OMNIPAXOS]);
     is_right_unless_it_reads_locally("omnipaxos");
 }

@@ -1,7 +1,8 @@
 //! Nodes with Maelstrom's protocol: the examples in `cluster/systems/maelstrom`, without and with a
 //! bug.
 
-use crate::place::{Place, ROOT, err, has, out, two_at_a_time};
+use crate::place::{Place, ROOT, err, out, two_at_a_time};
+use requirements::{PYTHON, require};
 use serde_json::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
@@ -38,8 +39,8 @@ fn assert_no_violation(node: &str, options: &str) -> Value {
     let place = Place::new();
     let output = run(&place, node, options);
     let text = format!("{}{}", out(&output), err(&output));
-    assert!(matches!(output.status.code(), Some(0 | 2)), "{text}");
     let results = place.results();
+    assert_eq!(results["checks"][0]["verdict"], "valid", "{text}");
     assert_eq!(results["violations"].as_array().map(Vec::len), Some(0), "{text}");
     for f in results["ops"]["by_f"].as_object().unwrap().values() {
         assert!(f["ok"].as_u64().unwrap() > 0, "{text}");
@@ -71,36 +72,34 @@ fn assert_verified_violation(node: &str, options: &str) -> Value {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_majority_of_acceptors_is_linearizable_while_nodes_are_cut_off_killed_and_paused() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let faults = "--nemesis partition,kill,pause --time-limit 6 --workload lin-kv";
     let results = assert_no_violation("lin_kv.py", &format!("{faults} --seed 1"));
     assert_eq!(results["run"]["environment"]["network"], "messages");
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn late_and_lost_messages_do_not_break_a_majority() {
-    if has("python3", "--version") {
-        let faults = "--nemesis packet:delay+loss+reorder+rate+stutter+hold --time-limit 6";
-        assert_no_violation("lin_kv.py", &format!("{faults} --workload lin-kv --seed 3"));
-    }
+    require(&[PYTHON]);
+    let faults = "--nemesis packet:delay+loss+reorder+rate+stutter+hold --time-limit 6";
+    assert_no_violation("lin_kv.py", &format!("{faults} --workload lin-kv --seed 3"));
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn reads_of_local_state_are_a_violation() {
-    if has("python3", "--version") {
-        let options = "--nemesis partition --time-limit 30 --fail-fast --workload lin-kv --seed 4";
-        assert_verified_violation("lin_kv.py --bug local-reads", options);
-    }
+    require(&[PYTHON]);
+    let options = "--nemesis partition --time-limit 30 --fail-fast --workload lin-kv --seed 4";
+    assert_verified_violation("lin_kv.py --bug local-reads", options);
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn the_services_keep_their_consistency_models() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     // Partitions have no effect on nodes that only use a service.
     let load = "--workload lin-kv --nemesis kill,pause --time-limit";
     assert_no_violation("lin_kv_proxy.py", &format!("{load} 5 --seed 5"));
@@ -111,10 +110,9 @@ fn the_services_keep_their_consistency_models() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn ids_repeat_if_a_killed_node_restarts_its_counter() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let load = "--workload unique-ids --nemesis kill --time-limit";
     assert_no_violation("unique_ids.py", &format!("{load} 5 --seed 7"));
     assert_verified_violation(
@@ -127,10 +125,9 @@ fn ids_repeat_if_a_killed_node_restarts_its_counter() {
 const SOON: &str = "--recovery-time 3";
 
 #[test]
+#[ignore = "needs Python"]
 fn messages_that_are_not_repeated_are_lost_in_a_partition() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     two_at_a_time(["broadcast", "g-set"], |workload| {
         let load = format!("--workload {workload} --time-limit 6 {SOON} --seed 8 --nemesis");
         let results = assert_no_violation("broadcast.py", &format!("{load} kill,partition"));
@@ -150,10 +147,9 @@ fn messages_that_are_not_repeated_are_lost_in_a_partition() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn additions_that_a_killed_node_loses_are_missing_in_the_end() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     two_at_a_time(["g-counter", "pn-counter"], |workload| {
         let load = format!("--workload {workload} --nemesis kill,partition --time-limit 6 {SOON} --seed 9");
         assert_no_violation("counter.py", &load);
@@ -225,10 +221,9 @@ const CHALLENGES: [(&str, &str, &str, &str); 9] = [
 ];
 
 #[test]
+#[ignore = "needs Python"]
 fn each_challenge_accepts_a_correct_node_and_refuses_a_wrong_one() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     for (options, node, bug, code) in CHALLENGES {
         let judged = |arguments: &[&str]| {
             let place = Place::new();
@@ -281,10 +276,9 @@ for line in sys.stdin:
 "#;
 
 #[test]
+#[ignore = "needs Python"]
 fn nodes_have_maelstroms_names_and_no_faults_by_default() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let node = executable(&place, &THROUGH_A_HUB.replace("PADDING", "400_000"));
     let options =
@@ -330,10 +324,9 @@ for line in sys.stdin:
 "#;
 
 #[test]
+#[ignore = "needs Python"]
 fn a_command_for_maelstrom_runs_as_it_was_typed_or_copied() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let node = executable(&place, WITH_GREETING);
     // A name without a folder, and dashes in the place of hyphens.
@@ -493,10 +486,9 @@ fn a_node_that_breaks_the_protocol_is_reported_with_its_output() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_run_prints_the_command_that_repeats_it() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let place = Place::new();
     let output = run(
         &place,
@@ -513,7 +505,7 @@ fn a_run_prints_the_command_that_repeats_it() {
     // The replay passes the same arguments to the nodes.
     let replayed = place.run(&["replay", "latest", "--times", "1", "--progress", "none"]);
     assert!(
-        matches!(replayed.status.code(), Some(0..=2)),
+        out(&replayed).contains(" of 1 replay had a violation"),
         "{}{}",
         out(&replayed),
         err(&replayed)

@@ -1,7 +1,8 @@
 //! MariaDB as Debian packages it, by its descriptor: with Galera, reads are stale without any fault, unless all statements
 //! wait for the cluster. Transactions are checked at the level that MariaDB promises with its settings.
 
-use crate::place::{Place, has_file, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, nothing_is_wrong};
+use requirements::{MARIADB, NAMESPACES, require};
 use serde_json::Value;
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
@@ -11,10 +12,9 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, MariaDB, luck"]
 fn reads_of_mariadb_are_stale_unless_they_wait_for_the_cluster() {
-    if !has_sandbox() || !has_file("/usr/sbin/mariadbd") || !has_file("/usr/lib/galera/libgalera_smm.so") {
-        return;
-    }
+    require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let cluster = "--node-count 2 --concurrency 4n";
     // A read has to come within the moment by which its node is behind.
@@ -29,10 +29,9 @@ fn reads_of_mariadb_are_stale_unless_they_wait_for_the_cluster() {
 }
 
 #[test]
+#[ignore = "needs namespaces, MariaDB"]
 fn lost_updates_of_mariadb_are_found_unless_its_settings_prevent_them() {
-    if !has_sandbox() || !has_file("/usr/sbin/mariadbd") {
-        return;
-    }
+    require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let alone = "--node-count 1 --concurrency 12 --set wsrep_on=OFF";
     let (code, results) = tested(

@@ -1,11 +1,10 @@
 //! Mosquitto as Debian packages it, by its descriptor and its client program: bridges deliver messages with
 //! either QoS, and a broker that is killed loses those that it has acknowledged.
 
-use crate::place::{Place, ROOT, has_file, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, ROOT, nothing_is_wrong};
+use requirements::{MOSQUITTO, NAMESPACES, PYTHON, require};
 use serde_json::{Value, json};
 use std::fs;
-
-const PROGRAM: &str = "/usr/sbin/mosquitto";
 
 /// Runs 150 operations, however long they take.
 fn tested(place: &Place, more: &[&str]) -> (Option<i32>, Value) {
@@ -15,10 +14,9 @@ fn tested(place: &Place, more: &[&str]) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, Mosquitto, Python"]
 fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
-    if !has_sandbox() || !has_file(PROGRAM) {
-        return;
-    }
+    require(&[NAMESPACES, MOSQUITTO, PYTHON]);
     for workload in ["queue", "queue/qos1"] {
         // A bridge that connects late would overrun the default limit.
         let unlimited = "max_inflight_messages=0";
@@ -38,10 +36,9 @@ fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Mosquitto, Python"]
 fn a_mosquitto_that_is_killed_loses_the_messages_that_wait_for_its_bridge() {
-    if !has_sandbox() || !has_file(PROGRAM) {
-        return;
-    }
+    require(&[NAMESPACES, MOSQUITTO, PYTHON]);
     let place = Place::new();
     // The built-in descriptor waits 20 seconds for messages that are missing.
     let systems = format!("{ROOT}/cluster/systems");

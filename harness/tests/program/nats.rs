@@ -1,7 +1,8 @@
 //! NATS with JetStream, by its descriptor and its client program: found right when it is left alone, and found to lose what it
 //! acknowledged when the power fails, because it syncs every two minutes.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out, were_of_use};
+use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
+use requirements::{FUSE, NAMESPACES, NATS, PYTHON, require};
 use serde_json::Value;
 use std::process::Command;
 
@@ -19,10 +20,9 @@ fn is_2_9() -> bool {
 }
 
 #[test]
+#[ignore = "needs namespaces, NATS, Python"]
 fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_9() {
-    if !has_sandbox() || !has("nats-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, NATS, PYTHON]);
     for (workload, functions, nemesis, time_limit) in [
         ("register", &["read", "write"][..], "none", 3),
         ("cas-register", &["read", "write", "cas"], "none", 3),
@@ -46,10 +46,9 @@ fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_
 }
 
 #[test]
+#[ignore = "needs namespaces, NATS, Python, luck"]
 fn whoever_leads_the_stream_of_nats_is_found() {
-    if !has_sandbox() || !has("nats-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, NATS, PYTHON]);
     // A busy machine may be too slow to ask in time, but hardly four times.
     let is_found = (0..4).any(|_| {
         let place = Place::new();
@@ -63,10 +62,9 @@ fn whoever_leads_the_stream_of_nats_is_found() {
 }
 
 #[test]
+#[ignore = "needs namespaces, NATS, Python, FUSE, luck"]
 fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
-    if !has_sandbox() || !has("nats-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, NATS, PYTHON, FUSE]);
     let place = Place::new();
     // A busy machine may spoil a round, but hardly four.
     let (code, results) = tested(
@@ -79,10 +77,9 @@ fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
 }
 
 #[test]
+#[ignore = "needs namespaces, NATS, Python, luck"]
 fn any_replica_of_nats_answers_with_what_was_overwritten() {
-    if !has_sandbox() || !has("nats-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, NATS, PYTHON]);
     let place = Place::new();
     let (code, results) = tested(
         &place,

@@ -1,6 +1,7 @@
 //! Every workload with a server that has all objects, without and with a bug.
 
-use crate::place::{Place, ROOT, err, has, has_sandbox, out, two_at_a_time};
+use crate::place::{Place, ROOT, err, out, two_at_a_time};
+use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
 use std::process::Output;
 
@@ -75,10 +76,9 @@ fn run(place: &Place, workload: &str, bug: &str) -> Output {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn every_workload_accepts_a_correct_server() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     two_at_a_time(OBJECTS, |(workload, _, without_result, with_result)| {
         let place = Place::new();
         let output = run(&place, workload, "");
@@ -92,10 +92,9 @@ fn every_workload_accepts_a_correct_server() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, luck"]
 fn every_workload_finds_the_bugs_of_a_server() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let wrong = [
         ("register", "lost", ""),
         ("register", "stale", ""),

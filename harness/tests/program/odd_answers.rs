@@ -1,7 +1,8 @@
 //! Answers that a protocol does not allow, or that can be read in two ways: each leaves one outcome
 //! unknown, and the run goes on to its verdict.
 
-use crate::place::{Place, has, has_sandbox};
+use crate::place::Place;
+use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
 
 /// Keeps a value for each path over HTTP, with one oddity: `busy` loses elements and answers one read of
@@ -105,10 +106,7 @@ answers = [ { rows = "*", outcome = "ok", value = { at = "/0/content", missing =
 "#;
 
 /// Tests a server with this oddity. Returns the exit code and the results.
-fn test(odd: &str, server: &str, functions: &str) -> Option<(Option<i32>, Value)> {
-    if !has_sandbox() || !has("python3", "--version") {
-        return None;
-    }
+fn test(odd: &str, server: &str, functions: &str) -> (Option<i32>, Value) {
     let place = Place::new();
     let server = place.write("server.py", server);
     let command = format!("[node]\ncommand = [\"python3\", \"{server}\", \"{{ip}}\", \"{odd}\"]\n");
@@ -117,10 +115,10 @@ fn test(odd: &str, server: &str, functions: &str) -> Option<(Option<i32>, Value)
     let options = "--node-count 1 --nemesis none --rate 300 --op-limit 600 --client-timeout 2s --recovery-time 1 \
                    --seed 5 --progress none";
     let arguments = ["test", &system].into_iter().chain(options.split(' '));
-    Some(place.tested(&arguments.collect::<Vec<_>>()))
+    place.tested(&arguments.collect::<Vec<_>>())
 }
 
-fn over_http(odd: &str, workload: &str, update: &str) -> Option<(Option<i32>, Value)> {
+fn over_http(odd: &str, workload: &str, update: &str) -> (Option<i32>, Value) {
     let functions = OVER_HTTP.replace("WORKLOAD", workload).replace("UPDATE", update);
     test(odd, HTTP, &functions)
 }
@@ -133,10 +131,10 @@ fn has_error(results: &Value, words: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn one_odd_answer_does_not_hide_lost_elements() {
-    let Some((code, results)) = over_http("busy", "set", "add") else {
-        return;
-    };
+    require(&[NAMESPACES, PYTHON]);
+    let (code, results) = over_http("busy", "set", "add");
     assert_eq!(code, Some(1), "{results}");
     assert_eq!(results["ops"]["by_f"]["read"]["info"], 1, "{results}");
     assert!(
@@ -147,44 +145,48 @@ fn one_odd_answer_does_not_hide_lost_elements() {
 
 /// Tests a server that sends extra answers, which the results must mention.
 fn expect_with_extra_answers(odd: &str, is_invalid: bool) {
-    let Some((code, results)) = over_http(odd, "register", "write") else {
-        return;
-    };
+    let (code, results) = over_http(odd, "register", "write");
     assert_eq!(code == Some(1), is_invalid, "{results}");
     let remarks = results["remarks"].to_string();
     assert!(remarks.contains("had more answers than requests"), "{results}");
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn answers_behind_an_extra_one_are_no_violation() {
+    require(&[NAMESPACES, PYTHON]);
     expect_with_extra_answers("twice", false);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn answers_on_a_connection_that_broke_before_its_extra_one_are_no_violation() {
+    require(&[NAMESPACES, PYTHON]);
     expect_with_extra_answers("broken", false);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn an_extra_answer_does_not_hide_a_violation_on_other_connections() {
+    require(&[NAMESPACES, PYTHON]);
     expect_with_extra_answers("stale", true);
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn an_answer_with_two_values_has_none() {
-    let Some((code, results)) = over_http("keys", "register", "write") else {
-        return;
-    };
+    require(&[NAMESPACES, PYTHON]);
+    let (code, results) = over_http("keys", "register", "write");
     assert_eq!(code, Some(2), "{results}");
     assert!(has_error(&results, "the key \"value\" twice"), "{results}");
     assert_eq!(results["ops"]["by_f"]["write"]["info"], 0, "{results}");
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_commit_that_was_rolled_back_has_no_effect() {
-    let Some((code, results)) = test("", POSTGRES, OVER_POSTGRES) else {
-        return;
-    };
+    require(&[NAMESPACES, PYTHON]);
+    let (code, results) = test("", POSTGRES, OVER_POSTGRES);
     assert_ne!(code, Some(1), "{results}");
     assert!(
         results["ops"]["by_f"]["write"]["fail"].as_u64() > Some(0),

@@ -1,22 +1,17 @@
 //! PostgreSQL with Patroni, as Debian packages them: a leader that is cut off for longer than a failover loses what it
 //! acknowledged meanwhile, and no process of the servers is left behind.
 
-use crate::place::{Place, has, has_file, has_sandbox, processes_of};
+use crate::place::{Place, processes_of};
+use requirements::{ETCD, NAMESPACES, PATRONI, POSTGRES, require};
 
 /// The leader is alone from the first second on, until after another one was elected.
 const CUT: &str = r#"{"faults": [{"start_ms": 1000, "end_ms": 31000, "fault": {"kind": "partition", "shape": "primary",
   "sides": [["primary"], ["others"]], "cut": [["primary", "others"], ["others", "primary"]]}}]}"#;
 
 #[test]
+#[ignore = "needs namespaces, etcd, PostgreSQL, Patroni"]
 fn a_leader_that_is_cut_off_loses_acknowledged_writes_and_leaves_nothing_behind() {
-    if !has_sandbox()
-        || !has_file("/usr/lib/postgresql")
-        || !has_file("/usr/lib/python3/dist-packages/etcd")
-        || !has("patroni", "--version")
-        || !has("etcd", "--version")
-    {
-        return;
-    }
+    require(&[NAMESPACES, ETCD, POSTGRES, PATRONI]);
     let place = Place::new();
     let schedule = place.write("cut.json", CUT);
     let arguments = "test patroni --node-count 3 --workload set --rate 50 --concurrency 3n --time-limit 32 --progress none --schedule";

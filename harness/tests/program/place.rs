@@ -1,9 +1,10 @@
 //! A directory with a store for each test, and access to the files of its runs.
 
+use requirements::isolate;
 use serde_json::Value;
 use std::ffi::OsString;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
@@ -17,11 +18,18 @@ pub const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
 /// all processors of a small machine busy.
 pub const LIGHT: &str = "300";
 
-/// Checks that a run has no violation, and that each function succeeded at least once. Its evidence
-/// may not suffice, since that depends on the machine.
+/// A planted bug that needs no fault and no race: it shows as soon as a decree gets a second proposal.
+pub const CERTAIN_BUG: &str = "answer-own-value";
+
+/// Checks that the checker found the history of a run valid, and that each function succeeded at least once. The rules of
+/// evidence are left out, because a short run on a busy machine may fail them.
 pub fn nothing_is_wrong(results: &Value, functions: &[&str]) {
-    let wrong = results["violations"].as_array().map(Vec::len);
-    assert_eq!(wrong, Some(0), "{results}");
+    assert_eq!(results["checks"][0]["verdict"], "valid", "{results}");
+    assert_eq!(
+        results["violations"].as_array().map(Vec::len),
+        Some(0),
+        "{results}"
+    );
     were_of_use(results, functions);
 }
 
@@ -64,6 +72,7 @@ impl Place {
     pub fn command(&self, arguments: &[&str]) -> Command {
         let mut command = Command::new(HARNESS);
         command.args(arguments).env("PATH", &*PATH);
+        isolate(&mut command);
         if !arguments.iter().any(|it| {
             [
                 "doctor",
@@ -85,6 +94,20 @@ impl Place {
 
     pub fn run(&self, arguments: &[&str]) -> Output {
         self.command(arguments).output().unwrap()
+    }
+
+    /// Runs the harness with arguments that are separated by spaces, and checks its exit code. Returns its stdout.
+    #[track_caller]
+    pub fn expect(&self, code: i32, arguments: &str) -> String {
+        let output = self.run(&arguments.split_whitespace().collect::<Vec<_>>());
+        assert_eq!(
+            output.status.code(),
+            Some(code),
+            "{arguments}: {}{}",
+            out(&output),
+            err(&output)
+        );
+        out(&output)
     }
 
     /// Runs a test that reaches a verdict. Returns its exit code and its results.
@@ -119,43 +142,6 @@ impl Place {
         fs::write(&path, text).unwrap();
         path.display().to_string()
     }
-}
-
-/// Whether `harness doctor` succeeded, and its output. Its probes take half a second, so all tests
-/// share them.
-static DOCTOR: LazyLock<(bool, String)> = LazyLock::new(|| {
-    let doctor = Command::new(HARNESS).arg("doctor").output().unwrap();
-    (doctor.status.success(), out(&doctor))
-});
-
-/// Whether this machine supports runs. Otherwise the test prints why it is skipped, and fails in
-/// CI.
-pub fn has_sandbox() -> bool {
-    let (is_fine, told) = &*DOCTOR;
-    *is_fine || skip(&told.replace('\n', " "))
-}
-
-/// Whether this machine supports disks that can lose power. Otherwise the test is skipped.
-pub fn has_disks() -> bool {
-    DOCTOR.1.contains("✓ disk: ") || skip("no disks that can lose power")
-}
-
-fn skip(why: &str) -> bool {
-    assert!(std::env::var_os("CI").is_none(), "skipped: {why}");
-    println!("skipped: {why}");
-    false
-}
-
-/// Whether a program is installed. Otherwise the test is skipped.
-pub fn has(program: &str, argument: &str) -> bool {
-    let output = Command::new(program).arg(argument).output();
-    let found = output.is_ok_and(|output| output.status.success());
-    found || skip(&format!("there is no {program}"))
-}
-
-/// Whether a file or directory exists. Otherwise the test is skipped.
-pub fn has_file(path: &str) -> bool {
-    Path::new(path).exists() || skip(&format!("there is no {path}"))
 }
 
 pub fn out(output: &Output) -> String {
@@ -197,6 +183,14 @@ pub fn wait_until(what: &str, mut is_so: impl FnMut() -> bool) {
     }
 }
 
+/// Waits until 50 operations of the run in progress have succeeded.
+pub fn wait_for_operations(place: &Place) {
+    let history = place.store().join("current/history.jsonl");
+    wait_until("50 successful operations", || {
+        fs::read_to_string(&history).is_ok_and(|text| text.matches(r#""type":"ok""#).count() >= 50)
+    });
+}
+
 /// Waits until a node of Paxos runs. A fault may have killed all of them for a moment.
 pub fn wait_for_a_node(place: &Place) {
     wait_until("a running node", || {
@@ -212,17 +206,18 @@ name = "loners"
 description = "nodes that never talk to each other"
 [node]
 command = ["{{harness}}", "paxos-node", "--id", "{{node}}", "--listen", "{{ip}}:7000", "--data", "{{data}}", "--peers", "{{node}}={{ip}}:7001"]
+ports = [7000, 7001]
 [node.ready]
 url = "http://{{ip}}:7000/health"
 [workload.decree.propose]
 method = "POST"
-url = "http://10.0.0.1:7000/decrees/{{key}}/propose"
+url = "http://{{first}}:7000/decrees/{{key}}/propose"
 headers = {{ content-type = "application/json" }}
 body = '{{"value": {{value}}}}'
 answers = [ {{ status = 200, outcome = "ok", value = "/value" }} ]
 [workload.decree.read]
 method = "GET"
-url = "http://10.0.0.1:7000/{read_path}/{{key}}"
+url = "http://{{first}}:7000/{read_path}/{{key}}"
 answers = [ {{ status = 200, outcome = "ok", value = "/value" }} ]
 "#
     )

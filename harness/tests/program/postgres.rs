@@ -1,6 +1,7 @@
 //! PostgreSQL as Debian packages it, by its descriptor and in SQL alone: its primary is found right, a hot standby stale.
 
-use crate::place::{Place, err, has_file, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, err, nothing_is_wrong};
+use requirements::{NAMESPACES, POSTGRES, require};
 use serde_json::Value;
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
@@ -11,10 +12,9 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, PostgreSQL, luck"]
 fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
-    if !has_sandbox() || !has_file("/usr/lib/postgresql") {
-        return;
-    }
+    require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
     let (_, results) = tested(&place, "--workload cas-register --time-limit 4");
     nothing_is_wrong(&results, &["read", "write", "cas"]);
@@ -31,10 +31,9 @@ fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
 }
 
 #[test]
+#[ignore = "needs namespaces, PostgreSQL"]
 fn write_skew_is_found_in_postgres_unless_transactions_are_serializable() {
-    if !has_sandbox() || !has_file("/usr/lib/postgresql") {
-        return;
-    }
+    require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
     let options = "test postgres --node-count 1 --concurrency 12 --rate 1000 --nemesis none --seed 31 --progress none \
                    --workload txn";

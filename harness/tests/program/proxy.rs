@@ -1,8 +1,12 @@
 //! Runs without a sandbox: `--network proxy`, and `auto` on machines without namespaces.
 
-use crate::place::{HARNESS, LIGHT, Place, err, out, processes_of, wait_for_a_node, wait_until};
+use crate::place::{
+    CERTAIN_BUG, HARNESS, LIGHT, Place, err, out, processes_of, wait_for_a_node, wait_for_operations,
+    wait_until,
+};
+use requirements::{NAMESPACES, require};
 use serde_json::Value;
-use std::fs;
+
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -51,14 +55,17 @@ fn a_run_of_the_correct_system_is_valid_and_names_the_network() {
 fn pauses_and_packet_faults_of_streams_take_effect() {
     let place = Place::new();
     let nemesis = "pause,packet:delay+rate+stutter+hold+reset";
-    let faults = ["--nemesis", nemesis, "--rate", LIGHT, "--seed", "5"];
+    let faults = [
+        "--nemesis",
+        nemesis,
+        "--rate",
+        LIGHT,
+        "--seed",
+        "5",
+        "--evidence=off",
+    ];
     let output = place.run(&[&THREE_NODES[..], &faults].concat());
-    assert!(
-        matches!(output.status.code(), Some(0 | 2)),
-        "{}{}",
-        out(&output),
-        err(&output)
-    );
+    assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let results: Value = place.results();
     for kind in ["pause", "packet"] {
         let faults = results["faults"].as_array().unwrap().iter();
@@ -72,7 +79,9 @@ fn a_planted_bug_is_found() {
     let place = Place::new();
     let bug = [
         "--bug",
-        "accept-below-promise",
+        CERTAIN_BUG,
+        "--rate",
+        LIGHT,
         "--fail-fast",
         "--time-limit",
         "60",
@@ -104,15 +113,11 @@ fn the_default_faults_are_those_that_a_proxy_supports() {
         "1",
         "--rate",
         LIGHT,
+        "--evidence=off",
         "--node-count",
         "3",
     ]);
-    assert!(
-        matches!(output.status.code(), Some(0 | 2)),
-        "{}{}",
-        out(&output),
-        err(&output)
-    );
+    assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let options: Value = serde_json::from_str(&place.read("options.json")).unwrap();
     let nemesis = "partition,kill,pause,packet:delay+rate+stutter+hold+reset";
     assert_eq!(options["options"]["nemesis"], nemesis);
@@ -127,10 +132,10 @@ fn the_default_faults_are_those_that_a_proxy_supports() {
 #[test]
 fn all_faults_are_those_that_a_proxy_supports() {
     let place = Place::new();
-    let arguments = "test --network proxy --node-count 3 --time-limit 1 --nemesis all --rate";
+    let arguments = "test --network proxy --node-count 3 --time-limit 1 --nemesis all --evidence off --rate";
     let output = place.run(&arguments.split(' ').chain([LIGHT]).collect::<Vec<_>>());
     let text = format!("{}{}", out(&output), err(&output));
-    assert!(matches!(output.status.code(), Some(0 | 2)), "{text}");
+    assert_eq!(output.status.code(), Some(0), "{text}");
     let options: Value = serde_json::from_str(&place.read("options.json")).unwrap();
     assert_eq!(
         options["options"]["nemesis"],
@@ -182,35 +187,35 @@ fn unsupported_faults_are_refused_with_the_supported_ones() {
 #[test]
 fn kill_9_of_the_harness_leaves_no_node() {
     let place = Place::new();
-    let mut command = place.command(&["test", "--network", "proxy", "--time-limit", "60"]);
+    let mut command = place.command(&[
+        "test",
+        "--network",
+        "proxy",
+        "--time-limit",
+        "60",
+        "--rate",
+        LIGHT,
+    ]);
     let mut child = command
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn()
         .unwrap();
-    let history = place.store().join("current/history.jsonl");
-    wait_until("500 lines of history", || {
-        fs::read_to_string(&history).unwrap_or_default().lines().count() > 500
-    });
+    wait_for_operations(&place);
     wait_for_a_node(&place);
     child.kill().unwrap();
     assert_eq!(child.wait().unwrap().signal(), Some(9));
     wait_until("the end of all processes", || processes_of(&place).is_empty());
-    let checked = place.run(&["check", "latest"]);
-    assert!(matches!(checked.status.code(), Some(0 | 2)), "{}", err(&checked));
+    assert!(
+        place
+            .expect(2, "check latest")
+            .contains("The run was cut off after ")
+    );
 }
 
 /// Runs the harness in new namespaces, after a shell command has removed something from the
 /// machine.
-fn without(place: &Place, take_away: &str, arguments: &[&str]) -> Option<Output> {
-    let possible = Command::new("unshare")
-        .args(["--user", "--map-root-user", "--mount", "true"])
-        .status();
-    if !possible.is_ok_and(|status| status.success()) {
-        assert!(std::env::var_os("CI").is_none(), "CI has namespaces");
-        println!("skipped: there is nothing that could be taken away");
-        return None;
-    }
+fn without(place: &Place, take_away: &str, arguments: &[&str]) -> Output {
     let script = format!(r#"{take_away} && exec "$@""#);
     let output = Command::new("unshare")
         .args([
@@ -227,14 +232,16 @@ fn without(place: &Place, take_away: &str, arguments: &[&str]) -> Option<Output>
         .arg("--store")
         .arg(place.store())
         .output();
-    Some(output.unwrap())
+    output.unwrap()
 }
 
 const NO_TUN: &str = "mount -t tmpfs none /dev/net";
 const NO_NAMESPACES: &str = "echo 0 > /proc/sys/user/max_user_namespaces";
 
 #[test]
+#[ignore = "needs namespaces"]
 fn without_namespaces_the_proxy_is_used_with_a_reason() {
+    require(&[NAMESPACES]);
     for (take_away, errors) in [
         (NO_TUN, "/dev/net/tun is missing"),
         (NO_NAMESPACES, "max_user_namespaces = 0"),
@@ -248,12 +255,11 @@ fn without_namespaces_the_proxy_is_used_with_a_reason() {
             "1",
             "--rate",
             LIGHT,
+            "--evidence=off",
             "--node-count",
             "3",
         ];
-        let Some(output) = without(&place, take_away, &arguments) else {
-            return;
-        };
+        let output = without(&place, take_away, &arguments);
         let text = err(&output);
         assert_eq!(output.status.code(), Some(0), "{}{text}", out(&output));
         let line = text
@@ -270,12 +276,12 @@ fn without_namespaces_the_proxy_is_used_with_a_reason() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn without_namespaces_a_requested_switch_is_not_replaced() {
+    require(&[NAMESPACES]);
     let place = Place::new();
     let switch = ["test", "--network", "switch", "--time-limit", "2"];
-    let Some(output) = without(&place, NO_TUN, &switch) else {
-        return;
-    };
+    let output = without(&place, NO_TUN, &switch);
     assert_eq!(output.status.code(), Some(255));
     let text = err(&output);
     assert!(
@@ -283,7 +289,7 @@ fn without_namespaces_a_requested_switch_is_not_replaced() {
         "{text}"
     );
     let clock = ["test", "--nemesis", "kill,clock", "--time-limit", "2"];
-    let output = without(&place, NO_TUN, &clock).unwrap();
+    let output = without(&place, NO_TUN, &clock);
     assert_eq!(output.status.code(), Some(254));
     let text = err(&output);
     assert!(

@@ -1,7 +1,8 @@
 //! Queues and locks as brokers and leases promise them: what is allowed is no violation, and what is missing is counted.
 
 use crate::objects::descriptor;
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out, were_of_use};
+use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
+use requirements::{ETCD, NAMESPACES, PYTHON, require};
 use std::process::Output;
 
 /// A client's history: each line has a process, a function, its argument and the answer; `!` marks a message as redelivered.
@@ -104,10 +105,9 @@ fn run(place: &Place, bug: &str, more: &str) -> Output {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn jobs_under_a_lock_that_two_can_have_lose_additions_unless_they_are_fenced() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     for (workload, bug, is_wrong) in [
         ("jobs", "", false),
         ("jobs", "double-grant", true),
@@ -132,10 +132,9 @@ fn jobs_under_a_lock_that_two_can_have_lose_additions_unless_they_are_fenced() {
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd, Python, luck"]
 fn a_client_that_stands_still_outlives_the_lease_of_its_lock() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD, PYTHON]);
     let place = Place::new();
     let load =
         "--key-count 1 --ops-per-key 100000 --rate 10 --hold 300ms --concurrency 6 --client-timeout 2s";
@@ -147,10 +146,9 @@ fn a_client_that_stands_still_outlives_the_lease_of_its_lock() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn clients_that_hold_a_lock_are_paused_and_killed() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let faults = "--nemesis client-pause:holder,client-kill:holder --nemesis-interval 200ms";
     let load = "--workload lock --rate 300 --concurrency 8 --hold 10ms";

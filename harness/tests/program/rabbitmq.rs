@@ -1,14 +1,13 @@
 //! RabbitMQ as Debian packages it, by its descriptor and its client program: quorum queues lose no message that was
 //! confirmed, while nothing disturbs them.
 
-use crate::place::{Place, has_file, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, nothing_is_wrong};
+use requirements::{NAMESPACES, RABBITMQ, require};
 
 #[test]
+#[ignore = "needs namespaces, RabbitMQ"]
 fn quorum_queues_of_rabbitmq_deliver_what_they_confirmed() {
-    let client = "/usr/lib/python3/dist-packages/pika";
-    if !has_sandbox() || !has_file("/usr/lib/rabbitmq/bin/rabbitmq-server") || !has_file(client) {
-        return;
-    }
+    require(&[NAMESPACES, RABBITMQ]);
     let place = Place::new();
     // A new queue is a new Raft group, so there are few.
     let load = "--rate 50 --concurrency 3 --key-count 2 --ops-per-key 200 --client-timeout 5s";

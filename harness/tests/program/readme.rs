@@ -1,11 +1,14 @@
 //! The commands in the README and on the first pages of the documentation work.
 
-use crate::place::{LIGHT, Place, ROOT, err, has_sandbox, out};
+use crate::place::{LIGHT, Place, ROOT, err, out};
+use requirements::{NAMESPACES, require};
 use std::fs;
 use std::path::Path;
 
 #[test]
+#[ignore = "needs namespaces, luck"]
 fn every_command_of_the_first_pages_works() {
+    require(&[NAMESPACES]);
     let [readme, first_run, command_line] = ["README.md", "docs/first-run.md", "docs/command-line.md"]
         .map(|page| fs::read_to_string(Path::new(ROOT).join(page)).unwrap());
     let lines = readme.lines().chain(first_run.lines()).map(str::trim);
@@ -17,9 +20,7 @@ fn every_command_of_the_first_pages_works() {
     let examples = examples.map_while(|line| line.strip_prefix("    harness "));
     commands.extend(examples.map(|arguments| format!("cargo run -- {arguments}")));
     assert!(commands.len() > 12);
-    if !has_sandbox() {
-        return;
-    }
+
     let place = Place::new();
     let ci = fs::read_to_string(Path::new(ROOT).join(".ci/run")).unwrap();
     for command in commands {
@@ -27,7 +28,7 @@ fn every_command_of_the_first_pages_works() {
         let command = &command.replace(" store/", &format!(" {}/", place.store().display()));
         let Some(arguments) = command.strip_prefix("cargo run -- ") else {
             assert!(
-                ci.lines().any(|line| line.starts_with(command.as_str())),
+                ci.lines().any(|line| line.contains(command.as_str())),
                 "CI runs `{command}`"
             );
             continue;
@@ -37,21 +38,21 @@ fn every_command_of_the_first_pages_works() {
         // The same commands, but shorter.
         arguments.extend(match arguments[0] {
             "test" if has_bug => &["--fail-fast"][..],
-            "test" => &["--time-limit", "3", "--rate", LIGHT],
+            "test" => &["--time-limit", "3", "--rate", LIGHT, "--evidence=off"],
             "replay" => &["--times", "1"],
             _ => &[],
         });
         let output = place.run(&arguments);
-        let expected: &[i32] = match (has_bug, arguments[0]) {
-            (true, _) => &[1],
-            // In three seconds, some kind of fault may have no effect. Then the verdict is unknown.
-            (false, "test") => &[0, 2],
-            (false, "check" | "replay") => &[0, 1, 2],
-            _ => &[0],
+        let expected = match arguments[0] {
+            "test" => i32::from(has_bug),
+            // These commands exit with the verdict of the run that they check or start.
+            "check" | "replay" => place.results()["exit_code"].as_i64().unwrap() as i32,
+            _ => 0,
         };
         let code = output.status.code().unwrap_or(-1);
-        assert!(
-            expected.contains(&code),
+        assert_eq!(
+            code,
+            expected,
             "{command}: {code}\n{}{}",
             out(&output),
             err(&output)

@@ -45,12 +45,12 @@ fn reaper_of(child: &Child) -> Pid {
 #[test]
 fn a_run_ends_after_its_reaper() {
     let place = Place::new();
-    let arguments = "test --network proxy --nemesis none --time-limit 2 --node-count 3 --rate";
+    let arguments = "test --network proxy --nemesis none --time-limit 2 --node-count 3 --evidence off --rate";
     let mut command = place.command(&arguments.split(' ').chain([LIGHT]).collect::<Vec<_>>());
     let run = command.stdout(Stdio::null()).stderr(Stdio::null());
     let has_report = || place.store().join("latest/report.html").exists();
     let left = left_by_a_slow_reaper(&place, run.spawn().unwrap(), has_report, |mut run| {
-        assert!(matches!(run.wait().unwrap().code(), Some(0 | 2)));
+        assert_eq!(run.wait().unwrap().code(), Some(0));
     });
     assert_eq!(left, Vec::<String>::new());
 }

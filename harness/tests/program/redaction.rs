@@ -1,6 +1,6 @@
 //! `--redact`: a secret is in no output for readers, but stays in the record of the run.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, loners, out};
+use crate::place::{LIGHT, Place, err, loners, out};
 use std::fs;
 use std::path::Path;
 
@@ -14,7 +14,7 @@ fn descriptor_with_secret(place: &Place, then: &str) -> String {
         format!(r#"command = ["/bin/sh", "-c", "cat {secret_file} >&2; {then}", "sh", "{{harness}}", "#);
     let text = loners("decrees")
         .replace(r#"command = ["{harness}", "#, &shell)
-        .replace("http://10.0.0.1:", "http://{ip}:");
+        .replace("http://{first}:", "http://{ip}:");
     place.write("secret.toml", &text)
 }
 
@@ -40,9 +40,6 @@ fn files_with_secret(folder: &Path) -> Vec<String> {
 
 #[test]
 fn the_errors_of_nodes_that_do_not_start_are_redacted() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let descriptor = descriptor_with_secret(&place, "exit 1");
     let test = |redact: &[&str]| {
@@ -113,9 +110,6 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
 
 #[test]
 fn reports_of_a_violation_are_redacted() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     // Every node decides alone. The noun of its objects is redacted, too.
     let descriptor = descriptor_with_secret(&place, r#"exec \"$@\""#);

@@ -1,7 +1,8 @@
 //! Redis with Sentinel, by its descriptor: two processes on each node, commands over RESP, and acknowledged writes that it
 //! loses behind a partition.
 
-use crate::place::{Place, has, has_sandbox};
+use crate::place::{Place, nothing_is_wrong};
+use requirements::{FAKETIME, NAMESPACES, REDIS, require};
 use serde_json::Value;
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
@@ -11,13 +12,12 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis"]
 fn nothing_is_wrong_with_a_redis_that_is_left_alone() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let (code, results) = tested(&place, "--nemesis none --time-limit 3");
-    assert_ne!(code, Some(1), "{results}");
+    let (_, results) = tested(&place, "--nemesis none --time-limit 3");
+    nothing_is_wrong(&results, &[]);
     for f in ["read", "write"] {
         let ok = results["ops"]["by_f"][f]["ok"].as_u64().unwrap();
         assert!(ok > 10, "{f}: {ok} of them ok");
@@ -32,10 +32,9 @@ fn nothing_is_wrong_with_a_redis_that_is_left_alone() {
 
 /// Debian's Redis links jemalloc, which would ask libfaketime for the time too early.
 #[test]
+#[ignore = "needs namespaces, faketime, Redis"]
 fn the_clocks_of_redis_can_be_wrong() {
-    if !has_sandbox() || !has("redis-server", "--version") || !has("faketime", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, FAKETIME, REDIS]);
     let place = Place::new();
     let (_, results) = tested(&place, "--nemesis clock --time-limit 5");
     let faults = results["faults"].as_array().unwrap();
@@ -43,10 +42,9 @@ fn the_clocks_of_redis_can_be_wrong() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis, luck"]
 fn writes_that_redis_acknowledged_are_lost_behind_a_partition() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     // On a busy machine the sentinels may need longer than the partition lasts.
     let is_found = (0..3).any(|_| {
@@ -57,10 +55,9 @@ fn writes_that_redis_acknowledged_are_lost_behind_a_partition() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis"]
 fn replicas_answer_with_what_was_overwritten() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let (code, results) = tested(
         &place,

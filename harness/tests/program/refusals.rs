@@ -1,6 +1,7 @@
 //! Errors in arguments, descriptors and histories: each names its position and a way out.
 
-use crate::place::{Place, err, has, has_sandbox, loners, out};
+use crate::place::{Place, err, loners, out};
+use requirements::{FAKETIME, NAMESPACES, REDIS, require};
 use std::path::Path;
 
 #[test]
@@ -155,16 +156,17 @@ fn doctor_checks_the_command_line_of_a_test_without_running_it() {
         "{}",
         out(&refused)
     );
-    if !has_sandbox() {
-        return;
-    }
-    // As in docs/command-line.md.
-    if has("redis-server", "--version") && out(&place.run(&["doctor"])).contains("✓ clock: ") {
-        let clocks = asked("test redis --nemesis clock");
-        assert_eq!(clocks.status.code(), Some(0), "{}", out(&clocks));
-    }
     let output = asked("harness test --nemesis partition,kill");
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     assert!(out(&output).starts_with("✓ harness test --nemesis partition,kill: supported by this machine"));
     assert!(!place.store().exists(), "nothing was run");
+}
+
+/// The example of docs/command-line.md.
+#[test]
+#[ignore = "needs namespaces, Redis, faketime"]
+fn doctor_accepts_clock_faults_for_redis() {
+    require(&[NAMESPACES, REDIS, FAKETIME]);
+    let output = Place::new().run(&["doctor", "--for", "test redis --nemesis clock"]);
+    assert_eq!(output.status.code(), Some(0), "{}", out(&output));
 }

@@ -1,7 +1,7 @@
 //! `harness replay`: the same operations with the same faults, and how often the violation comes
 //! back.
 
-use crate::place::{Place, err, has_sandbox, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, err, out};
 use crate::stored::{AGREED, TWICE};
 use serde_json::Value;
 use std::fs;
@@ -28,9 +28,6 @@ fn put_invalid(place: &Place, argv: &str) -> std::path::PathBuf {
 
 #[test]
 fn a_violation_that_comes_back_is_counted_where_it_was_found() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let first = place.run(&[
         "test",
@@ -41,7 +38,9 @@ fn a_violation_that_comes_back_is_counted_where_it_was_found() {
         "--node-count",
         "3",
         "--bug",
-        "ballot-without-node",
+        CERTAIN_BUG,
+        "--rate",
+        LIGHT,
         "--fail-fast",
         "--seed",
         "7",
@@ -58,13 +57,12 @@ fn a_violation_that_comes_back_is_counted_where_it_was_found() {
     assert_eq!(replayed.status.code(), Some(1), "{text}{}", err(&replayed));
     let replays = &json(&original.join("results.json"))["replays"];
     assert_eq!((&replays["attempted"], &replays["error"]), (&2.into(), &0.into()));
-    let invalid = replays["invalid"].as_u64().unwrap();
-    let words = format!("{invalid} of 2 replays had a violation");
-    assert!(invalid > 0 && text.contains(&words), "{text}");
+    let words = "2 of 2 replays had a violation";
+    assert!(replays["invalid"] == 2 && text.contains(words), "{text}");
     let page = fs::read_to_string(original.join("report.html")).unwrap();
-    assert!(page.contains(&words) && page.contains(r#"<i class="hit">"#));
+    assert!(page.contains(words) && page.contains(r#"<i class="hit">"#));
     assert!(
-        out(&place.run(&["show", "7"])).contains(&words),
+        out(&place.run(&["show", "7"])).contains(words),
         "the seed names the run and not its replays"
     );
     // Each replay is a run with the recorded faults.
@@ -97,12 +95,9 @@ fn a_violation_that_comes_back_is_counted_where_it_was_found() {
 
 #[test]
 fn a_violation_can_be_confirmed_at_once() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let options = "test --until-invalid --confirm 2 --nemesis none --time-limit 3 --node-count 3 --fail-fast \
-                   --bug ballot-without-node --progress none";
+    let options = "test --until-invalid --confirm 2 --nemesis none --time-limit 30 --rate 300 --node-count 3 --fail-fast \
+                   --bug answer-own-value --progress none";
     let arguments: Vec<&str> = options.split_whitespace().collect();
     let output = place.run(&arguments);
     let text = format!("{}{}", out(&output), err(&output));
@@ -119,13 +114,10 @@ fn a_violation_can_be_confirmed_at_once() {
 
 #[test]
 fn a_violation_that_does_not_come_back_is_reported_as_such() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let run = put_invalid(
         &place,
-        r#"["test","--nemesis","kill","--time-limit","1","--rate","300","--node-count","3"]"#,
+        r#"["test","--nemesis","kill","--time-limit","1","--rate","300","--node-count","3","--evidence","off"]"#,
     );
     // Its faults came from a scenario.
     let scenario = r#""scenario":{"name":"q5-old-proposer","about":"Late proposals."},"system""#;
@@ -151,9 +143,6 @@ fn a_violation_that_does_not_come_back_is_reported_as_such() {
 
 #[test]
 fn a_replay_of_a_part_of_a_run_is_not_counted() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let run = put_invalid(
         &place,
@@ -189,9 +178,6 @@ fn a_replay_of_a_part_of_a_run_is_not_counted() {
 
 #[test]
 fn a_changed_descriptor_is_reported_and_a_missing_one_replaced_by_its_copy() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let paxos = fs::read_to_string(Path::new(crate::place::ROOT).join("cluster/systems/paxos.toml")).unwrap();
     let descriptor = place.write("mydb.toml", &paxos);
@@ -237,9 +223,7 @@ fn the_seed_of_the_newest_run_can_be_named() {
         "{}",
         err(&mistyped)
     );
-    if !has_sandbox() {
-        return;
-    }
+
     place.put_run("20261123T064612Z-12", "kill", AGREED);
     let options = "test --seed last --nemesis none --time-limit 1 --node-count 1 --rate 50";
     let arguments: Vec<&str> = options.split_whitespace().collect();

@@ -1,7 +1,8 @@
 //! The scenarios of the built-in Paxos: each is right about the correct system. `tests/scorecard.rs` looks for their
 //! bugs. Those of other systems are tested with these.
 
-use crate::place::{LIGHT, Place, err, has_disks, has_sandbox, loners, out, two_at_a_time};
+use crate::place::{LIGHT, Place, err, loners, out, two_at_a_time};
+use requirements::{FUSE, NAMESPACES, require};
 use serde_json::Value;
 
 fn names(place: &Place) -> Vec<String> {
@@ -11,11 +12,6 @@ fn names(place: &Place) -> Vec<String> {
     rows.iter()
         .map(|row| row["name"].as_str().unwrap().to_owned())
         .collect()
-}
-
-/// Whether this machine has what a scenario needs beside the sandbox.
-fn can_have(scenario: &str) -> bool {
-    !scenario.contains("power") || has_disks()
 }
 
 /// Checks that the correct system passes a scenario. Returns whether a third of the faults had an effect.
@@ -42,11 +38,10 @@ fn passes_and_feels(name: &str) -> bool {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, luck"]
 fn the_correct_system_passes_every_scenario_and_feels_its_faults() {
-    if !has_sandbox() {
-        return;
-    }
-    let names = names(&Place::new()).into_iter().filter(|name| can_have(name));
+    require(&[NAMESPACES, FUSE]);
+    let names = names(&Place::new());
     two_at_a_time(names, |name| {
         let is_felt = (0..4).any(|_| passes_and_feels(&name));
         assert!(is_felt, "{name}: in four runs, most faults had no effect");

@@ -1,15 +1,15 @@
 //! SeaweedFS by its descriptor and its client program: of the clients that create an object with `If-None-Match`,
 //! one succeeds.
 
-use crate::place::{Place, has, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, nothing_is_wrong};
+use requirements::{ETCD, NAMESPACES, PYTHON, SEAWEEDFS, require};
 
 /// Objects with content need volumes, for which a new cluster takes 15 seconds more. Several filers disagree
 /// about their locks while they join, so there is one.
 #[test]
+#[ignore = "needs namespaces, etcd, SeaweedFS, Python"]
 fn one_gateway_of_seaweedfs_creates_an_object_once() {
-    if !has_sandbox() || !has("weed", "version") || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD, SEAWEEDFS, PYTHON]);
     let place = Place::new();
     let load = "--rate 100 --op-limit 60 --concurrency 3 --client-timeout 10s --seed 31";
     let what = format!(

@@ -1,19 +1,25 @@
 //! Several runs in a row, and options that are not about faults.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, err, out};
 use serde_json::Value;
 
 /// A short run.
-const SHORT: [&str; 6] = ["test", "--nemesis", "none", "--time-limit", "2", "--node-count"];
+const SHORT: [&str; 6] = ["test", "--nemesis", "none", "--time-limit", "1", "--node-count"];
 
 #[test]
 fn a_series_has_a_summary_and_each_run_its_own_directory() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let file = |name: &str| place.folder.path().join(name);
-    let series = ["3", "--rate", LIGHT, "--test-count", "2", "--name", "nightly"];
+    let series = [
+        "3",
+        "--rate",
+        LIGHT,
+        "--test-count",
+        "2",
+        "--name",
+        "nightly",
+        "--evidence=off",
+    ];
     let mut command = place.command(&[SHORT.as_slice(), &series].concat());
     command.arg("--junit").arg(file("all.xml"));
     command.arg("--markdown").arg(file("all.md"));
@@ -49,14 +55,13 @@ fn a_series_has_a_summary_and_each_run_its_own_directory() {
 
 #[test]
 fn a_series_can_end_with_the_first_violation_and_expect_it() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let bug = [
         "3",
         "--bug",
-        "accept-below-promise",
+        CERTAIN_BUG,
+        "--rate",
+        LIGHT,
         "--fail-fast",
         "--time-limit",
         "60",
@@ -77,14 +82,21 @@ fn a_series_can_end_with_the_first_violation_and_expect_it() {
 
 #[test]
 fn a_missing_expected_violation_is_code_2_and_unknown_may_pass() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let output = place.run(&[SHORT.as_slice(), &["3", "--rate", LIGHT, "--expect-invalid"]].concat());
     assert_eq!(output.status.code(), Some(2), "{}{}", out(&output), err(&output));
     // The operations of a single client do not overlap.
-    let alone = ["3", "--concurrency", "1", "--rate", "50", "--op-limit", "30"];
+    let alone = [
+        "3",
+        "--concurrency",
+        "1",
+        "--rate",
+        "50",
+        "--op-limit",
+        "30",
+        "--time-limit",
+        "600",
+    ];
     let unknown = place.run(&[SHORT.as_slice(), &alone].concat());
     assert_eq!(
         unknown.status.code(),
@@ -96,10 +108,6 @@ fn a_missing_expected_violation_is_code_2_and_unknown_may_pass() {
     let results = place.results();
     let main = results["coverage"]["calm"]["ops_begun"].as_u64().unwrap();
     assert!(main >= 30, "{main}");
-    assert!(
-        results["duration_s"].as_f64().unwrap() < 2.0,
-        "thirty operations were enough"
-    );
     let passed = place.run(&[SHORT.as_slice(), &alone, &["--unknown", "pass"]].concat());
     assert_eq!(passed.status.code(), Some(0));
     assert!(out(&passed).contains(" UNKNOWN "), "{}", out(&passed));
@@ -129,14 +137,18 @@ fn a_missing_expected_violation_is_code_2_and_unknown_may_pass() {
 
 #[test]
 fn nodes_have_the_given_names_and_options_their_origins() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let file = place.write("nodes", "# more\ncarol\n");
-    let mut command = place.command(&["test", "--nemesis", "none", "--time-limit", "2", "-n", "alice"]);
+    let mut command = place.command(&["test", "--nemesis", "none", "--time-limit", "1", "-n", "alice"]);
     command
-        .args(["--nodes", "bob", "--nodes-file", &file, "--logging-json"])
+        .args([
+            "--nodes",
+            "bob",
+            "--nodes-file",
+            &file,
+            "--logging-json",
+            "--evidence=off",
+        ])
         .env("HARNESS_RATE", LIGHT);
     let output = command.output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));

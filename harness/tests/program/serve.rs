@@ -1,6 +1,6 @@
 //! `harness serve`: its pages, and the files that it protects.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, out};
+use crate::place::{LIGHT, Place, err, out};
 use crate::stored::AGREED;
 use serde_json::json;
 use std::fs;
@@ -319,9 +319,6 @@ fn a_port_in_use_is_reported_with_an_alternative() {
 
 #[test]
 fn a_run_in_progress_is_followed_until_its_report() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     place.put_run("20261123T064512Z-11", "kill", AGREED);
     let server = Server::start(&place);

@@ -1,7 +1,8 @@
 //! `harness shrink`: a failing run with fewer faults and less load, and runs that cannot be shrunk.
 
-use crate::place::{Place, err, has_sandbox, out};
+use crate::place::{Place, err, out};
 use crate::stored::{AGREED, TWICE};
+use requirements::{NAMESPACES, require};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -15,10 +16,9 @@ fn faults(schedule: &Path) -> usize {
 }
 
 #[test]
+#[ignore = "needs namespaces, luck"]
 fn a_failing_run_loses_faults_that_it_does_not_need() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let options = "test --schedule q9-minority-killed --bug forget-accepted-on-restart --time-limit 5 --fail-fast --seed 7";
     let original = place.run(&options.split(' ').collect::<Vec<_>>());
@@ -30,7 +30,7 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
         err(&original)
     );
     let run = place.latest();
-    let output = place.run(&["shrink", "latest", "--budget", "15s", "--format", "json"]);
+    let output = place.run(&["shrink", "latest", "--budget", "40s", "--format", "json"]);
     let progress = err(&output);
     assert_eq!(output.status.code(), Some(0), "{}{progress}", out(&output));
     assert!(progress.contains("  still fails   "), "{progress}");
@@ -47,9 +47,9 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
     };
     let schedule = Path::new(text("schedule"));
     let left = faults(schedule);
-    // On a busy machine the budget may be over before the first step.
+
     assert!(
-        0 < left && left <= faults(&run.join("schedule.json")),
+        0 < left && left < faults(&run.join("schedule.json")),
         "{left}: {document}"
     );
     assert_eq!(smallest["case"]["faults"], left);
@@ -92,8 +92,9 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
         .flat_map(Value::as_str)
         .collect();
     let again = place.run(&argv);
-    assert!(
-        matches!(again.status.code(), Some(0..=2)),
+    assert_eq!(
+        faults(&place.latest().join("schedule.json")),
+        left,
         "{argv:?}: {}",
         err(&again)
     );
@@ -101,9 +102,6 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
 
 #[test]
 fn a_failure_that_does_not_come_back_is_2() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let run = place.put_run("20261123T064512Z-11", "kill", TWICE);
     let options = fs::read_to_string(run.join("options.json")).unwrap();

@@ -1,10 +1,11 @@
 //! Signals to long-running commands. Each command ends soon with the exit code of the signal,
 //! leaves no process, and restores the terminal.
 
-use crate::place::{HARNESS, Place, err, has, has_sandbox, out, processes_of, wait_until};
+use crate::place::{HARNESS, LIGHT, Place, err, out, processes_of, wait_until};
 use crate::terminal::Terminal;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
+use requirements::isolate;
 use std::process::{Child, Output, Stdio};
 
 fn assert_nothing_left(place: &Place) {
@@ -21,7 +22,7 @@ fn has_operations(place: &Place) -> bool {
 }
 
 /// Starts a command in the foreground of a new terminal. Its process ID is written to a file.
-fn on_a_terminal(place: &Place, arguments: &str) -> Option<Terminal> {
+fn on_a_terminal(place: &Place, arguments: &str) -> Terminal {
     let pid = place.folder.path().join("pid");
     let store = place.store();
     let line = format!(
@@ -51,9 +52,6 @@ fn assert_ended(terminal: &Terminal, code: u8) {
 
 #[test]
 fn a_run_on_a_terminal_ends_at_a_signal_in_every_display_mode() {
-    if !has_sandbox() {
-        return;
-    }
     for (display, signal) in [
         ("-q", Signal::SIGTERM),
         ("--progress lines", Signal::SIGHUP),
@@ -62,10 +60,8 @@ fn a_run_on_a_terminal_ends_at_a_signal_in_every_display_mode() {
         ("--progress lines --network proxy", Signal::SIGTERM),
     ] {
         let place = Place::new();
-        let arguments = format!("test {display} --nemesis none --time-limit 100");
-        let Some(terminal) = on_a_terminal(&place, &arguments) else {
-            return;
-        };
+        let arguments = format!("test {display} --nemesis none --time-limit 100 --rate {LIGHT}");
+        let terminal = on_a_terminal(&place, &arguments);
         wait_until("an operation", || has_operations(&place));
         signal_first_process(&place, signal);
         assert_ended(&terminal, 143);
@@ -75,16 +71,12 @@ fn a_run_on_a_terminal_ends_at_a_signal_in_every_display_mode() {
 
 #[test]
 fn a_second_ctrl_c_ends_a_run_without_a_display() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     // After the first Ctrl-C, the run waits for a recovery that never comes.
     let descriptor = place.write("nowhere.toml", &crate::place::loners("nowhere"));
-    let arguments = format!("test {descriptor} -q --nemesis none --time-limit 100 --recovery-time 100");
-    let Some(mut terminal) = on_a_terminal(&place, &arguments) else {
-        return;
-    };
+    let arguments =
+        format!("test {descriptor} -q --nemesis none --time-limit 100 --recovery-time 100 --rate {LIGHT}");
+    let mut terminal = on_a_terminal(&place, &arguments);
     let history = place.store().join("current/history.jsonl");
     let has = |words: &str| std::fs::read_to_string(&history).is_ok_and(|text| text.contains(words));
     wait_until("an operation", || has("\"propose\""));
@@ -97,11 +89,11 @@ fn a_second_ctrl_c_ends_a_run_without_a_display() {
 
 #[test]
 fn every_long_command_ends_at_sigterm_on_a_terminal() {
-    if !has_sandbox() {
-        return;
-    }
     for (arguments, is_under_way) in [
-        ("test --test-count 3 --time-limit 100", "\"type\":\"ok\""),
+        (
+            "test --test-count 3 --time-limit 100 --rate 300",
+            "\"type\":\"ok\"",
+        ),
         (
             "scorecard --bugs decide-on-minority --seeds 2 --time-limit 100",
             "\"type\":\"ok\"",
@@ -109,9 +101,7 @@ fn every_long_command_ends_at_sigterm_on_a_terminal() {
         ("serve --port 0", ""),
     ] {
         let place = Place::new();
-        let Some(terminal) = on_a_terminal(&place, arguments) else {
-            return;
-        };
+        let terminal = on_a_terminal(&place, arguments);
         match is_under_way {
             "" => drop(terminal.wait_for(|screen| screen.contains("Ctrl-C stops"))),
             _ => wait_until("an operation", || has_operations(&place)),
@@ -124,10 +114,18 @@ fn every_long_command_ends_at_sigterm_on_a_terminal() {
 
 /// Starts a run in a pipe, under another program, and waits until clients work.
 fn start_under(place: &Place, program: &[&str]) -> Child {
-    let arguments = ["test", "--nemesis", "none", "--time-limit", "100"];
+    let arguments = [
+        "test",
+        "--nemesis",
+        "none",
+        "--time-limit",
+        "100",
+        "--rate",
+        LIGHT,
+    ];
     let run = place.command(&arguments);
     let mut command = std::process::Command::new(program[0]);
-    let child = command
+    let child = isolate(&mut command)
         .args(&program[1..])
         .arg(run.get_program())
         .args(run.get_args())
@@ -147,9 +145,6 @@ fn ended(child: Child) -> (Option<i32>, String) {
 
 #[test]
 fn a_hang_up_ends_a_run_except_under_nohup() {
-    if !has_sandbox() || !has("nohup", "--version") {
-        return;
-    }
     let hang_up = |child: &Child| kill(Pid::from_raw(child.id() as i32), Signal::SIGHUP).unwrap();
     let place = Place::new();
     let child = start_under(&place, &["env"]);
@@ -164,7 +159,7 @@ fn a_hang_up_ends_a_run_except_under_nohup() {
     let history = place.store().join("current/history.jsonl");
     let bytes = || std::fs::metadata(&history).unwrap().len();
     let before = bytes();
-    wait_until("more operations", || bytes() > before + 100_000);
+    wait_until("more operations", || bytes() > before + 30_000);
     assert!(child.try_wait().unwrap().is_none(), "it goes on");
     kill(Pid::from_raw(child.id() as i32), Signal::SIGTERM).unwrap();
     let (code, text) = ended(child);
@@ -174,19 +169,16 @@ fn a_hang_up_ends_a_run_except_under_nohup() {
 
 #[test]
 fn a_closed_pipe_does_not_end_a_run() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let code = place.folder.path().join("code");
     let line = format!(
-        "({HARNESS} test --nemesis none --time-limit 2 --rate 300 --store {}; echo $? > {}) 2>&1 | head -n 1",
+        "({HARNESS} test --nemesis none --time-limit 1 --rate 300 --evidence off --store {}; echo $? > {}) 2>&1 | head -n 1",
         place.store().display(),
         code.display()
     );
     let output = std::process::Command::new("sh").args(["-c", &line]).output();
     assert!(out(&output.unwrap()).contains("paxos"));
-    wait_until("the exit code", || code.is_file());
+
     let code = std::fs::read_to_string(code).unwrap();
     assert_eq!(
         (code.trim(), place.results()["verdict"].as_str()),

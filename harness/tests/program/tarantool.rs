@@ -1,7 +1,8 @@
 //! Tarantool with synchronous replication, through its client program in Lua: correct without faults, but plain
 //! reads return values that the master rolls back.
 
-use crate::place::{Place, has, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, nothing_is_wrong};
+use requirements::{NAMESPACES, TARANTOOL, require};
 use serde_json::Value;
 
 fn tested(more: &str) -> (Option<i32>, Value) {
@@ -10,10 +11,9 @@ fn tested(more: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, Tarantool"]
 fn nothing_is_wrong_with_a_tarantool_that_is_left_alone() {
-    if !has_sandbox() || !has("tarantool", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, TARANTOOL]);
     for (workload, functions) in [("cas-register", &["read", "write"][..]), ("txn", &["txn"])] {
         // The master has a single client, because 2.6.0 fails concurrent commits when its disk is slow.
         let more = format!("--workload {workload} --nemesis none --time-limit 2 --concurrency 1n");
@@ -23,10 +23,9 @@ fn nothing_is_wrong_with_a_tarantool_that_is_left_alone() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Tarantool"]
 fn a_tarantool_without_a_quorum_returns_what_it_rolls_back() {
-    if !has_sandbox() || !has("tarantool", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, TARANTOOL]);
     let (code, results) =
         tested("--workload register/plain --schedule tarantool-5229 --time-limit 120 --fail-fast");
     assert_eq!(code, Some(1), "{results}");

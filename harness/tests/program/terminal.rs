@@ -1,9 +1,19 @@
-//! Runs on a real terminal, which the program `script` provides.
+//! Runs on a pseudo-terminal.
 
-use crate::place::{HARNESS, Place, has_sandbox, loners};
+use crate::place::{HARNESS, Place, loners, wait_for_operations};
+use nix::fcntl::OFlag;
+use nix::libc;
+use nix::pty::{grantpt, posix_openpt, ptsname_r, unlockpt};
+use nix::sys::signal::{Signal, killpg};
+use nix::unistd::Pid;
+use requirements::isolate;
+use std::fs::File;
 use std::io::{Read, Write};
 use std::num::NonZeroU16;
-use std::process::{Child, ChildStdin, Command, Stdio};
+use std::os::fd::OwnedFd;
+use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::process::CommandExt;
+use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -13,49 +23,52 @@ const COLUMNS: NonZeroU16 = NonZeroU16::new(100).unwrap();
 /// A terminal with a command in the foreground.
 pub struct Terminal {
     child: Child,
-    keys: ChildStdin,
+    keys: File,
     screen: Arc<Mutex<vt100::Parser>>,
 }
 
 impl Terminal {
-    /// Starts the harness on a new terminal. `None` if `script` is missing.
-    fn start(place: &Place, arguments: &str) -> Option<Terminal> {
+    /// Starts the harness on a new terminal.
+    fn start(place: &Place, arguments: &str) -> Terminal {
         Terminal::start_without_store(&format!("{arguments} --store '{}'", place.store().display()))
     }
 
     /// Like `start`, for a command without a store.
-    fn start_without_store(arguments: &str) -> Option<Terminal> {
+    fn start_without_store(arguments: &str) -> Terminal {
         Terminal::shell(&format!("'{HARNESS}' {arguments}"))
     }
 
     /// Like `start`, for a shell command. At its end, the screen shows its exit code and the modes
     /// of the terminal.
-    pub fn shell(line: &str) -> Option<Terminal> {
+    pub fn shell(line: &str) -> Terminal {
         // Ctrl-C may also reach this shell.
         let command =
             format!("trap : INT; stty rows {ROWS} cols {COLUMNS}; {line}; echo \"code $?\"; stty -a");
-        let started = Command::new("script")
-            .args(["-q", "-f", "-c", &command, "/dev/null"])
-            .env("SHELL", "/bin/sh")
-            .env("TERM", "xterm")
-            .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .spawn();
-        let Ok(mut child) = started else {
-            assert!(std::env::var_os("CI").is_none(), "skipped: there is no `script`");
-            println!("skipped: there is no `script`");
-            return None;
-        };
+        let (keys, device) = open_pseudo_terminal();
+        let mut shell = Command::new("sh");
+        isolate(&mut shell).args(["-c", &command]).env("TERM", "xterm");
+        shell
+            .stdin(device.try_clone().unwrap())
+            .stdout(device.try_clone().unwrap())
+            .stderr(device);
+        // SAFETY: Between fork and exec, the closure makes only two system calls, which are async-signal-safe.
+        unsafe {
+            shell.pre_exec(|| {
+                nix::unistd::setsid()?;
+                nix::errno::Errno::result(libc::ioctl(0, libc::TIOCSCTTY, 0))?;
+                Ok(())
+            });
+        }
+        let child = shell.spawn().unwrap();
         let screen = Arc::new(Mutex::new(vt100::Parser::new(ROWS, COLUMNS, 0)));
-        let (mut out, shared) = (child.stdout.take().unwrap(), Arc::clone(&screen));
+        let (mut out, shared) = (keys.try_clone().unwrap(), Arc::clone(&screen));
         std::thread::spawn(move || {
             let mut bytes = [0; 4096];
             while let Ok(count @ 1..) = out.read(&mut bytes) {
                 shared.lock().unwrap().process(&bytes[..count]);
             }
         });
-        let keys = child.stdin.take().unwrap();
-        Some(Terminal { child, keys, screen })
+        Terminal { child, keys, screen }
     }
 
     fn screen(&self) -> String {
@@ -91,9 +104,21 @@ impl Terminal {
 impl Drop for Terminal {
     fn drop(&mut self) {
         // It may have ended.
-        let _ = self.child.kill();
+        let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
         let _ = self.child.wait();
     }
+}
+
+/// Opens both ends of a pseudo-terminal: the keyboard and screen, and the device for programs. Other tests start
+/// processes at the same time, so both ends are closed on exec from the start.
+fn open_pseudo_terminal() -> (File, File) {
+    let master = posix_openpt(OFlag::O_RDWR | OFlag::O_NOCTTY | OFlag::O_CLOEXEC).unwrap();
+    grantpt(&master).unwrap();
+    unlockpt(&master).unwrap();
+    let mut options = File::options();
+    options.read(true).write(true).custom_flags(libc::O_NOCTTY);
+    let device = options.open(ptsname_r(&master).unwrap()).unwrap();
+    (OwnedFd::from(master).into(), device)
 }
 
 /// The live lines at the bottom of a screen, which begin with the phase.
@@ -112,13 +137,11 @@ fn live_lines(screen: &str) -> Vec<&str> {
 
 #[test]
 fn a_run_draws_four_lines_handles_keys_and_restores_the_terminal() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let Some(mut terminal) = Terminal::start(&place, "test --nemesis kill --time-limit 60 --seed 3") else {
-        return;
-    };
+    let mut terminal = Terminal::start(
+        &place,
+        "test --nemesis kill --time-limit 60 --seed 3 --rate 300 --evidence off",
+    );
     let screen = terminal.wait_for(|screen| screen.contains("  run  ") && screen.contains("p99"));
     let lines = live_lines(&screen);
     let heads: Vec<&str> = lines
@@ -151,7 +174,7 @@ fn a_run_draws_four_lines_handles_keys_and_restores_the_terminal() {
     });
     terminal.press("s");
     let screen = terminal.wait_for(|screen| screen.contains("code ") && screen.contains("icanon"));
-    assert!(screen.contains("VALID") || screen.contains("UNKNOWN"), "{screen}");
+    assert!(screen.contains(" VALID "), "{screen}");
     assert!(
         !screen.contains("-icanon") && screen.contains(" echo ") && !screen.contains(" -echo "),
         "{screen}"
@@ -164,27 +187,24 @@ fn a_run_draws_four_lines_handles_keys_and_restores_the_terminal() {
 
 #[test]
 fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let Some(mut terminal) = Terminal::start(&place, "test --nemesis kill --time-limit 60") else {
-        return;
-    };
-    terminal.wait_for(|screen| screen.contains("  run  "));
+    let mut terminal = Terminal::start(
+        &place,
+        "test --nemesis kill --time-limit 60 --rate 300 --evidence off",
+    );
+    wait_for_operations(&place);
     terminal.press("\u{3}");
     let screen = terminal.wait_for(|screen| screen.contains("code "));
     assert!(screen.contains("Ctrl-C again stops at once"), "{screen}");
     assert!(
-        screen.contains("code 0") || screen.contains("code 2"),
+        screen.contains("code 0"),
         "once is no reason to lose the verdict:\n{screen}"
     );
     // The system never recovers. After the first Ctrl-C, the run waits for it until the second.
     let descriptor = place.write("nowhere.toml", &loners("nowhere"));
-    let arguments = format!("test '{descriptor}' --nemesis none --time-limit 60 --recovery-time 60");
-    let Some(mut terminal) = Terminal::start(&place, &arguments) else {
-        return;
-    };
+    let arguments =
+        format!("test '{descriptor}' --nemesis none --time-limit 60 --recovery-time 60 --rate 300");
+    let mut terminal = Terminal::start(&place, &arguments);
     terminal.wait_for(|screen| screen.contains("  run  "));
     terminal.press("\u{3}");
     terminal.wait_for(|screen| screen.contains("  recover"));
@@ -198,9 +218,7 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
 fn init_asks_for_missing_options() {
     let place = Place::new();
     let folder = place.folder.path().join("mydb");
-    let Some(mut terminal) = Terminal::start_without_store(&format!("init '{}'", folder.display())) else {
-        return;
-    };
+    let mut terminal = Terminal::start_without_store(&format!("init '{}'", folder.display()));
     for (question, answer) in [
         ("Language of the client program", "\n"),
         ("Command that starts a node of your system?", "mydb {ip}\n"),

@@ -1,7 +1,8 @@
 //! Transactions: the small database that comes with the harness, found right at its level, and wrong at a stronger one and
 //! with a bug.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, err, nothing_is_wrong};
+use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
 
 /// Tests the database for a few seconds.
@@ -11,15 +12,10 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     place.tested(&arguments)
 }
 
-fn can_run() -> bool {
-    has_sandbox() && has("python3", "--version")
-}
-
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_correct_database_is_valid_at_the_level_of_its_descriptor() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let (_, results) = tested(&place, "--time-limit 3");
     nothing_is_wrong(&results, &["txn"]);
@@ -35,10 +31,9 @@ fn a_correct_database_is_valid_at_the_level_of_its_descriptor() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_its_cycle_is_drawn() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let options = "--set isolation=snapshot-isolation --isolation serializable --time-limit 20 --fail-fast";
     let (code, results) = tested(&place, options);
@@ -63,10 +58,9 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn bugs_are_found_with_what_they_break() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let (code, results) = tested(&place, "--set bug=lost-update --time-limit 20 --fail-fast");
     assert_eq!(code, Some(1), "{results}");

@@ -1,6 +1,7 @@
 //! Systems that stop answering: their runs are not valid, and say since when.
 
-use crate::place::{Place, has};
+use crate::place::Place;
+use requirements::{PYTHON, require};
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -56,10 +57,9 @@ fn test(answers: &str, otherwise: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn a_node_that_dies_halfway_is_not_valid() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     let (code, results) = test("request < 60", IS_SILENT);
     assert_eq!(code, Some(2), "{results}");
     let sentence = results["reason"]["sentence"].as_str().unwrap();
@@ -71,10 +71,9 @@ fn a_node_that_dies_halfway_is_not_valid() {
 }
 
 #[test]
+#[ignore = "needs Python"]
 fn final_reads_without_an_answer_are_repeated() {
-    if !has("python3", "--version") {
-        return;
-    }
+    require(&[PYTHON]);
     for otherwise in [IS_SILENT, REFUSES] {
         let (_, results) = test("request % 7", otherwise);
         let mut checks = results["checks"].as_array().unwrap().iter();

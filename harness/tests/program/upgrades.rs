@@ -1,6 +1,7 @@
 //! Upgrades: nodes change to other versions in the course of a run.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, nothing_is_wrong, out, two_at_a_time};
+use crate::place::{LIGHT, Place, err, nothing_is_wrong, out, two_at_a_time};
+use requirements::{NAMESPACES, require};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -16,10 +17,9 @@ pub fn changes(results: &Value) -> BTreeMap<String, Vec<String>> {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn every_node_gets_the_next_version_and_the_old_one_again_while_other_faults_go_on() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let arguments = [
         "test",
@@ -57,15 +57,14 @@ fn every_node_gets_the_next_version_and_the_old_one_again_while_other_faults_go_
     // The schedule names the versions, and the command line provides them.
     let replay = place.run(&["replay", "latest", "--times", "1"]);
     let told = format!("{}{}", out(&replay), err(&replay));
-    assert!(matches!(replay.status.code(), Some(0..=2)), "{told}");
+    nothing_is_wrong(&place.results(), &["propose", "read"]);
     assert_eq!(self::changes(&place.results()).len(), 3, "{told}");
 }
 
 #[test]
+#[ignore = "needs namespaces, luck"]
 fn a_bug_of_mixed_versions_is_found_only_during_an_upgrade() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let planted = [
         "test",
@@ -82,16 +81,15 @@ fn a_bug_of_mixed_versions_is_found_only_during_an_upgrade() {
     assert_eq!(found.status.code(), Some(1), "{}{}", out(&found), err(&found));
     assert!(out(&found).contains("At the violation, "), "{}", out(&found));
     for version in ["1", "2"] {
-        let alone = run(&["--from-version", version, "--time-limit", "3"]);
-        assert!(matches!(alone.status.code(), Some(0 | 2)), "{}", out(&alone));
+        let alone = run(&["--from-version", version, "--time-limit", "3", "--evidence=off"]);
+        assert_eq!(alone.status.code(), Some(0), "{}", out(&alone));
     }
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_version_that_does_not_start_is_named_first_and_the_old_one_goes_on() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let program = place.write(
         "mydb-3",
@@ -146,16 +144,21 @@ name = "3"
 from = ["2"]
 "#;
 
-#[test]
-fn a_descriptor_says_what_differs_between_versions_and_which_steps_are_possible() {
-    let place = Place::new();
+/// Writes the descriptor of Paxos with [`VERSIONS`].
+fn descriptor_with_versions(place: &Place) -> String {
     let built_in = include_str!("../../../cluster/systems/paxos.toml");
     let (begin, end) = (
         built_in.find("[[node.version]]").unwrap(),
         built_in.find("[node.peers]").unwrap(),
     );
     let text = format!("{}{VERSIONS}{}", &built_in[..begin], &built_in[end..]);
-    let descriptor = place.write("mydb.toml", &text);
+    place.write("mydb.toml", &text)
+}
+
+#[test]
+fn a_step_between_versions_that_the_descriptor_does_not_allow_is_refused() {
+    let place = Place::new();
+    let descriptor = descriptor_with_versions(&place);
     let refused = place.run(&["test", &descriptor, "--upgrade-to", "3"]);
     assert_eq!(refused.status.code(), Some(254));
     assert!(
@@ -165,9 +168,14 @@ fn a_descriptor_says_what_differs_between_versions_and_which_steps_are_possible(
     );
     let unknown = place.run(&["test", &descriptor, "--upgrade-to", "4"]);
     assert!(err(&unknown).contains("unknown version `4`"), "{}", err(&unknown));
-    if !has_sandbox() {
-        return;
-    }
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn an_upgrade_runs_the_hooks_and_writes_the_files_of_its_version() {
+    require(&[NAMESPACES]);
+    let place = Place::new();
+    let descriptor = descriptor_with_versions(&place);
     let arguments = [
         "test",
         &descriptor,
@@ -183,17 +191,16 @@ fn a_descriptor_says_what_differs_between_versions_and_which_steps_are_possible(
         .output()
         .unwrap();
     let told = format!("{}{}", out(&output), err(&output));
-    assert!(matches!(output.status.code(), Some(0 | 2)), "{told}");
+    nothing_is_wrong(&place.results(), &["propose", "read"]);
     let steps = std::fs::read_to_string(place.folder.path().join("steps")).unwrap();
     assert_eq!(steps, "before n1\nafter\n", "{told}");
     assert_eq!(place.read("nodes/n2/data/node.conf"), "release 2 of n2");
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     two_at_a_time(["retreat", "killed", "at-once"], |rollout| {
         let place = Place::new();
         let nemesis = format!("upgrade:{rollout}");

@@ -1,7 +1,8 @@
 //! Valkey with Sentinel and as a cluster: both are correct without faults, and answer with old values when a primary hands
 //! its keys over. Failure detection is slowed down, so that a busy machine causes no failover.
 
-use crate::place::{Place, has, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, nothing_is_wrong};
+use requirements::{NAMESPACES, PYTHON, VALKEY, require};
 use serde_json::Value;
 
 const SENTINEL: &str = "valkey --set down-after-milliseconds=600000";
@@ -14,20 +15,15 @@ const UNHEARD_TAKEOVER: &str = r#"{"faults": [{
     "fault": {"kind": "packet", "links": [["n2", "n1"], ["n3", "n1"]], "effect": {"does": "hold"}}
 }]}"#;
 
-fn has_valkey() -> bool {
-    has_sandbox() && has("valkey-server", "--version") && has("valkey-cli", "--version")
-}
-
 fn tested(place: &Place, system: &str, more: &str) -> (Option<i32>, Value) {
     let arguments = format!("test {system} --rate 100 --seed 31 --progress none {more}");
     place.tested(&arguments.split(' ').collect::<Vec<_>>())
 }
 
 #[test]
+#[ignore = "needs namespaces, Valkey, Python"]
 fn nothing_is_wrong_with_a_valkey_that_is_left_alone() {
-    if !has_valkey() {
-        return;
-    }
+    require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let more = "--workload cas-register --nemesis none --time-limit 2";
     let (_, results) = tested(&place, SENTINEL, more);
@@ -38,20 +34,18 @@ fn nothing_is_wrong_with_a_valkey_that_is_left_alone() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Valkey, Python"]
 fn a_forced_failover_leaves_valkey_with_two_primaries() {
-    if !has_valkey() {
-        return;
-    }
+    require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--set switchover=forced --nemesis none --time-limit 120 --fail-fast";
     let (code, results) = tested(&Place::new(), SENTINEL, more);
     assert_eq!(code, Some(1), "{results}");
 }
 
 #[test]
+#[ignore = "needs namespaces, Valkey, Python"]
 fn nothing_is_wrong_with_a_valkey_cluster_that_is_left_alone() {
-    if !has_valkey() {
-        return;
-    }
+    require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let more = "--workload append --nemesis none --time-limit 2 --concurrency 1n";
     let (_, results) = tested(&place, CLUSTER, more);
@@ -61,10 +55,9 @@ fn nothing_is_wrong_with_a_valkey_cluster_that_is_left_alone() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Valkey, Python"]
 fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
-    if !has_valkey() {
-        return;
-    }
+    require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--schedule valkey-unsynced-import-control --time-limit 1 --concurrency 1n";
     let place = Place::new();
     let (_, results) = tested(&place, "valkey-cluster", more);
@@ -77,10 +70,9 @@ fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Valkey, Python"]
 fn the_source_of_a_slot_migration_answers_with_what_the_target_has_overwritten() {
-    if !has_valkey() {
-        return;
-    }
+    require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let schedule = place.write("schedule.json", UNHEARD_TAKEOVER);
     let more =

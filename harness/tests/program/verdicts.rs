@@ -1,15 +1,13 @@
 //! The verdict of a run, its exit code, output and files.
 
-use crate::place::{LIGHT, Place, err, has_sandbox, loners, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, err, loners, nothing_is_wrong, out};
+use requirements::{NAMESPACES, require};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 
 #[test]
 fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let output = place.run(&[
         "test",
@@ -31,10 +29,16 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
         text.contains(results["reason"]["sentence"].as_str().unwrap()),
         "the sentence is the same everywhere"
     );
-    // A very short fault may have no effect.
+    assert_eq!(results["run"]["nodes"].as_array().unwrap().len(), 5);
     let faults = results["faults"].as_array().unwrap();
-    let confirmed = faults.iter().filter(|fault| fault["confirmed"] == true).count();
-    assert!(confirmed > 0 && confirmed * 4 >= faults.len() * 3, "{text}");
+    for kind in ["partition", "kill"] {
+        let took_effect = |fault: &Value| fault["kind"] == kind && fault["confirmed"] == true;
+        assert!(faults.iter().any(took_effect), "{kind}: {text}");
+    }
+    let page = place.read("report.html");
+    assert!(
+        page.contains(results["reason"]["sentence"].as_str().unwrap()) && !page.contains("NOT LINEARIZABLE")
+    );
     for file in [
         "report.html",
         "history.jsonl",
@@ -46,7 +50,7 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
     }
     for node in ["n1", "n5"] {
         let log = fs::read_to_string(place.latest().join("nodes").join(node).join("stderr.log")).unwrap();
-        assert!(log.contains("listening on 10.0.0."), "{log}");
+        assert!(log.contains("listening on "), "{log}");
     }
     let schema: Value = serde_json::from_slice(&place.run(&["schema", "results"]).stdout).unwrap();
     let validator = jsonschema::validator_for(&schema).unwrap();
@@ -68,18 +72,17 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
 
 #[test]
 fn a_planted_bug_is_found_and_its_counterexample_can_be_checked_alone() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let output = place.run(&[
         "test",
         "--nemesis",
         "none",
         "--time-limit",
-        "3",
+        "2",
+        "--rate",
+        LIGHT,
         "--bug",
-        "accept-below-promise",
+        CERTAIN_BUG,
     ]);
     let text = out(&output);
     assert_eq!(output.status.code(), Some(1), "{text}{}", err(&output));
@@ -99,7 +102,7 @@ fn a_planted_bug_is_found_and_its_counterexample_can_be_checked_alone() {
     assert_eq!(alone.status.code(), Some(1), "{}{}", out(&alone), err(&alone));
     let page = fs::read_to_string(place.latest().join("report.html")).unwrap();
     assert!(page.contains("NOT LINEARIZABLE") && page.contains("Why no order works"));
-    let started = "The nodes were started with --bug accept-below-promise.";
+    let started = &format!("The nodes were started with --bug {CERTAIN_BUG}.");
     // The page has markup between the words.
     let page = page.replace("<span class=\"word\">", "").replace("</span>", "");
     assert!(page.contains(started) && text.contains(started), "{text}");
@@ -108,9 +111,6 @@ fn a_planted_bug_is_found_and_its_counterexample_can_be_checked_alone() {
 
 #[test]
 fn the_verdict_mentions_missing_faults() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let output = place.run(&[
         "test",
@@ -122,6 +122,7 @@ fn the_verdict_mentions_missing_faults() {
         "3",
         "--rate",
         LIGHT,
+        "--evidence=off",
     ]);
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     assert!(
@@ -133,9 +134,6 @@ fn the_verdict_mentions_missing_faults() {
 
 #[test]
 fn a_fault_without_an_effect_is_no_evidence() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let descriptor = place.write("loners.toml", &loners("decrees"));
     let output = place.run(&[
@@ -163,9 +161,6 @@ fn a_fault_without_an_effect_is_no_evidence() {
 
 #[test]
 fn a_run_in_which_an_operation_never_worked_is_unknown() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let descriptor = place.write("loners.toml", &loners("nowhere"));
     let output = place.run(&[
@@ -190,9 +185,6 @@ fn a_run_in_which_an_operation_never_worked_is_unknown() {
 
 #[test]
 fn a_node_that_does_not_start_is_reported_with_its_stderr() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     let broken = loners("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
     let descriptor = place.write("broken.toml", &broken);
@@ -225,9 +217,6 @@ fn a_node_that_does_not_start_is_reported_with_its_stderr() {
 
 #[test]
 fn hostile_output_of_a_node_is_escaped() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
     // The node is a shell that prints hostile text before it starts the real one. The values are
     // hostile, too.
@@ -239,7 +228,7 @@ fn hostile_output_of_a_node_is_escaped() {
     // Every node decides alone, which is a violation whose report shows the logs.
     let descriptor_text = fs::read_to_string(&descriptor)
         .unwrap()
-        .replace("http://10.0.0.1:", "http://{ip}:");
+        .replace("http://{first}:", "http://{ip}:");
     let descriptor = place.write("hostile.toml", &descriptor_text);
     let load = ["--nemesis", "none", "--time-limit", "1", "--rate", LIGHT];
     let output = place.run(&[&["test", descriptor.as_str()][..], &load].concat());
@@ -256,11 +245,8 @@ fn hostile_output_of_a_node_is_escaped() {
 
 #[test]
 fn a_single_node_has_the_default_faults_that_apply_to_it() {
-    if !has_sandbox() {
-        return;
-    }
     let place = Place::new();
-    let (code, results) = place.tested(&[
+    let (_, results) = place.tested(&[
         "test",
         "--node-count",
         "1",
@@ -273,7 +259,7 @@ fn a_single_node_has_the_default_faults_that_apply_to_it() {
         "--progress",
         "none",
     ]);
-    assert_ne!(code, Some(1), "{results}");
+    nothing_is_wrong(&results, &["propose", "read"]);
     let kinds: std::collections::BTreeSet<&str> = results["faults"]
         .as_array()
         .unwrap()
@@ -331,10 +317,9 @@ fn a_single_object_can_be_checked_by_its_name() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn many_reads_follow_an_update_of_another_client() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let output = place.run(&["test", "--nemesis", "none", "--time-limit", "2", "--rate", "2000"]);
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
@@ -359,10 +344,9 @@ fn many_reads_follow_an_update_of_another_client() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn all_faults_are_those_that_this_machine_supports() {
-    if !has_sandbox() {
-        return;
-    }
+    require(&[NAMESPACES]);
     let place = Place::new();
     let without_clocks = |nemesis| {
         let typed = [
@@ -373,6 +357,7 @@ fn all_faults_are_those_that_this_machine_supports() {
             LIGHT,
             "--progress",
             "none",
+            "--evidence=off",
             "--nemesis",
             nemesis,
         ];
@@ -384,7 +369,7 @@ fn all_faults_are_those_that_this_machine_supports() {
     };
     let output = without_clocks("all");
     let text = format!("{}{}", out(&output), err(&output));
-    assert!(matches!(output.status.code(), Some(0 | 2)), "{text}");
+    assert_eq!(output.status.code(), Some(0), "{text}");
     let note = err(&output);
     assert!(note.starts_with("note: --nemesis all leaves out "), "{note}");
     assert!(

@@ -1,7 +1,8 @@
 //! Watches: those of etcd, ZooKeeper and PostgreSQL are right, etcd's known mistakes are found, and so is each one that
 //! is planted in minidb or in a Redis that publishes its changes.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong, out, two_at_a_time};
+use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
+use requirements::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, require};
 use serde_json::Value;
 
 fn tested(arguments: &str) -> (Place, Option<i32>, Value) {
@@ -12,10 +13,9 @@ fn tested(arguments: &str) -> (Place, Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd"]
 fn no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let (place, _, results) = tested(
         "test etcd --workload watch --nemesis partition,kill --node-count 3 --rate 300 --time-limit 8 --seed 31 \
          --progress none",
@@ -40,10 +40,9 @@ fn no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
 }
 
 #[test]
+#[ignore = "needs namespaces, etcd, luck"]
 fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_itself_does_not() {
-    if !has_sandbox() || !has("etcd", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, ETCD]);
     let (_, _, control) =
         tested("test etcd --schedule etcd-15220-control --time-limit 4 --seed 5 --progress none");
     nothing_is_wrong(&control, &["write", "read"]);
@@ -62,10 +61,9 @@ fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_
 }
 
 #[test]
+#[ignore = "needs namespaces, Python, luck"]
 fn every_planted_mistake_is_found_and_told() {
-    if !has_sandbox() || !has("python3", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let run = |bug: &str| {
         // These need two hundred revisions, or a subscriber that comes back.
         let seconds = if ["none", "stuck", "resume-gap"].contains(&bug) {
@@ -154,10 +152,9 @@ fn events(place: &Place, f: &str) -> usize {
 
 /// The client notes how far it can see, and the checker that the events had come by then.
 #[test]
+#[ignore = "needs namespaces, ZooKeeper, Python"]
 fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
-    if !has_sandbox() || !has("java", "-version") {
-        return;
-    }
+    require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let (place, _, results) = tested(
         "test zookeeper --workload watch --nemesis none --node-count 3 --concurrency 2n --rate 300 --time-limit 4 \
          --progress none",
@@ -167,10 +164,9 @@ fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
 }
 
 #[test]
+#[ignore = "needs namespaces, PostgreSQL"]
 fn notifications_of_postgres_come_in_the_order_of_the_commits() {
-    if !has_sandbox() || !std::path::Path::new("/usr/lib/postgresql").exists() {
-        return;
-    }
+    require(&[NAMESPACES, POSTGRES]);
     // With shorter intervals, the primary may be down for most of the run.
     let (place, _, results) = tested(
         "test postgres --workload watch --nemesis kill:one --nemesis-interval fixed:2s --node-count 2 --rate 300 \
@@ -227,10 +223,9 @@ events = [
 "#;
 
 #[test]
+#[ignore = "needs namespaces, Redis"]
 fn a_descriptor_can_subscribe_over_resp() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let file = place.write("published.toml", PUBLISHED);
     let run = |more: &str| {
@@ -247,6 +242,8 @@ fn a_descriptor_can_subscribe_over_resp() {
         results["violations"][0]["code"], "watch.missing-event",
         "{results}"
     );
-    let (code, results) = run("--set silent_every=20 --promises ordered,unique");
-    assert_ne!(code, Some(1), "{results}");
+    nothing_is_wrong(
+        &run("--set silent_every=20 --promises ordered,unique").1,
+        &["write", "read"],
+    );
 }

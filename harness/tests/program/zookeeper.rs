@@ -1,20 +1,9 @@
 //! ZooKeeper as Debian packages it, by its descriptor and its client program: reads after `sync` are found right, those of what a
 //! server has are found stale.
 
-use crate::place::{Place, err, has, has_sandbox, nothing_is_wrong};
+use crate::place::{Place, err, nothing_is_wrong};
+use requirements::{NAMESPACES, PYTHON, ZOOKEEPER, require};
 use serde_json::Value;
-use std::path::Path;
-
-fn has_zookeeper() -> bool {
-    let jar = "/usr/share/java/zookeeper.jar";
-    let is_there = Path::new(jar).exists();
-    let why = format!("skipped: there is no {jar}");
-    assert!(is_there || std::env::var_os("CI").is_none(), "{why}");
-    if !is_there {
-        println!("{why}");
-    }
-    is_there && has("java", "-version")
-}
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test zookeeper --node-count 3 --concurrency 2n --rate 300 --seed 31 --progress none";
@@ -23,10 +12,9 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
+#[ignore = "needs namespaces, ZooKeeper, Python"]
 fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
-    if !has_sandbox() || !has_zookeeper() {
-        return;
-    }
+    require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     for (workload, functions, nemesis) in [
         ("cas-register", &["read", "write", "cas"][..], "partition"),
         ("unique-ids", &["generate"], "partition:primary"),
@@ -54,10 +42,9 @@ fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
 }
 
 #[test]
+#[ignore = "needs namespaces, ZooKeeper, Python"]
 fn reads_of_what_a_server_of_zookeeper_has_are_found_stale() {
-    if !has_sandbox() || !has_zookeeper() {
-        return;
-    }
+    require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let place = Place::new();
     // Followers hear of writes late.
     let (code, results) = tested(

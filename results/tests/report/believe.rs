@@ -47,8 +47,9 @@ fn a_legal_order_is_there_to_its_end() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_hardest_moment_leads_to_its_place_in_the_run() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let page = page(&passing(), None);
     let hardest = page.split_once("<b>Peak concurrency</b> ").unwrap().1;
     let at_s: f64 = hardest.split(' ').next().unwrap().parse().unwrap();

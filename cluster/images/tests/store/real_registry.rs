@@ -1,5 +1,6 @@
 //! The registry of Debian's package `docker-registry`, on a free port of this machine.
 
+use requirements::{DOCKER_REGISTRY, require};
 use std::fs::{self, File};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
@@ -25,8 +26,7 @@ impl Drop for Registry {
     }
 }
 
-/// `None` if the package is not installed.
-fn start(folder: &Path) -> Option<Registry> {
+fn start(folder: &Path) -> Registry {
     let address = TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
@@ -48,7 +48,7 @@ fn start(folder: &Path) -> Option<Registry> {
         .stdout(Stdio::null())
         .stderr(log)
         .spawn()
-        .ok()?;
+        .unwrap();
     let registry = Registry { process, address };
     let deadline = Instant::now() + Duration::from_secs(60);
     while TcpStream::connect(&registry.address).is_err() {
@@ -60,7 +60,7 @@ fn start(folder: &Path) -> Option<Registry> {
         );
         thread::sleep(Duration::from_millis(20));
     }
-    Some(registry)
+    registry
 }
 
 /// Uploads an image as `docker push` does.
@@ -86,12 +86,11 @@ fn push(registry: &Registry, image: &TestImage, layers: &[Vec<u8>]) {
 }
 
 #[test]
+#[ignore = "needs docker-registry"]
 fn an_image_of_a_real_registry_is_fetched() {
+    require(&[DOCKER_REGISTRY]);
     let folder = tempfile::tempdir().unwrap();
-    let Some(registry) = start(folder.path()) else {
-        println!("skipped: docker-registry is not installed");
-        return;
-    };
+    let registry = start(folder.path());
     let layer = Layer::new()
         .folder("data", 0o755, 999)
         .file("run", 0o755, "#!/bin/sh\n");

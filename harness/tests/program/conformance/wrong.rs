@@ -1,8 +1,9 @@
 //! Mistakes that `harness doctor` reports with their causes. Each is a real server, descriptor or
 //! client program.
 
-use super::{SERVER, assert_passes, can_run, changed, descriptor, doctor};
-use crate::place::{Place, ROOT, err, has, has_sandbox, out, two_at_a_time};
+use super::{SERVER, assert_passes, changed, descriptor, doctor};
+use crate::place::{Place, ROOT, err, out, two_at_a_time};
+use requirements::{NAMESPACES, PYTHON, REDIS, require};
 use std::fs;
 use std::path::Path;
 
@@ -25,10 +26,9 @@ fn assert_finds(place: &Place, descriptor: &str, words: &[&str]) -> String {
 }
 
 #[test]
+#[ignore = "needs namespaces, Redis"]
 fn a_resp_reply_that_matches_no_rule_is_quoted() {
-    if !has_sandbox() || !has("redis-server", "--version") {
-        return;
-    }
+    require(&[NAMESPACES, REDIS]);
     let text = fs::read_to_string(Path::new(ROOT).join("cluster/systems/redis.toml")).unwrap();
     let unmatched: &[&str] = &[
         "✕ register write 1: expected ok, was info",
@@ -59,10 +59,9 @@ fn a_resp_reply_that_matches_no_rule_is_quoted() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_wrong_port_is_reported_with_the_correct_one() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let ready = changed(
         &place,
@@ -97,10 +96,9 @@ fn a_wrong_port_is_reported_with_the_correct_one() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_wrong_path_and_a_wrong_method_are_reported_with_the_answer() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // The server answers an unknown method with a status that no rule matches.
     let method = changed(&place, "method = \"PUT\"", "method = \"PATCH\"");
@@ -143,10 +141,9 @@ fn a_wrong_path_and_a_wrong_method_are_reported_with_the_answer() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_wrong_pointer_is_reported_with_the_correct_one() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let pointer = changed(&place, "value = \"/value\"", "value = \"/data/vlaue\"");
     assert_finds(
@@ -164,10 +161,9 @@ fn a_wrong_pointer_is_reported_with_the_correct_one() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn numbers_in_strings_are_reported_with_their_encoding() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let texts = descriptor(&place, "texts");
     let text = assert_finds(
@@ -196,10 +192,9 @@ fn numbers_in_strings_are_reported_with_their_encoding() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_false_success_is_reported() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let loses = descriptor(&place, "loses");
     assert_finds(
@@ -249,10 +244,9 @@ const STATUSES: [(&str, &str); 3] = [
 ];
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn all_missing_rules_are_listed_at_once() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let path = changed(&place, ", { status = 409, outcome = \"fail\" }", "");
     let server = STATUSES.iter().fold(SERVER.to_owned(), |text, (from, to)| {
@@ -292,10 +286,9 @@ answers = [{ status = 200, outcome = "ok" }]
 
 /// The time limit of the other nodes is ten minutes, so this test does not end if somebody waits for them.
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_node_that_exits_at_the_start_is_reported_without_waiting_for_the_others() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let path = place.write("one.toml", ONE_EXITS);
     let checked = doctor(&place, &path, &["--node-count", "3"]);
@@ -319,10 +312,9 @@ fn a_node_that_exits_at_the_start_is_reported_without_waiting_for_the_others() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_companion_that_exits_at_the_start_is_reported_instead_of_its_node() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let server = fs::read_to_string(descriptor(&place, "never ready")).unwrap();
     let guard = "[[node.also]]\nname = 'guard'\ncommand = ['sh', '-c', 'echo no licence >&2; exit 4']\n";
@@ -338,10 +330,9 @@ fn a_companion_that_exits_at_the_start_is_reported_instead_of_its_node() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_server_that_does_not_start_is_reported_with_its_stderr() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let crashes = descriptor(&place, "crashes");
     assert_finds(
@@ -379,10 +370,9 @@ fn a_server_that_does_not_start_is_reported_with_its_stderr() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_server_that_loses_data_ignores_sigterm_or_exits_is_reported() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let bugs: [(&str, &[&str]); 5] = [
         (
             "forgets",
@@ -436,10 +426,9 @@ fn a_server_that_loses_data_ignores_sigterm_or_exits_is_reported() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn isolated_nodes_and_clients_that_use_another_node_are_reported() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let loners = doctor(&place, &descriptor(&place, ""), &["--node-count", "2"]);
     let text = out(&loners);
@@ -466,10 +455,9 @@ fn isolated_nodes_and_clients_that_use_another_node_are_reported() {
 const CLIENT: &str = include_str!("client.py");
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn a_wrong_client_program_is_reported_with_its_answer() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let client = place.write("client.py", CLIENT);
     let with = |bug: &str| {
@@ -516,10 +504,9 @@ fn a_wrong_client_program_is_reported_with_its_answer() {
 }
 
 #[test]
+#[ignore = "needs namespaces, Python"]
 fn an_unknown_workload_is_reported_and_the_others_are_checked() {
-    if !can_run() {
-        return;
-    }
+    require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let text = fs::read_to_string(descriptor(&place, "")).unwrap();
     let more = text.replace("cas-register.read]", "registr.read]");

@@ -1,8 +1,9 @@
 //! Delays, disks and clocks on other machines.
 
-use super::lab::{Lab, has_lab};
+use super::lab::Lab;
 use super::tested;
-use crate::place::{err, has_disks, has_file, nothing_is_wrong};
+use crate::place::{err, nothing_is_wrong};
+use requirements::{ETCD, FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fs;
@@ -46,10 +47,9 @@ fn latencies(lab: &Lab, node: &str, fault: &Value) -> Vec<f64> {
 }
 
 #[test]
+#[ignore = "needs root, sshd, ip, nft"]
 fn packets_arrive_late_in_both_directions_and_between_hosts() {
-    if !has_lab() {
-        return;
-    }
+    require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let packets = |links: Value, effect: Value| json!({"end_ms": 5000, "fault": {"kind": "packet", "links": links, "effect": effect}});
     let delay = |ms: u64| json!({"does": "delay", "mean_ms": ms, "jitter_ms": 0, "distribution": "uniform"});
@@ -75,10 +75,9 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, faketime, root, sshd, ip, nft, luck"]
 fn disks_fail_and_clocks_are_wrong_for_the_nodes_alone() {
-    if !has_lab() || !has_disks() || !has_file("/usr/bin/faketime") {
-        return;
-    }
+    require(&[NAMESPACES, FUSE, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let faults = json!([
         {"end_ms": 3000, "fault": {"kind": "clock", "nodes": ["n1"], "effect": {"does": "offset", "ms": 3_600_000}}},
@@ -110,10 +109,9 @@ fn disks_fail_and_clocks_are_wrong_for_the_nodes_alone() {
 }
 
 #[test]
+#[ignore = "needs namespaces, faketime, root, sshd, ip, nft, etcd"]
 fn faults_that_hosts_do_not_have_are_refused_before_the_run() {
-    if !has_lab() || !has_file("/usr/bin/etcd") || !has_file("/usr/bin/faketime") {
-        return;
-    }
+    require(&[NAMESPACES, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES, ETCD]);
     let lab = Lab::new(1);
     let waits = json!([{
         "end_ms": 9, "when": {"packet": {"from": "client", "to": "n1"}}, "fault": {"kind": "kill", "nodes": ["n1"]},

@@ -4,7 +4,7 @@
 //! A namespace lives as long as a process that only sleeps in it, and that process as long as the thread
 //! of the test. What else runs in the namespace is killed with it, also after a test has failed.
 
-use crate::place::{HARNESS, has, has_file, wait_until};
+use crate::place::{HARNESS, wait_until};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
@@ -95,12 +95,6 @@ impl Machine {
         ]
         .concat());
     }
-}
-
-/// Whether this machine can be several ones. Otherwise the test is skipped.
-pub fn has_lab() -> bool {
-    // Without a command, it starts a shell, which has nothing to do.
-    has("unshare", "--net") && has_file("/usr/sbin/sshd") && has("ip", "-V") && has("nft", "--version")
 }
 
 impl Lab {

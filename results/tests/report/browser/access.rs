@@ -65,8 +65,9 @@ fn nameless(chrome: &mut Chrome) -> Vec<String> {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn everything_has_a_name_and_every_text_can_be_read() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let narrow = narrow(&json!(0));
     for (name, page) in [
         ("failing", told(&failing()).2),
@@ -115,8 +116,9 @@ fn axe(chrome: &mut Chrome, name: &str, theme: &str) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_page_fits_a_telephone_and_moves_sideways_only_within_its_cards() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&failing());
     for (page, width) in [
         (&page, 360),
@@ -139,8 +141,9 @@ fn the_page_fits_a_telephone_and_moves_sideways_only_within_its_cards() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_names_of_the_lanes_stay_while_the_drawing_moves_sideways() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     // For each name of the drawing that is shown: how far its copy is from it in height, and whether that is in the card.
     const NAMES: &str = "(() => {
       const card = document.querySelector('.picture').getBoundingClientRect();
@@ -175,8 +178,9 @@ fn the_names_of_the_lanes_stay_while_the_drawing_moves_sideways() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn what_is_printed_is_light_whatever_the_screen_is() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&failing());
     let dark = json!([{"name": "prefers-color-scheme", "value": "dark"}]);
     let colours = "(() => { const style = getComputedStyle(document.querySelector('.card')); return [style.backgroundColor, style.color]; })()";
@@ -198,8 +202,9 @@ fn what_is_printed_is_light_whatever_the_screen_is() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_flag_is_in_one_line_however_narrow_the_page_is() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = failing();
     let (mut results, ..) = told(&history);
     let mut run = crate::ci::info();

@@ -3,6 +3,7 @@
 //! The crates that wrap the whole protocol are tens of thousands of generated lines; the few commands here are JSON.
 
 use base64::Engine;
+use requirements::{CHROMIUM, require};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
@@ -48,22 +49,15 @@ pub struct Chrome {
     events: Vec<Value>,
 }
 
-/// A browser, or none where there is none, which is said; with CI=true that is a failure.
-pub fn chrome() -> Option<Chrome> {
+/// Opens a page in a browser. The test fails if Chromium is missing.
+pub fn chrome() -> Chrome {
+    require(&[CHROMIUM]);
     let mut chrome = Chrome::waiting();
     if chrome.browser.is_none() {
-        if Command::new("chromium").arg("--version").output().is_err() {
-            assert!(
-                std::env::var_os("CI").is_none(),
-                "skipped: chromium is not installed"
-            );
-            println!("skipped: chromium is not installed");
-            return None;
-        }
         chrome.browser = Some(Browser::start());
     }
     chrome.open_page();
-    Some(chrome)
+    chrome
 }
 
 impl Browser {

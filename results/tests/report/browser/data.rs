@@ -78,8 +78,9 @@ fn is_told(chrome: &mut Chrome, history: &History) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn every_operation_is_told_as_it_was() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = busy(5_000);
     chrome.open(&page(&history), "");
     assert_eq!(chrome.text("#found"), "5,000 operations");
@@ -87,8 +88,9 @@ fn every_operation_is_told_as_it_was() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn values_of_every_kind_are_told_as_they_were() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let mut script = Script::new(&[]);
     script.phase(0, "run");
     let values = [
@@ -129,8 +131,9 @@ fn values_of_every_kind_are_told_as_they_were() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn an_acquire_says_how_long_its_lock_was_held() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let mut script = Script::new(&[]);
     script.header("model", json!("lock")).phase(0, "run");
     script.op(0, "acquire", &json!("a"), &json!("a"), 10, 20);
@@ -147,8 +150,9 @@ fn an_acquire_says_how_long_its_lock_was_held() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_table_lists_a_thousand_and_counts_the_rest() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = busy(3_000);
     chrome.open(&page(&history), "");
     chrome.evaluate("document.querySelector('#as-table').click()");

@@ -4,6 +4,7 @@ use super::chrome::{Chrome, chrome};
 use super::pictures::{failing, passing};
 use crate::script::told;
 use base64::Engine;
+use requirements::{PDFTOTEXT, require};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
@@ -65,8 +66,9 @@ fn computed(chrome: &mut Chrome, selector: &str, property: &str) -> String {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn in_jenkins_the_drawing_has_its_colours_with_and_without_the_style_sheet_beside_the_page() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let folder = tempfile::tempdir().unwrap();
     let (_, _, page) = told(&failing());
     std::fs::write(folder.path().join("report.html"), &page).unwrap();
@@ -100,14 +102,14 @@ fn in_jenkins_the_drawing_has_its_colours_with_and_without_the_style_sheet_besid
 /// A word of a PDF with its box: left, top, right, bottom.
 type Word = ([f64; 4], String);
 
-/// The words of a PDF by page. None without the program that reads it.
-fn words(pdf: &Path) -> Option<Vec<Vec<Word>>> {
+/// The words of a PDF by page.
+fn words(pdf: &Path) -> Vec<Vec<Word>> {
     let output = Command::new("pdftotext")
         .arg("-bbox")
         .arg(pdf)
         .arg("-")
         .output()
-        .ok()?;
+        .unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
     let word = |line: &str| {
         let number = |name: &str| {
@@ -122,11 +124,9 @@ fn words(pdf: &Path) -> Option<Vec<Vec<Word>>> {
         Some((edges, line.split(['>', '<']).nth(2)?.to_owned()))
     };
     let pages = text.split("<page ").skip(1);
-    Some(
-        pages
-            .map(|page| page.lines().filter_map(word).collect())
-            .collect(),
-    )
+    pages
+        .map(|page| page.lines().filter_map(word).collect())
+        .collect()
 }
 
 /// Words that lie over each other, by more than the edges of their boxes.
@@ -146,7 +146,7 @@ fn overlaps(page: &[Word]) -> Vec<String> {
     found
 }
 
-fn printed(chrome: &mut Chrome, page: &str, landscape: bool) -> Option<Vec<Vec<Word>>> {
+fn printed(chrome: &mut Chrome, page: &str, landscape: bool) -> Vec<Vec<Word>> {
     let folder = tempfile::tempdir().unwrap();
     chrome.open(page, "");
     let options = json!({"printBackground": true, "landscape": landscape, "preferCSSPageSize": true});
@@ -158,19 +158,14 @@ fn printed(chrome: &mut Chrome, page: &str, landscape: bool) -> Option<Vec<Vec<W
 }
 
 #[test]
+#[ignore = "needs Chromium, pdftotext"]
 fn on_paper_no_text_lies_over_other_text() {
-    let Some(mut chrome) = chrome() else { return };
+    require(&[PDFTOTEXT]);
+    let mut chrome = chrome();
     for history in [failing(), passing()] {
         let (_, _, page) = told(&history);
         for landscape in [false, true] {
-            let Some(pages) = printed(&mut chrome, &page, landscape) else {
-                assert!(
-                    std::env::var_os("CI").is_none(),
-                    "skipped: pdftotext is not installed"
-                );
-                println!("skipped: pdftotext is not installed");
-                return;
-            };
+            let pages = printed(&mut chrome, &page, landscape);
             assert!(pages.iter().map(Vec::len).sum::<usize>() > 300);
             let found: Vec<String> = pages.iter().flat_map(|page| overlaps(page)).collect();
             assert_eq!(found, Vec::<String>::new(), "landscape: {landscape}");
@@ -183,6 +178,6 @@ fn on_paper_no_text_lies_over_other_text() {
         "<div style='position:relative;height:3em'><span style='position:absolute;left:0;top:0'>first</span>\
          <span style='position:absolute;left:0;top:4px'>other</span></div></body>",
     );
-    let pages = printed(&mut chrome, &page, false).unwrap();
+    let pages = printed(&mut chrome, &page, false);
     assert!(pages.iter().any(|page| !overlaps(page).is_empty()));
 }

@@ -15,8 +15,9 @@ fn view(chrome: &mut Chrome) -> Option<(f64, f64)> {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn letters_zoom_move_and_find() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = busy(3_000);
     chrome.open(&page(&history), "");
     assert_eq!(view(&mut chrome), None);
@@ -64,8 +65,9 @@ fn letters_zoom_move_and_find() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn arrows_walk_from_operation_to_operation_and_each_is_read_aloud() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = busy(1_000);
     chrome.open(&page(&history), "");
     chrome.evaluate("document.querySelector('#operations').focus()");
@@ -107,8 +109,9 @@ fn arrows_walk_from_operation_to_operation_and_each_is_read_aloud() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_contradiction_and_a_fault_are_one_key_away() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 31_362, 31_406);
@@ -142,8 +145,9 @@ fn a_contradiction_and_a_fault_are_one_key_away() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_list_of_keys_opens_closes_and_turns_them_off() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
     let (_, _, page) = told(&script.history());
@@ -158,8 +162,9 @@ fn the_list_of_keys_opens_closes_and_turns_them_off() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn everything_that_can_be_pressed_is_reached_in_the_order_of_the_page_and_seen() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = busy(500);
     assert!(history.operations.iter().any(|it| it.outcome == Outcome::Info));
     chrome.open(&page(&history), "#q=&op=2");

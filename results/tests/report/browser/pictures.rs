@@ -140,8 +140,9 @@ fn look(chrome: &mut Chrome, page: &str, theme: &str, vision: &str) -> Vec<u8> {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn pages_look_as_they_did_when_somebody_looked() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/report/pictures");
     let is_update = std::env::var_os("UPDATE_PICTURES").is_some();
     let mut all = Vec::new();

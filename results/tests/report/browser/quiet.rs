@@ -8,8 +8,9 @@ use crate::script::{Script, told};
 use serde_json::json;
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_page_asks_for_nothing_and_the_console_stays_silent() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&hostile());
     for after in [
         "",
@@ -32,8 +33,9 @@ fn the_page_asks_for_nothing_and_the_console_stays_silent() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn texts_of_the_system_stay_texts_in_the_picture_too() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&hostile());
     chrome.open(&page, "#q=&op=2");
     let pinned = chrome.text("#pinned");
@@ -58,8 +60,9 @@ fn texts_of_the_system_stay_texts_in_the_picture_too() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_page_that_was_damaged_says_so_and_shows_the_rest() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let whole = page(&busy(200));
     let data = whole.split_once(r#"type="application/octet-stream">"#).unwrap().1;
     let damaged = whole.replace(&data[..data.find('<').unwrap()], "bm8gZGF0YQ==");
@@ -73,8 +76,9 @@ fn a_page_that_was_damaged_says_so_and_shows_the_rest() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn without_scripts_everything_but_the_operations_is_there() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.html");
     std::fs::write(&path, page(&busy(2_000))).unwrap();
@@ -114,8 +118,9 @@ fn without_scripts_everything_but_the_operations_is_there() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn what_else_happened_can_be_left_out_of_the_drawing_or_all_of_it_drawn_and_the_core_is_always_there() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     // Two operations are near, one is far away.
     let mut script = Script::new(&[]);
     script.phase(0, "run");
@@ -146,8 +151,9 @@ fn what_else_happened_can_be_left_out_of_the_drawing_or_all_of_it_drawn_and_the_
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_run_that_never_began_has_no_empty_pictures() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = history::History::default();
     let why = "Failed to start n1: exit status 1.".to_owned();
     let results = results::Results::error(None, &history, why, Vec::new());

@@ -15,8 +15,9 @@ fn search(chrome: &mut Chrome, query: &str) -> (String, String) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_search_finds_exactly_what_it_says() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history = busy(4_000);
     chrome.open(&page(&history), "");
     let took_ms = |it: &Operation| (it.end_ns - it.start_ns) as f64 / 1e6;
@@ -74,8 +75,9 @@ fn a_search_finds_exactly_what_it_says() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn what_cannot_be_understood_is_said_with_what_can() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     chrome.open(&page(&busy(100)), "");
     for (query, complaint) in [
         (
@@ -102,8 +104,9 @@ fn what_cannot_be_understood_is_said_with_what_can() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn filters_hide_and_a_link_shows_the_same_again() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let history: History = busy(2_000);
     let page = page(&history);
     chrome.open(&page, "");

@@ -20,8 +20,9 @@ fn middle(chrome: &mut Chrome) -> f64 {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_choice_shows_another_contradiction_and_its_operations_in_the_run() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&several(5));
     chrome.open(&page, "");
     assert_eq!(seen(&mut chrome), ["decree 200"]);
@@ -53,8 +54,9 @@ fn a_choice_shows_another_contradiction_and_its_operations_in_the_run() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn the_key_leads_through_all_of_them_and_back_to_the_first() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&several(5));
     chrome.open(&page, "");
     let mut been = Vec::new();
@@ -91,8 +93,9 @@ fn the_key_leads_through_all_of_them_and_back_to_the_first() {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn without_scripts_one_is_seen_and_the_others_can_be_chosen() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     let (_, _, page) = told(&several(3));
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.html");

@@ -67,8 +67,9 @@ fn print_frames(chrome: &mut Chrome) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_hundred_thousand_operations_are_less_than_three_megabytes() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     chrome.call(
         "Page.addScriptToEvaluateOnNewDocument",
         serde_json::json!({"source": WATCH}),
@@ -132,8 +133,9 @@ fn few_among_many(chrome: &mut Chrome, history: &History) {
 }
 
 #[test]
+#[ignore = "needs Chromium"]
 fn a_million_operations_are_less_than_fifteen_megabytes_and_each_is_where_it_began() {
-    let Some(mut chrome) = chrome() else { return };
+    let mut chrome = chrome();
     chrome.call(
         "Page.addScriptToEvaluateOnNewDocument",
         serde_json::json!({"source": WATCH}),

@@ -1,0 +1,57 @@
+//! Keeps the settings of the user's shell away from the programs that tests start.
+
+use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
+use std::os::unix::process::CommandExt;
+use std::process::Command;
+
+/// Prefixes of the environment variables that change the behaviour or the output of the harness.
+const VARIABLE_PREFIXES: [&str; 6] = [
+    "HARNESS_", "GITHUB_", "CLICOLOR", "NO_COLOR", "COLUMNS", "RUST_LOG",
+];
+
+/// `nohup` ignores SIGHUP, and shells ignore SIGINT and SIGQUIT in background jobs. Child processes inherit that.
+const SIGNALS: [Signal; 4] = [Signal::SIGHUP, Signal::SIGINT, Signal::SIGQUIT, Signal::SIGTERM];
+
+/// Makes a command start with default signal handling, and without inherited options of the harness.
+///
+/// Call it before setting variables on the command.
+pub fn isolate(command: &mut Command) -> &mut Command {
+    for (name, _) in std::env::vars_os() {
+        let text = name.to_string_lossy();
+        if VARIABLE_PREFIXES.iter().any(|prefix| text.starts_with(prefix)) {
+            command.env_remove(&name);
+        }
+    }
+    // SAFETY: Between fork and exec, the closure calls only `signal` and `pthread_sigmask`, which are
+    // async-signal-safe, and it installs no handler function.
+    unsafe {
+        command.pre_exec(|| {
+            for inherited in SIGNALS {
+                signal(inherited, SigHandler::SigDfl)?;
+            }
+            Ok(SigSet::empty().thread_set_mask()?)
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::os::unix::process::ExitStatusExt;
+
+    #[test]
+    fn an_inherited_ignored_signal_gets_its_default_action() {
+        let hang_up = |is_isolated: bool| {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", "kill -HUP $$"]);
+            // SAFETY: As in `isolate`.
+            unsafe { shell.pre_exec(|| Ok(signal(Signal::SIGHUP, SigHandler::SigIgn).map(drop)?)) };
+            if is_isolated {
+                isolate(&mut shell);
+            }
+            shell.status().unwrap().signal()
+        };
+        assert_eq!(hang_up(false), None);
+        assert_eq!(hang_up(true), Some(Signal::SIGHUP as i32));
+    }
+}
