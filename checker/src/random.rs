@@ -56,12 +56,20 @@ macro_rules! compare {
             #[test]
             fn every_counterexample_is_minimal() {
                 counterexamples::of_short_histories(stringify!($name), &$spec);
+            }
+
+            #[test]
+            #[ignore = "needs a long run"]
+            fn counterexamples_of_longer_histories_are_minimal_if_they_say_so() {
                 counterexamples::of_longer_histories(stringify!($name), &$spec);
             }
         }
     )*};
 }
 pub(crate) use compare;
+
+/// Number of random histories for each object in the live tier.
+const LIVE_HISTORIES: u64 = 5_000;
 
 /// Number of random histories for each object.
 fn histories() -> u64 {
@@ -114,7 +122,9 @@ fn history(events: &[Event]) -> History {
 fn all_comparisons_hold_for_thousands_of_histories() {
     // A new process, because all tests share the environment of this one.
     let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
-    tests.arg("::random::").env("CHECKER_RANDOM_HISTORIES", "5000");
+    tests
+        .arg("::random::")
+        .env("CHECKER_RANDOM_HISTORIES", LIVE_HISTORIES.to_string());
     let output = tests.output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
     assert!(

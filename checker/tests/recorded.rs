@@ -24,11 +24,7 @@ fn every_recorded_history_gets_its_known_verdict() {
         let [file, model, verdict] = line.split('\t').collect::<Vec<_>>()[..] else {
             panic!("verdicts.tsv: {line:?} is not file, model, verdict");
         };
-        let Some(model) = Model::from_name(model) else {
-            // What has no checker is said, and is no success.
-            println!("no checker: {file} is about `{model}`");
-            continue;
-        };
+        let model = Model::from_name(model).unwrap_or_else(|| panic!("{file}: unknown model `{model}`"));
         let history = read_file(&folder.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
         let analysis = check(&history, model).unwrap_or_else(|error| panic!("{file}: {error}"));
         let expected = match verdict {

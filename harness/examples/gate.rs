@@ -1,5 +1,5 @@
-//! `cargo gate`: the checks that every commit must pass. It stops at the first failure and changes
-//! no files.
+//! `cargo gate`: the checks that every commit must pass. It runs the default tier of tests, stops at the
+//! first failure and changes no files.
 
 use std::process::{Command, ExitCode};
 

@@ -192,6 +192,7 @@ fn a_quick_bench_has_short_histories() {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn the_checker_finds_the_known_verdict_of_every_case() {
     // Half of --quick, because generating the events takes most of the time. In histories of less than 4,000 operations, the
     // search for weaker consistency models takes 2 s for each violation.

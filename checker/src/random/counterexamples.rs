@@ -55,7 +55,7 @@ pub fn of_longer_histories(name: &str, spec: &dyn Spec) {
         let verdict = check_with(history, spec.model(), &options(spec)).ok()?.verdict;
         (verdict != Verdict::Unknown).then_some(verdict == Verdict::Valid)
     };
-    let count = histories() * ILLEGAL / 100_000 / SHORT_PER_LONGER;
+    let count = histories().max(super::LIVE_HISTORIES) * ILLEGAL / 100_000 / SHORT_PER_LONGER;
     let (sizes, unproven) = counterexamples(spec, count, &random, &is_legal);
     println!(
         "{name}: illegal histories of {operations} operations: {sizes}; not verified and minimal: {unproven}"

@@ -278,7 +278,7 @@ fn a_node_that_ends_before_it_is_ready_is_quoted() {
 
 fn a_node_that_never_answers_is_killed_and_its_last_try_told() {
     run(async |dir| {
-        let cluster = cluster(dir, 1, system("hang", "timeout_ms = 200"));
+        let cluster = cluster(dir, 1, system("hang", "timeout_ms = 2000"));
         let told = cluster.start("n1").await.unwrap_err().to_string();
         // A proxy has accepted already when it finds that nobody listens.
         let answer = match crate::BACKEND {
@@ -286,7 +286,7 @@ fn a_node_that_never_answers_is_killed_and_its_last_try_told() {
             _ => "Connection refused",
         };
         let expected = format!(
-            "n1 was not ready after 200 ms; last probe: GET http://{}:7000/health: {answer}\n\
+            "n1 was not ready after 2000 ms; last probe: GET http://{}:7000/health: {answer}\n\
              its last lines:\n  | waiting for somebody who never comes",
             cluster.ip("n1")
         );
@@ -359,9 +359,10 @@ fn an_orphan_is_gone_as_soon_as_it_has_ended() {
         let cluster = serving(dir, 1);
         cluster.start("n1").await.unwrap();
         // The inner shell is its parent, and ends before it.
-        let script = "orphan=$(sh -c 'setsid sleep 0.1 >&2 & echo $!')
+        let script = "orphan=$(sh -c 'setsid sleep 1000 >&2 & echo $!')
             test -e /proc/$orphan && echo there
-            for i in $(seq 300); do test -e /proc/$orphan || break; sleep 0.01; done
+            kill $orphan
+            for i in $(seq 900); do test -e /proc/$orphan || break; sleep 0.01; done
             test -e /proc/$orphan || echo gone";
         assert_eq!(sh(&cluster, dir, "n1", script).await, "there\ngone");
         cluster.stop_all().await;

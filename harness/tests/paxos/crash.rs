@@ -8,7 +8,7 @@
 //! The nodes make a checkpoint every few dozen decrees, so that kills hit those as well. A killed process loses no
 //! write that the operating system has taken: what a power failure loses is not shown here.
 //!
-//! `PAXOS_CRASH_SEED=7 cargo test -p harness --test paxos crash` kills by the schedule of that seed; when which request
+//! `PAXOS_CRASH_SEED=7 cargo test -p harness --test paxos crash -- --ignored` kills by the schedule of that seed; when which request
 //! arrives is up to the machine all the same. `PAXOS_KILLS=1000` kills more often.
 
 use crate::nodes::{Answer, Cluster, Connection, Node, log_files};

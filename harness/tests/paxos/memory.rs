@@ -1,6 +1,6 @@
 //! A node's memory does not grow with the number of decided decrees: what is decided leaves it for the table.
 //!
-//! `PAXOS_DECREES=1000000 cargo test -p harness --test paxos measured -- --nocapture` measures a node with the usual
+//! `PAXOS_DECREES=1000000 cargo test -p harness --test paxos long_run -- --ignored --nocapture` measures a node with the usual
 //! settings; docs/paxos.md has the figures.
 
 use crate::nodes::{Cluster, Connection, Node, proposal};

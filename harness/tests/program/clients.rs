@@ -271,12 +271,12 @@ fn whatever_a_client_program_does_wrong_it_is_started_anew_and_nobody_is_accused
         text.replace(r#"{dir}/client.py""#, r#"{dir}/client.py", "{dir}""#),
     )
     .unwrap();
-    let (code, results) = tested(
+    let (_, results) = tested(
         &place,
         &descriptor,
         "--workload register --nemesis none --op-limit 80 --time-limit 40 --client-timeout 300ms",
     );
-    assert_ne!(code, Some(1), "{results}");
+    nothing_is_wrong(&results, &[]);
     let history = place.read("history.jsonl");
     for words in [
         "invalid answer of the client program",

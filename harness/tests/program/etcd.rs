@@ -142,8 +142,8 @@ fn faults_hit_the_leader_of_etcd() {
     let arguments: Vec<&str> = what.split(' ').chain([whom.as_str()]).chain(LOAD).collect();
     // On a busy machine an election may take longer, but hardly three times.
     let found = (0..3).find_map(|_| {
-        let (code, results) = place.tested(&arguments);
-        assert_ne!(code, Some(1), "{results}");
+        let (_, results) = place.tested(&arguments);
+        nothing_is_wrong(&results, &["read", "write"]);
         let mut faults = results["faults"].as_array().unwrap().iter();
         faults.all(|fault| fault["confirmed"] == true).then_some(results)
     });

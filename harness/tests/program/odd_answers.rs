@@ -1,7 +1,7 @@
 //! Answers that a protocol does not allow, or that can be read in two ways: each leaves one outcome
 //! unknown, and the run goes on to its verdict.
 
-use crate::place::Place;
+use crate::place::{Place, nothing_is_wrong};
 use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
 
@@ -186,8 +186,8 @@ fn an_answer_with_two_values_has_none() {
 #[ignore = "needs namespaces, Python"]
 fn a_commit_that_was_rolled_back_has_no_effect() {
     require(&[NAMESPACES, PYTHON]);
-    let (code, results) = test("", POSTGRES, OVER_POSTGRES);
-    assert_ne!(code, Some(1), "{results}");
+    let (_, results) = test("", POSTGRES, OVER_POSTGRES);
+    nothing_is_wrong(&results, &["read", "write"]);
     assert!(
         results["ops"]["by_f"]["write"]["fail"].as_u64() > Some(0),
         "{results}"

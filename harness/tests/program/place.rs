@@ -198,7 +198,7 @@ pub fn wait_for_a_node(place: &Place) {
     });
 }
 
-/// The descriptor of a system whose nodes never communicate. All clients use the first one.
+/// The descriptor of a system whose nodes never communicate, so that each one decides alone.
 pub fn loners(read_path: &str) -> String {
     format!(
         r#"
@@ -211,13 +211,13 @@ ports = [7000, 7001]
 url = "http://{{ip}}:7000/health"
 [workload.decree.propose]
 method = "POST"
-url = "http://{{first}}:7000/decrees/{{key}}/propose"
+url = "http://{{ip}}:7000/decrees/{{key}}/propose"
 headers = {{ content-type = "application/json" }}
 body = '{{"value": {{value}}}}'
 answers = [ {{ status = 200, outcome = "ok", value = "/value" }} ]
 [workload.decree.read]
 method = "GET"
-url = "http://{{first}}:7000/{read_path}/{{key}}"
+url = "http://{{ip}}:7000/{read_path}/{{key}}"
 answers = [ {{ status = 200, outcome = "ok", value = "/value" }} ]
 "#
     )

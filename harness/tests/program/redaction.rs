@@ -12,9 +12,7 @@ fn descriptor_with_secret(place: &Place, then: &str) -> String {
     let secret_file = place.write("secret", &format!("login token={SECRET} decree=1\n"));
     let shell =
         format!(r#"command = ["/bin/sh", "-c", "cat {secret_file} >&2; {then}", "sh", "{{harness}}", "#);
-    let text = loners("decrees")
-        .replace(r#"command = ["{harness}", "#, &shell)
-        .replace("http://{first}:", "http://{ip}:");
+    let text = loners("decrees").replace(r#"command = ["{harness}", "#, &shell);
     place.write("secret.toml", &text)
 }
 

@@ -383,5 +383,7 @@ fn a_run_in_progress_is_followed_until_its_report() {
     );
     let report = server.get(&format!("/runs/paxos/{id}/report.html"));
     assert_eq!(report.status, 200);
-    assert!(err(&ended).is_empty(), "-q: {}", err(&ended));
+    // On a machine without namespaces, one line says so.
+    let is_quiet = err(&ended).lines().all(|line| line.starts_with("network: proxy"));
+    assert!(is_quiet, "-q: {}", err(&ended));
 }

@@ -5,7 +5,8 @@ use crate::place::{HARNESS, LIGHT, Place, err, out, processes_of, wait_until};
 use crate::terminal::Terminal;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use requirements::isolate;
+use requirements::{NAMESPACES, require};
+
 use std::process::{Child, Output, Stdio};
 
 fn assert_nothing_left(place: &Place) {
@@ -74,8 +75,9 @@ fn a_second_ctrl_c_ends_a_run_without_a_display() {
     let place = Place::new();
     // After the first Ctrl-C, the run waits for a recovery that never comes.
     let descriptor = place.write("nowhere.toml", &crate::place::loners("nowhere"));
-    let arguments =
-        format!("test {descriptor} -q --nemesis none --time-limit 100 --recovery-time 100 --rate {LIGHT}");
+    let arguments = format!(
+        "test {descriptor} --node-count 1 -q --nemesis none --time-limit 100 --recovery-time 100 --rate {LIGHT}"
+    );
     let mut terminal = on_a_terminal(&place, &arguments);
     let history = place.store().join("current/history.jsonl");
     let has = |words: &str| std::fs::read_to_string(&history).is_ok_and(|text| text.contains(words));
@@ -87,29 +89,38 @@ fn a_second_ctrl_c_ends_a_run_without_a_display() {
     assert_nothing_left(&place);
 }
 
+/// Starts a command on a terminal, and checks that SIGTERM ends it once it is under way.
+fn assert_ends_at_sigterm(arguments: &str, wait: impl Fn(&Place, &Terminal)) {
+    let place = Place::new();
+    let terminal = on_a_terminal(&place, arguments);
+    wait(&place, &terminal);
+    signal_first_process(&place, Signal::SIGTERM);
+    assert_ended(&terminal, 143);
+    assert_nothing_left(&place);
+}
+
 #[test]
-fn every_long_command_ends_at_sigterm_on_a_terminal() {
-    for (arguments, is_under_way) in [
-        (
-            "test --test-count 3 --time-limit 100 --rate 300",
-            "\"type\":\"ok\"",
-        ),
-        (
-            "scorecard --bugs decide-on-minority --seeds 2 --time-limit 100",
-            "\"type\":\"ok\"",
-        ),
-        ("serve --port 0", ""),
-    ] {
-        let place = Place::new();
-        let terminal = on_a_terminal(&place, arguments);
-        match is_under_way {
-            "" => drop(terminal.wait_for(|screen| screen.contains("Ctrl-C stops"))),
-            _ => wait_until("an operation", || has_operations(&place)),
-        }
-        signal_first_process(&place, Signal::SIGTERM);
-        assert_ended(&terminal, 143);
-        assert_nothing_left(&place);
-    }
+fn a_series_ends_at_sigterm_on_a_terminal() {
+    assert_ends_at_sigterm("test --test-count 3 --time-limit 100 --rate 300", |place, _| {
+        wait_until("an operation", || has_operations(place))
+    });
+}
+
+#[test]
+#[ignore = "needs namespaces"]
+fn a_scorecard_ends_at_sigterm_on_a_terminal() {
+    require(&[NAMESPACES]);
+    let arguments = "scorecard --bugs decide-on-minority --seeds 2 --time-limit 100";
+    assert_ends_at_sigterm(arguments, |place, _| {
+        wait_until("an operation", || has_operations(place))
+    });
+}
+
+#[test]
+fn serve_ends_at_sigterm_on_a_terminal() {
+    assert_ends_at_sigterm("serve --port 0", |_, terminal| {
+        terminal.wait_for(|screen| screen.contains("Ctrl-C stops"));
+    });
 }
 
 /// Starts a run in a pipe, under another program, and waits until clients work.
@@ -125,7 +136,7 @@ fn start_under(place: &Place, program: &[&str]) -> Child {
     ];
     let run = place.command(&arguments);
     let mut command = std::process::Command::new(program[0]);
-    let child = isolate(&mut command)
+    let child = requirements::isolate(&mut command)
         .args(&program[1..])
         .arg(run.get_program())
         .args(run.get_args())
@@ -177,7 +188,7 @@ fn a_closed_pipe_does_not_end_a_run() {
         code.display()
     );
     let output = std::process::Command::new("sh").args(["-c", &line]).output();
-    assert!(out(&output.unwrap()).contains("paxos"));
+    assert_eq!(out(&output.unwrap()).lines().count(), 1);
 
     let code = std::fs::read_to_string(code).unwrap();
     assert_eq!(

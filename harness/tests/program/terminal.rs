@@ -17,7 +17,8 @@ use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-const ROWS: NonZeroU16 = NonZeroU16::new(40).unwrap();
+/// Tall enough that no output of a test scrolls out of sight.
+const ROWS: NonZeroU16 = NonZeroU16::new(200).unwrap();
 const COLUMNS: NonZeroU16 = NonZeroU16::new(100).unwrap();
 
 /// A terminal with a command in the foreground.
@@ -202,8 +203,9 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
     );
     // The system never recovers. After the first Ctrl-C, the run waits for it until the second.
     let descriptor = place.write("nowhere.toml", &loners("nowhere"));
-    let arguments =
-        format!("test '{descriptor}' --nemesis none --time-limit 60 --recovery-time 60 --rate 300");
+    let arguments = format!(
+        "test '{descriptor}' --node-count 1 --nemesis none --time-limit 60 --recovery-time 60 --rate 300"
+    );
     let mut terminal = Terminal::start(&place, &arguments);
     terminal.wait_for(|screen| screen.contains("  run  "));
     terminal.press("\u{3}");

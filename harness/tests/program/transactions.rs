@@ -53,8 +53,7 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
     // The stored level decides again, and at its own level the database is right.
     let again = place.run(&["check", "latest"]);
     assert_eq!(again.status.code(), Some(1), "{}", err(&again));
-    let own = place.run(&["check", "latest", "--isolation", "snapshot-isolation"]);
-    assert_ne!(own.status.code(), Some(1), "{}", err(&own));
+    place.expect(0, "check latest --isolation snapshot-isolation --evidence off");
 }
 
 #[test]

@@ -133,9 +133,13 @@ fn the_verdict_mentions_missing_faults() {
 }
 
 #[test]
+#[ignore = "needs namespaces"]
 fn a_fault_without_an_effect_is_no_evidence() {
+    require(&[NAMESPACES]);
     let place = Place::new();
-    let descriptor = place.write("loners.toml", &loners("decrees"));
+    // All clients use the first node.
+    let text = loners("decrees").replace("{ip}:7000/decrees", "10.0.0.1:7000/decrees");
+    let descriptor = place.write("loners.toml", &text);
     let output = place.run(&[
         "test",
         &descriptor,
@@ -166,6 +170,7 @@ fn a_run_in_which_an_operation_never_worked_is_unknown() {
     let output = place.run(&[
         "test",
         &descriptor,
+        "--node-count=1",
         "--nemesis",
         "none",
         "--time-limit",
@@ -224,12 +229,8 @@ fn hostile_output_of_a_node_is_escaped() {
         r#"command = ["{harness}", "#,
         r#"command = ["/bin/sh", "-c", "printf '</script><script>alert(1)</script> \\033[31m decree=1\\n' >&2; exec \"$@\"", "sh", "{harness}", "#,
     );
-    let descriptor = place.write("hostile.toml", &hostile);
     // Every node decides alone, which is a violation whose report shows the logs.
-    let descriptor_text = fs::read_to_string(&descriptor)
-        .unwrap()
-        .replace("http://{first}:", "http://{ip}:");
-    let descriptor = place.write("hostile.toml", &descriptor_text);
+    let descriptor = place.write("hostile.toml", &hostile);
     let load = ["--nemesis", "none", "--time-limit", "1", "--rate", LIGHT];
     let output = place.run(&[&["test", descriptor.as_str()][..], &load].concat());
     assert_eq!(output.status.code(), Some(1), "{}{}", out(&output), err(&output));

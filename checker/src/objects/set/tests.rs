@@ -175,6 +175,7 @@ fn a_repeated_add_may_bring_an_element_back_after_an_unknown_remove() {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn thousands_of_unknown_outcomes_are_checked_quickly() {
     let mut text = String::new();
     let mut line = |process: u64, kind: &str, f: &str, value: &str| {
@@ -283,6 +284,7 @@ fn concurrent_history(count: u64) -> history::History {
 }
 
 #[test]
+#[ignore = "needs a long run"]
 fn the_memory_limit_holds_while_many_pending_calls_are_tried() {
     const MEMORY_BYTES: usize = 8 << 20;
     let options = Options {

@@ -1,5 +1,5 @@
 //! Pictures of whole pages: a failing, a passing, two undecided runs and one without a verdict, light and dark, and as somebody
-//! sees the failing one who does not see all colours; compared with those in the repository. `UPDATE_PICTURES=1 cargo test -p results --test report pictures` draws them again; look at them then.
+//! sees the failing one who does not see all colours; compared with those in the repository. `UPDATE_PICTURES=1 cargo test -p results --test report pictures -- --ignored` draws them again; look at them then.
 //!
 //! Browsers and fonts differ a little, so squares are compared, not pixels: few may differ, and none of them much.
 

@@ -1,7 +1,7 @@
 //! How large a page is and how fast it is there, and that what is drawn fast is drawn where it belongs. Sizes are asserted;
 //! times are printed, for they are the machine's.
 //!
-//! `cargo test --release -p results --test report -- --nocapture speed` prints them.
+//! `cargo test --release -p results --test report -- --ignored --nocapture speed` prints them.
 
 use super::chrome::{Chrome, chrome};
 use super::runs::{busy, page};
