@@ -17,6 +17,7 @@ mod endings;
 mod etcd;
 mod exports;
 mod fail_fast;
+mod findings;
 mod foreign_files;
 mod h2;
 mod hosts;
