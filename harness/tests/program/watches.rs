@@ -66,13 +66,13 @@ fn every_planted_mistake_is_found_and_told() {
     require(&[NAMESPACES, PYTHON]);
     let run = |bug: &str| {
         // These need two hundred revisions, or a subscriber that comes back.
-        let seconds = if ["none", "stuck", "resume-gap"].contains(&bug) {
-            4
+        let operations = if ["none", "stuck", "resume-gap"].contains(&bug) {
+            800
         } else {
-            2
+            400
         };
         tested(&format!(
-            "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --time-limit {seconds} --seed 7 \
+            "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --op-limit {operations} --seed 7 \
              --set bug={bug} --progress none"
         ))
     };
