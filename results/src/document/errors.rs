@@ -11,11 +11,15 @@ use serde::{Deserialize, Serialize};
 /// Number of errors that the document lists.
 const ERRORS_MAX: usize = 5;
 const ERROR_CHARS_MAX: usize = 200;
+/// Stands for a number that varies among the errors of a row.
+const ANY_NUMBER: &str = "*";
+/// Words that precede an error code. Errors with different codes are counted separately.
+const CODE_NAMES: [&str; 6] = ["status", "code", "error", "errno", "sqlstate", "http"];
 
 /// An error that operations had, by its frequency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErrorRow {
-    /// The text of the first one, as its client reported it. Others may have different numbers in it.
+    /// The text that the clients reported, with `*` for each number that varies.
     pub error: String,
     /// Outcome of the operations: `fail` or `info`.
     pub kind: String,
@@ -26,30 +30,83 @@ pub struct ErrorRow {
 impl ErrorRow {
     /// The most frequent errors, the first one first.
     pub(super) fn most_frequent(history: &History) -> Vec<ErrorRow> {
-        // By text without digits and outcome: the number of operations, and the first of them.
-        let mut groups: FxHashMap<(String, &str), (usize, u32)> = FxHashMap::default();
+        let mut groups: FxHashMap<(Vec<&str>, &str), Group<'_>> = FxHashMap::default();
         for (number, error) in &history.errors {
             let kind = match history.operations[*number as usize].outcome {
                 Outcome::Info => "info",
                 Outcome::Ok | Outcome::Fail => "fail",
             };
-            let text = error.replace(|c: char| c.is_ascii_digit(), "");
-            let (count, first) = groups.entry((text, kind)).or_insert((0, *number));
-            *count += 1;
-            *first = (*first).min(*number);
+            let parts = parts(error);
+            let group = groups.entry((pattern(&parts), kind)).or_insert_with(|| Group {
+                parts: parts.clone(),
+                count: 0,
+                first: *number,
+            });
+            group.count += 1;
+            group.first = group.first.min(*number);
+            for (common, part) in group.parts.iter_mut().zip(parts) {
+                if *common != part {
+                    *common = ANY_NUMBER;
+                }
+            }
         }
-        let mut groups: Vec<(&str, usize, u32)> = groups
+        let mut groups: Vec<_> = groups
             .into_iter()
-            .map(|((_, kind), (count, first))| (kind, count, first))
+            .map(|((_, kind), group)| (kind, group))
             .collect();
-        groups.sort_by_key(|(_, count, first)| (std::cmp::Reverse(*count), *first));
-        let row = |(kind, count, first): (&str, usize, u32)| ErrorRow {
-            error: visible(&history.errors[&first], ERROR_CHARS_MAX),
+        groups.sort_by_key(|(_, group)| (std::cmp::Reverse(group.count), group.first));
+        let row = |(kind, group): (&str, Group<'_>)| ErrorRow {
+            error: visible(&group.parts.concat(), ERROR_CHARS_MAX),
             kind: kind.to_owned(),
-            count,
+            count: group.count,
         };
         groups.into_iter().take(ERRORS_MAX).map(row).collect()
     }
+}
+
+/// Errors that differ only in numbers such as addresses, keys and durations.
+struct Group<'a> {
+    /// The [`parts`] of their text, with [`ANY_NUMBER`] where they differ.
+    parts: Vec<&'a str>,
+    count: usize,
+    /// Number of the first operation.
+    first: u32,
+}
+
+/// Splits a text into its numbers and the pieces between them.
+fn parts(text: &str) -> Vec<&str> {
+    let mut parts = Vec::new();
+    let mut rest = text;
+    while !rest.is_empty() {
+        let end = rest.find(|c: char| c.is_ascii_digit() != is_number(rest));
+        let (part, after) = rest.split_at(end.unwrap_or(rest.len()));
+        parts.push(part);
+        rest = after;
+    }
+    parts
+}
+
+fn is_number(part: &str) -> bool {
+    part.starts_with(|c: char| c.is_ascii_digit())
+}
+
+/// The parts that all errors of a group share: everything except numbers that are no error code.
+fn pattern<'a>(parts: &[&'a str]) -> Vec<&'a str> {
+    let is_code = |index: usize| {
+        let before = index.checked_sub(1).map_or("", |before| parts[before]);
+        let mut words = before.rsplit(|c: char| !c.is_ascii_alphabetic());
+        let word = words.find(|word| !word.is_empty()).unwrap_or_default();
+        // Errors of SQL and replies of RESP begin with their code. An address goes on with a dot.
+        let is_address = parts.get(index + 1).is_some_and(|after| *after == ".");
+        let is_named = CODE_NAMES.iter().any(|name| word.eq_ignore_ascii_case(name));
+        let is_first = index <= 1 && word.is_empty() || index == 2 && before.len() == 1 && word == before;
+        !is_address && (is_named || is_first)
+    };
+    let shared = |(index, part): (usize, &&'a str)| match is_number(part) && !is_code(index) {
+        true => "",
+        false => *part,
+    };
+    parts.iter().enumerate().map(shared).collect()
 }
 
 /// Updates whose outcome no client learned.
@@ -141,6 +198,43 @@ fn written(history: &History, operation: &Operation) -> Option<Value> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// The rows for failed reads with these errors: `2 × timed out`.
+    fn rows(errors: &[&str]) -> Vec<String> {
+        let lines = errors.iter().map(|error| {
+            let event =
+                |kind: &str| serde_json::json!({"process": 0, "type": kind, "f": "read", "error": error});
+            format!("{}\n{}\n", event("invoke"), event("fail"))
+        });
+        let history = history::read_bytes(lines.collect::<String>().as_bytes()).unwrap();
+        let rows = ErrorRow::most_frequent(&history).into_iter();
+        rows.map(|row| format!("{} × {}", row.count, row.error)).collect()
+    }
+
+    #[test]
+    fn errors_with_different_codes_are_counted_separately() {
+        for (rare, frequent) in [
+            ("status 500", "status 403"),
+            ("status 500 matches no answer", "status 200 matches no answer"),
+            ("40001 aborted", "57014 aborted"),
+            ("57P01 shutdown", "57P03 shutdown"),
+            (":0", ":2"),
+            (r#"{"code": 14}"#, r#"{"code": 2}"#),
+            ("closed (os error 104)", "closed (os error 111)"),
+        ] {
+            let expected = [format!("2 × {frequent}"), format!("1 × {rare}")];
+            assert_eq!(rows(&[rare, frequent, frequent]), expected);
+        }
+    }
+
+    #[test]
+    fn other_numbers_are_shown_only_if_all_errors_of_the_row_have_them() {
+        let errors = [
+            "10.0.0.1:7000: status 503 after 9 ms",
+            "10.0.0.2:7000: status 503 after 12 ms",
+        ];
+        assert_eq!(rows(&errors), ["2 × 10.0.0.*:7000: status 503 after * ms"]);
+    }
 
     #[test]
     fn a_value_that_two_updates_may_have_written_shows_the_effect_of_neither() {

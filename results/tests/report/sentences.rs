@@ -180,10 +180,10 @@ fn frequent_errors_and_late_effects_are_told() {
         errors.collect::<Vec<_>>(),
         [
             (2, "info", "timed out"),
-            (2, "fail", "n1 is not the leader, ask n2")
+            (2, "fail", "n* is not the leader, ask n*")
         ]
     );
-    let lines = " errors   2 × timed out\n          2 × n1 is not the leader, ask n2\n";
+    let lines = " errors   2 × timed out\n          2 × n* is not the leader, ask n*\n";
     assert!(block.contains(lines), "{block}");
     let sentence = "At least 1 of 2 updates with an unknown outcome took effect.";
     assert!(block.contains(sentence) && page.contains(sentence), "{block}");
