@@ -211,7 +211,10 @@ pub fn recovered(recovery: &Recovery) -> Option<Rule> {
         ),
         (false, missing) => (
             false,
-            format!("{} never answered again after the last fault", names(missing)),
+            format!(
+                "no operation through {} succeeded after the last fault",
+                names(missing)
+            ),
         ),
     };
     Some(Rule::new("recovered", ok, value))

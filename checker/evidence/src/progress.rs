@@ -44,8 +44,13 @@ fn sentence(stall: &Stall, progress: &Progress) -> String {
         };
         format!(", {relation} the {}", failover_time(failover))
     });
+    // Nodes outside of the majority may have served, which shows no progress.
+    let through = match stall.nodes.len() == progress.nodes {
+        true => "",
+        false => " through the majority",
+    };
     format!(
-        "no {} succeeded {time}, although {majority}{failover} (0 of {})",
+        "no {} succeeded{through} {time}, although {majority}{failover} (0 of {})",
         visible(&stall.function, 40),
         count(stall.begun)
     )
@@ -66,6 +71,11 @@ pub fn under_faults(progress: &Progress) -> Rule {
         return Rule::new(NAME, false, stall);
     }
     let failover_time = progress.failover.as_ref().map(failover_time);
+    if progress.judged == 0 && progress.has_long_span {
+        // Clients were slow, or used only decided decrees and held locks.
+        let reason = "too few operations under faults needed the connected majority";
+        return Rule::not_applicable(NAME, reason.to_owned());
+    }
     if progress.judged == 0 {
         let beyond = failover_time.map_or(String::new(), |time| format!(", beyond the {time}"));
         let reason = format!("no majority stayed connected long enough under faults{beyond}");

@@ -2,7 +2,7 @@
 //! whether every node recovered.
 
 use crate::{Rule, finished};
-use history::text::{counted, names, seconds};
+use history::text::{names, seconds};
 use history::timeline::phase_start_ns;
 use history::{History, Outcome, Phase};
 
@@ -56,12 +56,10 @@ pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
     let all = history.nodes.iter().zip(&nodes);
     let (silent, silences): (Vec<&String>, Vec<&Silence>) = all.filter(|(_, node)| is_silent(node)).unzip();
     let since_ns = silences.iter().filter_map(|node| node.since_ns).max()?;
-    let timed_out = silences.iter().map(|node| node.timed_out).sum();
     let value = format!(
-        "{} answered nobody from {:.1} s to the end ({})",
+        "no operation through {} succeeded after {:.1} s",
         names(&silent),
-        seconds(since_ns),
-        counted(timed_out, "operation")
+        seconds(since_ns)
     );
     Some(Rule::new("recovered", false, value))
 }
@@ -82,10 +80,7 @@ mod tests {
     #[test]
     fn a_node_that_dies_for_good_is_named() {
         let value = told("info").unwrap();
-        assert!(
-            value.starts_with("n3 answered nobody from 5.0 s to the end ("),
-            "{value}"
-        );
+        assert_eq!(value, "no operation through n3 succeeded after 5.0 s");
         assert_eq!(told("ok"), None);
         assert_eq!(told("fail"), None, "it may have lost the role of the primary");
     }

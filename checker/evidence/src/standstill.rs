@@ -17,14 +17,18 @@ const UNANSWERED_MIN: usize = 3;
 const TIMEOUTS_MIN: usize = 2;
 /// A shorter standstill is not worth a remark.
 const TOLD_NS_MIN: u64 = 1_000_000_000;
+/// If clients do not use an object for longer than this, nothing is known about it in between.
+const IDLE_NS_MAX: u64 = 3_000_000_000;
 
-/// A time in which an object answered nobody.
+/// Consecutive operations on an object, none of which succeeded.
 #[derive(Clone, Debug, Default)]
 struct Standstill {
     /// Index of the object in `History::keys`.
     key: usize,
-    /// Start of the first operation without an answer.
+    /// Start of the first operation without an answer since the object was last idle.
     from_ns: u64,
+    /// Whether the object was idle between two of the operations.
+    was_idle: bool,
     /// End of the next operation with one, or of the last without.
     until_ns: u64,
     unanswered: usize,
@@ -37,6 +41,10 @@ struct Standstill {
 impl Standstill {
     fn lasted_ns(&self) -> u64 {
         self.until_ns.saturating_sub(self.from_ns)
+    }
+
+    fn is_idle_before(&self, operation: &Operation) -> bool {
+        operation.start_ns.saturating_sub(self.until_ns) > IDLE_NS_MAX
     }
 
     /// Whether the operations show that the object does not answer, rather than bad luck.
@@ -82,7 +90,9 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         if operations::is_answered(history, operation) {
             has_final_answer[key] |= is_final;
             if standstill.unanswered > 0 {
-                standstill.until_ns = operation.known_end_ns();
+                if !standstill.is_idle_before(operation) {
+                    standstill.until_ns = operation.known_end_ns();
+                }
                 if standstill.lasted_ns() > longest.lasted_ns() {
                     longest = std::mem::take(standstill);
                 }
@@ -96,6 +106,11 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         }
         if standstill.unanswered == 0 {
             (standstill.key, standstill.from_ns) = (key, operation.start_ns);
+        } else if standstill.is_idle_before(operation) {
+            if standstill.lasted_ns() > longest.lasted_ns() {
+                longest = standstill.clone();
+            }
+            (standstill.from_ns, standstill.was_idle) = (operation.start_ns, true);
         }
         standstill.unanswered += 1;
         standstill.timed_out += usize::from(operation.outcome == Outcome::Info);
@@ -111,13 +126,16 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
     if let Some(first) = still.first() {
         let others = match still.len() - 1 {
             0 => String::new(),
-            others => format!(", and neither did {}", counted(others, "other object")),
+            others => format!("; {} also failed at the end", counted(others, "other object")),
+        };
+        let since = match first.was_idle {
+            true => String::new(),
+            false => format!(" (from {:.1} s on)", seconds(first.from_ns)),
         };
         let value = format!(
-            "{} answered nobody from {:.1} s to the end ({} operations){others}",
-            first.place(history, model),
-            seconds(first.from_ns),
-            count(first.unanswered)
+            "none of the last {} operations on {} succeeded{since}{others}",
+            count(first.unanswered),
+            first.place(history, model)
         );
         return Some(Rule::new(NAME, false, value));
     }
@@ -190,12 +208,12 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_answers_nobody_at_the_end_is_named_with_its_node() {
+    fn an_object_that_fails_at_the_end_is_named_with_its_node() {
         let rule = objects_answered(&history(99), Model::Queue).unwrap();
         assert!(!rule.ok);
         assert_eq!(
             rule.value,
-            "queue 2 through n2 answered nobody from 1.0 s to the end (9 operations)"
+            "none of the last 9 operations on queue 2 through n2 succeeded (from 1.0 s on)"
         );
     }
 

@@ -53,6 +53,11 @@ impl Run {
         self
     }
 
+    pub fn served_by_primary(mut self) -> Run {
+        self.header["served_by_primary"] = json!(true);
+        self
+    }
+
     /// Adds a fault, such as `{"kind": "kill", "nodes": ["n1"]}`.
     pub fn fault(mut self, fault: &Value, from_ms: u64, to_ms: u64) -> Run {
         let id = self.faults.len();
@@ -166,7 +171,10 @@ fn a_system_that_serves_nobody_to_the_end_fails_and_says_since_when() {
             begins(&failed, "progress: no operation succeeded from 13.0 to "),
             "{failed:?}"
         );
-        assert!(begins(&failed, "objects-answered: register "), "{failed:?}");
+        assert!(
+            begins(&failed, "objects-answered: none of the last "),
+            "{failed:?}"
+        );
     }
 }
 
@@ -196,7 +204,7 @@ fn an_object_whose_last_operations_and_final_reads_time_out_is_named() {
         Run::new(nodes).failed(|ms, _, _| if times.contains(&ms) { "info" } else { "ok" })
     };
     let still =
-        "objects-answered: register 7 through n1 answered nobody from 24.0 s to the end (2 operations)";
+        "objects-answered: none of the last 2 operations on register 7 through n1 succeeded (from 24.0 s on)";
     assert_eq!(failed(1, &[23_952, 25_402]), [still]);
     let sentences = failed(3, &[25_402, 25_403, 25_404]);
     let unread = "run-finished: no final read of register 7 was answered";
@@ -242,7 +250,59 @@ fn a_run_with_a_dead_node_tells_that_it_answered_no_final_read() {
     assert_eq!(summary, "16 of 24 final reads were answered, none through n3");
     let failed = Run::new(3).failed(outcome);
     assert!(
-        begins(&failed, "recovered: n3 answered nobody from 5.0 s to the end ("),
+        begins(
+            &failed,
+            "recovered: no operation through n3 succeeded after 5.0 s"
+        ),
         "{failed:?}"
     );
+}
+
+#[test]
+fn a_primary_that_reaches_a_majority_makes_progress_for_all_overlapping_majorities() {
+    let stalls = |nodes: u64, cut: Value| {
+        let partition = json!({"kind": "partition", "shape": "random-links", "sides": [], "cut": cut});
+        let run = Run::new(nodes).every(200).served_by_primary();
+        let history = run
+            .fault(&partition, 2_000, 6_000)
+            .history(|_, node, _| if node == 1 { "ok" } else { "fail" });
+        crate::stall(&Coverage::new(&history).progress)
+    };
+    assert_eq!(stalls(3, json!([["n1", "n2"]])), None);
+    // n1 is in no fully connected majority, but reaches n2 and n3.
+    assert_eq!(stalls(5, json!([["n1", "n4"], ["n1", "n5"], ["n2", "n3"]])), None);
+    let isolated = stalls(3, json!([["n1", "n2"], ["n1", "n3"]])).unwrap();
+    let sentence = "succeeded through the majority from 2.0 to 6.0 s, although n2 n3 were up and connected";
+    assert!(isolated.contains(sentence), "{isolated}");
+}
+
+#[test]
+fn an_object_is_not_said_to_have_failed_while_no_client_used_it() {
+    let failed = Run::new(3).every(200).failed(|ms, _, _| match ms {
+        0..2_000 => "ok",
+        2_000..4_000 | 24_000.. => "fail",
+        _ => "",
+    });
+    let sentence = failed
+        .iter()
+        .find(|sentence| sentence.starts_with("objects-answered"))
+        .unwrap();
+    assert!(
+        sentence.ends_with("through n1 n2 n3 succeeded; 7 other objects also failed at the end"),
+        "{sentence}"
+    );
+}
+
+#[test]
+fn too_few_operations_are_not_blamed_on_the_majority() {
+    let reason = |to_ms: u64| {
+        let kill = json!({"kind": "kill", "nodes": ["n1"]});
+        let history = Run::new(3)
+            .every(2_000)
+            .fault(&kill, 2_000, to_ms)
+            .history(|_, _, _| "ok");
+        crate::progress::under_faults(&Coverage::new(&history).progress).value
+    };
+    assert!(reason(6_000).starts_with("too few operations"));
+    assert!(reason(3_000).starts_with("no majority stayed connected"));
 }

@@ -289,7 +289,7 @@ fn stuck() -> Script {
 fn a_majority_that_gets_nowhere_makes_a_run_unknown_and_is_its_sentence() {
     let mut script = stuck();
     let (results, block, page) = told(&script.history());
-    let value = "no propose succeeded from 1.0 to 4.0 s, although n2 n3 n4 were up and connected (0 of 192)";
+    let value = "no propose succeeded through the majority from 1.0 to 4.0 s, although n2 n3 n4 were up and connected (0 of 192)";
     let sentence = format!("N{}; no violation was found.", &value[1..]);
     assert_eq!((results.verdict, results.exit_code), (Outcome::Unknown, 2));
     assert_eq!(results.reason.code, "progress");
@@ -343,7 +343,7 @@ fn a_node_that_never_comes_back_makes_a_run_unknown() {
     assert_eq!(results.verdict, Outcome::Unknown, "{block}");
     assert_eq!(
         results.reason.sentence,
-        "n3 never answered again after the last fault; no violation was found."
+        "No operation through n3 succeeded after the last fault; no violation was found."
     );
     script.op(2, "read", &null, &json!(17), 2_100, 2_110);
     let (results, block, _) = told(&script.history());
@@ -423,14 +423,14 @@ fn what_a_system_may_take_to_fail_over_is_told_wherever_progress_is() {
     assert!(!ok);
     assert!(
         value.starts_with(
-            "no read succeeded from 5.5 to 9.0 s, although n1 n2 n4 n5 were up and connected, after the 4.5 s that \
+            "no read succeeded through the majority from 5.5 to 9.0 s, although n1 n2 n4 n5 were up and connected, after the 4.5 s that \
              mydb\\u{1b}[31m may take to fail over (0 of "
         ),
         "{value}"
     );
     let (_, ok, value) = told(None, 8_000);
     assert!(
-        !ok && value.starts_with("no read succeeded from 1.0 to 9.0 s, although "),
+        !ok && value.starts_with("no read succeeded through the majority from 1.0 to 9.0 s, although "),
         "{value}"
     );
 }

@@ -60,6 +60,8 @@ pub struct Progress {
     /// Number of judgements under faults: one for each kind of operation and long span, or for all
     /// short spans together.
     pub judged: usize,
+    /// Whether some majority stayed connected under faults for long enough to be judged on its own.
+    pub has_long_span: bool,
     /// Number of kinds of operation that were judged in the whole main phase.
     pub judged_throughout: usize,
     /// Times in which no operation of a kind succeeded, longest first.
@@ -147,6 +149,7 @@ impl Progress {
     fn judge_spans(&mut self, history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) {
         let mut spans = spans(history, faults, main_ns, self.failover_ns());
         spans.retain(|span| span.lasted_ns() >= SHORT_SPAN_NS);
+        self.has_long_span = spans.iter().any(|span| span.lasted_ns() >= LONG_SPAN_NS);
         // An operation that begins this long before the end of a span ends within it, or timed out.
         let in_long_span = Minimum {
             lead_ns: IN_LONG_SPAN.lead_ns.max(client_timeout_ns(history)),
@@ -232,8 +235,8 @@ impl Attempts {
     }
 }
 
-/// Outcomes of the operations that members of the majority handled during some spans. `None` if too
-/// few of them began early enough.
+/// Outcomes of the operations that members of the majority handled during some spans, and the successes
+/// of a primary outside of it. `None` if too few of them began early enough.
 ///
 /// An operation that began later and succeeded within its span is progress too. One that ended
 /// after the span may owe its success to the end of the fault.
@@ -249,7 +252,8 @@ fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option
             // An operation that is still open may end within a span that is still going on.
             let is_open = operation.end_ns == u64::MAX;
             let counts = is_within || is_early && (minimum.late_counts || is_open);
-            if span.contains_node(operation.node) && counts {
+            let is_served_elsewhere = operation.is_answered && span.may_be_primary(operation.node);
+            if counts && (span.contains_node(operation.node) || is_served_elsewhere) {
                 *began_early.entry(index).or_default() |= is_early;
             }
         }

@@ -3,7 +3,8 @@
 //!
 //! Between two changes of the faults, the largest connected majorities are found. A majority lasts
 //! as long as all its nodes stay up and connected, across changes that do not affect it. If the system
-//! has a fixed primary, only majorities with it count.
+//! has a fixed primary, only majorities with it count. If only the primary serves, a majority may rightly
+//! refuse all operations while a node outside of it leads another, overlapping majority.
 //!
 //! If the system declares how long a failover may take, that time after each change is cut off. It
 //! starts again with every change: the leader may be gone, and a returning node may call an
@@ -25,11 +26,23 @@ type NodeSet = u128;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
     majority: NodeSet,
+    /// If only the primary serves: the nodes that reached a majority at some time of the span. Any of them
+    /// may be the primary, also one outside of `majority`.
+    possible_primaries: NodeSet,
     pub start_ns: u64,
     pub end_ns: u64,
 }
 
 impl Span {
+    fn new(majority: NodeSet, start_ns: u64, end_ns: u64) -> Span {
+        Span {
+            majority,
+            possible_primaries: 0,
+            start_ns,
+            end_ns,
+        }
+    }
+
     pub fn lasted_ns(&self) -> u64 {
         self.end_ns - self.start_ns
     }
@@ -37,6 +50,11 @@ impl Span {
     /// Whether the majority contains a node, given by its index.
     pub fn contains_node(&self, node: u16) -> bool {
         usize::from(node) < NODES_MAX && self.majority & bit(node.into()) != 0
+    }
+
+    /// Whether a node may serve in place of the majority.
+    pub fn may_be_primary(&self, node: u16) -> bool {
+        usize::from(node) < NODES_MAX && self.possible_primaries & bit(node.into()) != 0
     }
 
     /// Names of the nodes in the majority.
@@ -107,11 +125,7 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
         };
         for span in &open {
             if !majorities.iter().any(|set| is_subset(span.majority, *set)) {
-                spans.push(Span {
-                    majority: span.majority,
-                    start_ns: span.since_ns,
-                    end_ns: now_ns,
-                });
+                spans.push(Span::new(span.majority, span.since_ns, now_ns));
             }
         }
         let mut next: Vec<OpenSpan> = Vec::new();
@@ -128,10 +142,23 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
         }
         open = largest(next, quorum);
     }
-    match failover_ns {
-        0 => spans,
-        _ => after_failover(&spans, &changes, &flapping(faults), failover_ns, quorum),
+    if failover_ns > 0 {
+        spans = after_failover(&spans, &changes, &flapping(faults), failover_ns, quorum);
     }
+    if history
+        .header
+        .as_ref()
+        .is_some_and(|header| header.served_by_primary)
+    {
+        for pair in changes.windows(2) {
+            let nodes = nodes_reaching_a_majority(quorum, &disruptions, pair[0]);
+            let overlaps = |span: &&mut Span| span.start_ns < pair[1] && pair[0] < span.end_ns;
+            for span in spans.iter_mut().filter(overlaps) {
+                span.possible_primaries |= nodes;
+            }
+        }
+    }
+    spans
 }
 
 /// Finds the spans of `within_ns` in which a majority was up and connected, no fault began or ended,
@@ -157,11 +184,8 @@ pub fn steady_spans(
         let (start_ns, end_ns) = (pair[0], pair[1]);
         let majorities = connected_majorities(quorum, &disruptions, start_ns);
         let is_steady = !unsteady.iter().any(|interval| contains(*interval, start_ns));
-        (is_steady && !majorities.is_empty()).then(|| Span {
-            majority: majorities.into_iter().fold(0, |nodes, set| nodes | set),
-            start_ns,
-            end_ns,
-        })
+        let nodes = majorities.into_iter().fold(0, |nodes, set| nodes | set);
+        (is_steady && nodes != 0).then(|| Span::new(nodes, start_ns, end_ns))
     };
     let long_enough = changes.windows(2).filter(|pair| pair[1] - pair[0] >= shortest_ns);
     long_enough.filter_map(span).collect()
@@ -198,11 +222,7 @@ fn after_failover(
         });
         // Here, a subset of another majority is no longer older than it.
         let largest = largest(covering.collect(), quorum).into_iter();
-        remaining.extend(largest.map(|span| Span {
-            majority: span.majority,
-            start_ns,
-            end_ns,
-        }));
+        remaining.extend(largest.map(|span| Span::new(span.majority, start_ns, end_ns)));
     }
     remaining
 }
@@ -251,11 +271,9 @@ fn disruptions(history: &History, faults: &[FaultSpan]) -> Vec<Disruption> {
     by_faults.chain(by_exits).collect()
 }
 
-/// The largest majorities whose nodes are all up, with every pair connected.
-fn connected_majorities(quorum: Quorum, disruptions: &[Disruption], now_ns: u64) -> Vec<NodeSet> {
-    let nodes = quorum.nodes;
+/// The nodes that are up, and for each node the nodes that it is cut off from.
+fn connectivity(nodes: usize, disruptions: &[Disruption], now_ns: u64) -> (NodeSet, Vec<NodeSet>) {
     let mut up = (0..nodes).map(bit).fold(0, |set, node| set | node);
-    // By node, the nodes that it is cut off from.
     let mut unreachable: Vec<NodeSet> = vec![0; nodes];
     for disruption in disruptions.iter().filter(|it| contains(it.interval, now_ns)) {
         up &= !disruption.down;
@@ -270,6 +288,20 @@ fn connected_majorities(quorum: Quorum, disruptions: &[Disruption], now_ns: u64)
             }
         }
     }
+    (up, unreachable)
+}
+
+/// The nodes that are up and connected to a majority, whose members need not reach each other.
+fn nodes_reaching_a_majority(quorum: Quorum, disruptions: &[Disruption], now_ns: u64) -> NodeSet {
+    let (up, unreachable) = connectivity(quorum.nodes, disruptions, now_ns);
+    let reaching = (0..quorum.nodes).filter(|node| quorum.has(up & !unreachable[*node]));
+    reaching.fold(0, |set, node| set | bit(node)) & up
+}
+
+/// The largest majorities whose nodes are all up, with every pair connected.
+fn connected_majorities(quorum: Quorum, disruptions: &[Disruption], now_ns: u64) -> Vec<NodeSet> {
+    let nodes = quorum.nodes;
+    let (up, unreachable) = connectivity(nodes, disruptions, now_ns);
     // While a set contains a disconnected pair, either one node leaves it, or all that this node
     // cannot reach.
     let mut found: Vec<NodeSet> = Vec::new();
