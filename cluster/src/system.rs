@@ -47,7 +47,7 @@ pub use answer::{Completion, CompletionKind};
 pub use companion::CompanionRecipe;
 pub use database::Database;
 pub use file::{FILES_MAX, FileRecipe};
-pub use http_operation::{HttpOperation, HttpRequest, RequestVariables};
+pub use http_operation::{HttpOperation, HttpRequest, KeyPlace, RequestVariables};
 pub use image::{HealthCheck, Image, ImageUser, check_folder, check_host_name, check_not_reserved};
 pub(crate) use image::{SharedFolder, host_files};
 pub use member::{MemberChange, MemberRecipe, NodeIdentity};
@@ -205,6 +205,17 @@ impl Operations {
             true => Operations::Http(http),
             false => Operations::Resp(resp),
         })
+    }
+
+    /// Whether some request contains a key. Otherwise the system cannot tell one object from another.
+    /// Client programs and Maelstrom nodes always receive the key.
+    pub fn name_keys(&self, place: KeyPlace) -> bool {
+        match self {
+            Operations::Http(operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Resp(operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Sql(_, operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Program(_) | Operations::Maelstrom(_) => true,
+        }
     }
 
     /// Whether every successful call of the function returns a value.

@@ -48,8 +48,8 @@ pub struct Target {
     workloads: Vec<Workload>,
     /// Errors of the workloads in the descriptor that cannot be used.
     invalid_workloads: Vec<String>,
-    /// Variants of workloads. They are checked only if the user names them.
-    variants: Vec<String>,
+    /// Workloads that are checked only if the user names them, each with the reason.
+    skipped: Vec<(String, &'static str)>,
     timeout: Duration,
     devices: Vec<Device>,
 }
@@ -68,12 +68,13 @@ impl Target {
             let recipe = system.workloads.get(&chosen.section);
             anyhow::Ok(Workload {
                 served_by: recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by),
+                is_keyless: chosen.is_keyless(),
                 name: chosen.name,
                 kind: chosen.kind,
                 operations: Arc::new(chosen.operations),
             })
         };
-        let (mut workloads, mut invalid_workloads, mut variants) = (Vec::new(), Vec::new(), Vec::new());
+        let (mut workloads, mut invalid_workloads, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
         if let Some(requested) = &options.workload {
             workloads.push(find_workload(requested)?);
         } else {
@@ -82,7 +83,11 @@ impl Target {
             names.sort_by_key(|name| ALL.iter().position(|kind| kind.name == name.as_str()));
             for name in names {
                 match find_workload(name) {
-                    Ok(variant) if name.contains('/') => variants.push(variant.name),
+                    Ok(variant) if name.contains('/') => skipped.push((variant.name, "is a variant")),
+                    // An earlier workload may have changed its only object.
+                    Ok(workload) if workload.is_keyless && !workloads.is_empty() => {
+                        skipped.push((workload.name, "has no {key}, so it needs a new cluster"));
+                    }
                     Ok(workload) => workloads.push(workload),
                     Err(error) => invalid_workloads.push(format!("{error:#}")),
                 }
@@ -102,7 +107,7 @@ impl Target {
             nodes,
             workloads,
             invalid_workloads,
-            variants,
+            skipped,
             timeout: options.client_timeout,
             devices: options.with.clone(),
         })
@@ -187,6 +192,9 @@ async fn check_workloads(
     let (mut working_session, mut usable_session) = (None, None);
     for (number, workload) in (0..).zip(&target.workloads) {
         report.heading(&workload.name);
+        if workload.is_keyless {
+            report.note("no request contains {key}, so all operations use one object");
+        }
         let mut session = Session::new(workload.clone(), number, testbed, target)?;
         let rating = operations::check(testbed, &mut session, report).await?;
         testbed.report_exits(report);
@@ -197,9 +205,9 @@ async fn check_workloads(
             Rating::Failed => {}
         }
     }
-    for variant in &target.variants {
+    for (workload, reason) in &target.skipped {
         report.note(&format!(
-            "{variant} is a variant; check it with --workload {variant}"
+            "{workload} {reason}; check it with --workload {workload}"
         ));
     }
     Ok(working_session.or(usable_session))

@@ -7,7 +7,8 @@
 //! Read next: [`ALL`] for the workloads; `keys` for the key of an operation; `recipes` for
 //! workloads that draw each operation independently; `set`, `multi_key`, `guarded`, `transactions`
 //! `bank` and `watch` for the others; `read_share` for `--read-share`; `jobs` and `long_fork` for workloads
-//! that use the functions of another one; `maelstrom` for Maelstrom's.
+//! that use the functions of another one; `single_object` for systems without keys; `maelstrom` for
+//! Maelstrom's.
 
 mod bank;
 mod choice;
@@ -22,6 +23,7 @@ mod open_keys;
 mod read_share;
 mod recipes;
 mod set;
+mod single_object;
 mod transactions;
 mod watch;
 
@@ -41,6 +43,7 @@ use rand_chacha::ChaCha8Rng;
 pub use read_share::ReadShare;
 use serde_json::Value;
 use set::SetWorkload;
+pub use single_object::SingleObject;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use transactions::TransactionWorkload;

@@ -323,6 +323,29 @@ impl AnswerRules {
         Some(self.describe(index))
     }
 
+    pub(super) fn unmet_by_response(&self, status: u16, body: &[u8]) -> Option<Vec<(String, Value)>> {
+        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Status(set) if set.contains(status));
+        self.unmet_conditions(matches, Body::parse(body).document())
+    }
+
+    pub(super) fn unmet_by_reply(&self, reply: &Reply) -> Option<Vec<(String, Value)>> {
+        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Reply(set) if set.contains(reply));
+        self.unmet_conditions(matches, &reply.to_json())
+    }
+
+    /// Finds the first rule with outcome ok that only its `where` keeps from matching, and returns the
+    /// values of the document that differ from it.
+    fn unmet_conditions(
+        &self,
+        matches: impl Fn(&AnswerSet) -> bool,
+        document: &Value,
+    ) -> Option<Vec<(String, Value)>> {
+        let is_excluded = |rule: &&AnswerRule| {
+            rule.outcome == CompletionKind::Ok && matches(&rule.matches) && !rule.conditions.hold(document)
+        };
+        Some(self.0.iter().find(is_excluded)?.conditions.differences(document))
+    }
+
     fn describe(&self, index: usize) -> String {
         let rule = &self.0[index];
         let matches = &rule.matches;

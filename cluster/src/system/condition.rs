@@ -117,6 +117,18 @@ impl Conditions {
         }
     }
 
+    /// The values of a document that differ from the expected ones, by pointer. Values that a condition
+    /// cannot express are omitted: null, lists and objects.
+    pub fn differences(&self, document: &Value) -> Vec<(String, Value)> {
+        let difference = |(pointer, condition): (&Pointer, &Condition)| {
+            let actual = document.pointer(&pointer.0)?;
+            let is_scalar = actual.is_string() || actual.is_number() || actual.is_boolean();
+            let differs = matches!(condition, Condition::Equals(expected) if expected != actual);
+            (is_scalar && differs).then(|| (pointer.0.clone(), actual.clone()))
+        };
+        self.0.iter().filter_map(difference).collect()
+    }
+
     /// Whether a document satisfies all conditions.
     pub fn hold(&self, document: &Value) -> bool {
         self.0.iter().all(|(pointer, condition)| {

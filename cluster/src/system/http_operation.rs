@@ -160,9 +160,22 @@ impl HttpOperation {
         self.answers.matching_rule(status, body)
     }
 
+    /// The values with which a response fails the `where` of a rule with outcome ok, by pointer. `None`
+    /// if no such rule has its status.
+    pub fn unmet_conditions(&self, status: u16, body: &[u8]) -> Option<Vec<(String, Value)>> {
+        self.answers.unmet_by_response(status, body)
+    }
+
     /// Whether every successful call returns a value.
     pub fn returns_value(&self) -> bool {
         self.answers.return_value()
+    }
+
+    pub(super) fn names_key(&self, place: KeyPlace) -> bool {
+        let steps = self.call.steps.as_ref();
+        let steps = steps.filter(|_| self.call.uses(RequestVariable::Steps));
+        place.variables().iter().any(|variable| self.call.uses(*variable))
+            || steps.is_some_and(|steps| steps.name_key(place))
     }
 }
 
@@ -252,9 +265,33 @@ variables! {
     }
 }
 
+/// Where the operations of a workload have their keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyPlace {
+    /// Each operation has one key.
+    Operation,
+    /// Each step of a transaction has a key, as in `["r", 5, null]`.
+    Steps,
+}
+
+impl KeyPlace {
+    /// The variables that tell the system a key.
+    fn variables(self) -> &'static [RequestVariable] {
+        use RequestVariable::{Key, KeyBase64, Value, ValueBase64};
+        match self {
+            KeyPlace::Operation => &[Key, KeyBase64],
+            KeyPlace::Steps => &[Key, KeyBase64, Value, ValueBase64],
+        }
+    }
+}
+
 pub(super) type RequestTemplate = Template<RequestVariable>;
 
 impl RequestTemplate {
+    pub(super) fn names_key(&self, place: KeyPlace) -> bool {
+        place.variables().iter().any(|variable| self.uses(*variable))
+    }
+
     /// The text with the values of the variables, without any encoding.
     pub(super) fn word(&self, variables: &RequestVariables<'_>) -> String {
         self.fill(|variable| variables.text(variable))

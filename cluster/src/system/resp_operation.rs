@@ -1,7 +1,7 @@
 //! A client operation over RESP, the protocol of Redis: a command, and the meaning of its replies.
 
 use super::answer::{AnswerRules, Completion};
-use super::http_operation::{RequestTemplate, RequestVariable, RequestVariables};
+use super::http_operation::{KeyPlace, RequestTemplate, RequestVariable, RequestVariables};
 use crate::resp::{self, Reply};
 use serde_json::Value;
 
@@ -57,6 +57,16 @@ impl RespOperation {
     /// Describes the rule in `answers` that matches a reply, if any.
     pub fn matching_rule(&self, reply: &Reply) -> Option<String> {
         self.answers.matching_reply_rule(reply)
+    }
+
+    /// The values with which a reply fails the `where` of a rule with outcome ok, by pointer. `None` if
+    /// no such rule has this reply.
+    pub fn unmet_conditions(&self, reply: &Reply) -> Option<Vec<(String, Value)>> {
+        self.answers.unmet_by_reply(reply)
+    }
+
+    pub(super) fn names_key(&self, place: KeyPlace) -> bool {
+        self.command.iter().any(|word| word.names_key(place))
     }
 
     /// Whether every successful call returns a value.

@@ -3,7 +3,7 @@
 //! Keys and values become quoted literals, so that no value can change a statement.
 
 use super::answer::{AnswerRules, Completion};
-use super::http_operation::{RequestTemplate, RequestVariable, RequestVariables};
+use super::http_operation::{KeyPlace, RequestTemplate, RequestVariable, RequestVariables};
 use super::isolation::{self, Isolation};
 use super::one_or_list::{OneOrList, one_or_list};
 use super::steps::{NO_WRITE, StepTemplates};
@@ -129,6 +129,21 @@ impl SqlOperation {
                 self.answers.matching_rows_rule(count, &document)
             }
             Err(error) => Some(self.answers.matching_error_rule(error)),
+        }
+    }
+
+    /// The values with which results fail the `where` of a rule with outcome ok, by pointer. `None` if no
+    /// such rule has their number of rows.
+    pub fn unmet_conditions(&self, results: &[StatementResult]) -> Option<Vec<(String, Value)>> {
+        let (count, document) = self.document(results);
+        self.answers.unmet_by_rows(count, &document)
+    }
+
+    pub(super) fn names_key(&self, place: KeyPlace) -> bool {
+        match &self.statements {
+            Statements::One(template) => template.0.names_key(place),
+            Statements::Several(templates) => templates.iter().any(|template| template.0.names_key(place)),
+            Statements::Steps(steps) => steps.name_key(place),
         }
     }
 

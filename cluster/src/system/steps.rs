@@ -3,7 +3,7 @@
 //!
 //! `result_location` reads their results from the answer.
 
-use super::http_operation::RequestVariables;
+use super::http_operation::{KeyPlace, RequestVariables};
 use super::template::{Template, variables};
 use crate::sql::Dialect;
 use schemars::JsonSchema;
@@ -80,6 +80,14 @@ impl StepTemplates {
             self.template(step).fill_sql(dialect, plain)
         };
         steps(variables).iter().map(statement).collect()
+    }
+
+    /// Whether the text of some step contains its key.
+    pub fn name_key(&self, place: KeyPlace) -> bool {
+        let mut texts = [&self.read].into_iter().chain(&self.write).chain(&self.append);
+        texts.any(|text| {
+            text.uses(StepVariable::Key) || place == KeyPlace::Steps && text.uses(StepVariable::Register)
+        })
     }
 
     /// All texts, with a mark in place of every variable.

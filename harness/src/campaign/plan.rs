@@ -235,7 +235,7 @@ fn combination(config: &RunConfig, plan: &Plan) -> Combination {
         config.recovery_time,
         config.checker_timeout,
         config.shrink.shrink_budget,
-        plan.drain_time_max(),
+        plan.final_ops_delay_max(),
         EXTRA_TIME,
     ];
     Combination {

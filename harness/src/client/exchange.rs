@@ -4,6 +4,7 @@
 
 use crate::mutex::lock;
 use cluster::system::HttpRequest;
+use serde_json::Value;
 use std::sync::{Arc, Mutex};
 
 /// One request and its response.
@@ -18,6 +19,9 @@ pub struct Exchange {
     /// Description of the rule in the descriptor's `answers` that matched. `None` if none did, or
     /// if there are no rules.
     pub rule: Option<String>,
+    /// Set if only its `where` kept a rule with outcome ok from matching: the values of the response that
+    /// differ, by pointer.
+    pub unmet_conditions: Option<Vec<(String, Value)>>,
 }
 
 /// Records the exchange of the current operation, if enabled. Values are only computed then.

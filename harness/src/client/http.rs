@@ -63,6 +63,7 @@ impl HttpConnection {
     ) -> Result<Outcome, Outcome> {
         let (status, body) = self.exchange(&operation.request(variables), tap).await?;
         tap.record(|it| it.rule = operation.matching_rule(status, &body));
+        tap.record(|it| it.unmet_conditions = operation.unmet_conditions(status, &body));
         Ok(operation
             .judge_with_argument(status, &body, variables.value)
             .into())

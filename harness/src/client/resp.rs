@@ -69,6 +69,7 @@ impl RespConnection {
         tap.add_inspected();
         let reply = reply?.map_err(Outcome::unknown)?;
         tap.record(|it| it.rule = operation.matching_rule(&reply));
+        tap.record(|it| it.unmet_conditions = operation.unmet_conditions(&reply));
         self.open = Some(open);
         Ok(operation.judge(&reply, variables.value).into())
     }

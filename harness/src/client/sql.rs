@@ -75,6 +75,9 @@ impl SqlConnection {
         };
         tap.record(|it| it.received.extend(format_answer(operation, &answer)));
         tap.record(|it| it.rule = operation.matching_rule(&answer));
+        if let Ok(results) = &answer {
+            tap.record(|it| it.unmet_conditions = operation.unmet_conditions(results));
+        }
         if !answer.as_ref().is_err_and(|error| error.is_fatal) {
             self.open = Some((open, usage));
         }

@@ -102,6 +102,9 @@ fn run_once(mut plan: Plan, options: &TestOptions) -> u8 {
         eprintln!("error: {}", error_text(&error));
         return exit::BAD_ARGUMENTS;
     }
+    if plan.is_keyless {
+        eprintln!("note: no request contains {{key}}, so all operations use one object");
+    }
     match machine::check_faults(&mut plan) {
         Ok(note) => note.iter().for_each(|note| eprintln!("note: {note}")),
         Err(error) => return report_error(options, &error.into(), &Events::begin(options.format)),

@@ -5,7 +5,7 @@
 use super::operations::{self, StepResult, outcome_name};
 use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
-use super::session::{Session, Until};
+use super::session::{Probe, Session, Until};
 use super::testbed::{RECOVERY_MAX, Testbed};
 use anyhow::Result;
 use cluster::EndedBy;
@@ -75,7 +75,13 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     let home = session.home;
     let node = session.node_name(home).to_owned();
     session
-        .update_until_ok(testbed, &[home], testbed.patience, Until::LastingError)
+        .probe_until_ok(
+            testbed,
+            &[home],
+            testbed.patience,
+            Probe::Update,
+            Until::LastingError,
+        )
         .await?;
     let (key_before, attempt) = session.update(home).await?;
     if operations::check_outcome(testbed, session, report, &attempt, false).await != StepResult::Passed {
@@ -114,7 +120,10 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
             let when = "of the update sent while it was down";
             check_reported_outcome(testbed, session, report, key_during, when).await?;
         }
-        StepResult::Contradiction => report.hint(DATA_LOST),
+        StepResult::Contradiction => {
+            report.hint(DATA_LOST);
+            session.is_contradicted = session.workload.is_keyless;
+        }
         StepResult::Refused | StepResult::Failed => {}
     }
     Ok(true)
@@ -168,7 +177,7 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
     let home = session.home;
     let node = session.node_name(home).to_owned();
     // Some clients create an object at its first use. If that gets no answer, the update was not sent.
-    let key = session.fresh_key();
+    let key = session.fresh_key(home).await?;
     session.verify(home, key).await?;
     if let Err(error) = testbed.cluster.pause(&node).await {
         testbed.report_exits(report);
@@ -271,7 +280,7 @@ async fn serves_again(
         ServedBy::EveryNode => vec![home],
     };
     let (attempt, took, attempts) = session
-        .update_until_ok(testbed, &candidates, timeout, Until::Timeout)
+        .probe_until_ok(testbed, &candidates, timeout, Probe::KeepingState, Until::Timeout)
         .await?;
     if attempt.completion.kind == EventType::Ok {
         session.home = attempt.node;
@@ -289,7 +298,7 @@ async fn serves_again(
     if attempt.is_refusal() && candidates == [home] && !others.is_empty() {
         let reason = attempt.completion.error.clone().unwrap_or_default();
         let (other_attempt, ..) = session
-            .update_until_ok(testbed, &others, timeout, Until::Timeout)
+            .probe_until_ok(testbed, &others, timeout, Probe::KeepingState, Until::Timeout)
             .await?;
         if other_attempt.completion.kind == EventType::Ok {
             session.home = other_attempt.node;
@@ -322,6 +331,9 @@ async fn check_reported_outcome(
     key: u64,
     when: &'static str,
 ) -> Result<()> {
+    if session.is_contradicted {
+        return Ok(());
+    }
     let mut attempt = session.verify(session.home, key).await?;
     attempt.step.when = when;
     let line = operations::describe(session, &attempt);
@@ -332,6 +344,7 @@ async fn check_reported_outcome(
         }
         return Ok(());
     };
+    session.is_contradicted = session.workload.is_keyless;
     let expected = attempt.oracle.expected();
     let evidence =
         operations::evidence(testbed, session, report, &attempt, &expected, Some(&violation)).await;

@@ -210,9 +210,14 @@ fn for_unmatched_answer(mismatch: &Mismatch<'_>) -> Vec<String> {
     let received = String::from_utf8_lossy(&mismatch.exchange.received);
     let status = http_status(&received);
     if follower::is_not_leader(&mismatch.exchange.received) {
-        return vec![follower::hint(&missing_rules::condition(
-            &mismatch.exchange.received,
-        ))];
+        return vec![follower::hint(&missing_rules::condition(mismatch.exchange))];
+    }
+    if mismatch.exchange.unmet_conditions.is_some() {
+        return vec![format!(
+            "`where` excludes this response from the rule with outcome ok: correct `where` if the response is a \
+             success, otherwise add a rule with {}",
+            missing_rules::condition(mismatch.exchange)
+        )];
     }
     let Some(status) = status else {
         let reply = received.lines().next().unwrap_or_default();
@@ -340,7 +345,7 @@ pub fn http_status(received: &str) -> Option<u16> {
 }
 
 /// The JSON document in the body of an HTTP answer.
-fn http_body(received: &[u8]) -> Option<Value> {
+pub fn http_body(received: &[u8]) -> Option<Value> {
     let end = received.windows(2).position(|pair| pair == b"\n\n")?;
     serde_json::from_slice(received.get(end + 2..)?).ok()
 }

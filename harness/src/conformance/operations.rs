@@ -3,7 +3,7 @@
 use super::hints::{self, Mismatch};
 use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
-use super::session::{Attempt, PAUSE, Session, Until};
+use super::session::{Attempt, PAUSE, Probe, Session, Until};
 use super::testbed::{RECOVERY_MAX, Testbed, log_tail};
 use anyhow::Result;
 use history::EventType;
@@ -73,16 +73,19 @@ async fn run_when_serving(
 ) -> Result<(u64, Vec<Attempt>)> {
     let begin = Instant::now();
     let all_nodes: Vec<usize> = (0..session.node_count()).collect();
+    // Only the first round can see the initial state of a system without keys.
+    let mut probe = Probe::KeepingState;
     loop {
         let left = testbed.patience.saturating_sub(begin.elapsed());
         let (first, ..) = session
-            .update_until_ok(testbed, &all_nodes, left, Until::LastingError)
+            .probe_until_ok(testbed, &all_nodes, left, probe, Until::LastingError)
             .await?;
+        probe = Probe::Update;
         let is_served = first.completion.kind == EventType::Ok;
         if is_served {
             session.home = first.node;
         }
-        let key = session.fresh_key();
+        let key = session.fresh_key(session.home).await?;
         let mut attempts = Vec::new();
         for step in session.script.steps.clone() {
             let attempt = session.run(session.home, &step, key).await?;

@@ -9,6 +9,13 @@ use serde_json::{Value, json};
 /// script numbers them from 0.
 pub const KEY_DISTANCE: u64 = 500_000;
 
+/// Distance between the values of two uses of the same object.
+const VALUE_DISTANCE: u64 = 1_000;
+
+pub fn is_lock(model: Model) -> bool {
+    matches!(model, Model::OwnedMutex | Model::FencedLock)
+}
+
 /// One operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Step {
@@ -30,6 +37,27 @@ impl Step {
             argument,
             ..self.clone()
         }
+    }
+
+    /// The same step for a system without keys, whose object has been used `uses` times before. Numbers
+    /// differ from those of earlier uses, and the object is no longer in the state that `when` describes.
+    pub fn for_used_object(&self, model: Model, uses: u64) -> Step {
+        let mut argument = self.argument.clone();
+        let numbers: Vec<&mut Value> = match (model, &mut argument) {
+            _ if uses == 0 || is_lock(model) => return self.clone(),
+            (Model::Counter, _) => Vec::new(),
+            (Model::MultiRegister, Value::Array(steps)) => {
+                steps.iter_mut().map(|step| &mut step[2]).collect()
+            }
+            (_, Value::Array(values)) => values.iter_mut().collect(),
+            (_, value) => vec![value],
+        };
+        for value in numbers {
+            if let Some(number) = value.as_u64() {
+                *value = json!(number + uses * VALUE_DISTANCE);
+            }
+        }
+        call(self.f, argument)
     }
 
     /// The same step for an object. Objects share no keys.
@@ -279,6 +307,27 @@ mod tests {
             argument("multi-key", 7),
             json!([["write", "a", 1], ["write", "b", 2]])
         );
+    }
+
+    #[test]
+    fn a_used_object_gets_new_values_except_for_counters_and_locks() {
+        for (workload, step, argument) in [
+            ("decree", 1, json!(2_001)),
+            ("cas-register", 4, json!([2_002, 2_003])),
+            (
+                "multi-key",
+                2,
+                json!([["read", "a", null], ["write", "b", 2_003]]),
+            ),
+            ("counter", 1, json!(1)),
+            ("lock", 0, json!("first")),
+        ] {
+            let kind = Kind::find(workload).unwrap();
+            let steps = Script::new(kind, &|_| true).steps;
+            assert_eq!(steps[step].for_used_object(kind.model, 0), steps[step]);
+            assert_eq!(steps[step].for_used_object(kind.model, 2).argument, argument);
+            assert_eq!(steps[0].for_used_object(kind.model, 2).when, "");
+        }
     }
 
     #[test]

@@ -5,7 +5,7 @@ use super::Target;
 use super::failure::Failure;
 use super::missing_rules::MissingRules;
 use super::oracle::{Expected, Oracle};
-use super::script::{KEY_DISTANCE, Script, Step};
+use super::script::{KEY_DISTANCE, Script, Step, is_lock};
 use super::testbed::Testbed;
 use super::{follower, hints};
 use crate::client::{Client, ClientSpec, Exchange, KeyShift};
@@ -33,6 +33,9 @@ pub struct Workload {
     /// Its operations, as the descriptor defines them.
     pub operations: Arc<Operations>,
     pub served_by: ServedBy,
+    /// Whether the system has one object, because no request contains a key. Checks that want an unused
+    /// object then get this object again, with other values.
+    pub is_keyless: bool,
 }
 
 /// The clients of one workload.
@@ -45,13 +48,26 @@ pub struct Session {
     history: PathBuf,
     logs: PathBuf,
     nodes: Vec<String>,
-    last_key: u64,
-    is_key_used: bool,
+    first_key: u64,
+    /// Number of calls of [`Session::fresh_key`].
+    fresh_keys: u64,
+    /// Whether the only object of a keyless workload has contradicted its history. The checker would
+    /// blame all later operations too.
+    pub is_contradicted: bool,
     /// Rules that the descriptor lacks.
     pub missing_rules: MissingRules,
 }
 
-/// What ends the attempts of [`Session::update_until_ok`], besides a success.
+/// The operation with which [`Session::probe_until_ok`] finds out whether a node serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Probe {
+    /// An update of a new object.
+    Update,
+    /// The same, but a read if the system has only one object, whose state the next check examines.
+    KeepingState,
+}
+
+/// What ends the attempts of [`Session::probe_until_ok`], besides a success.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Until {
     /// An answer that stays the same, such as one that the descriptor does not expect.
@@ -160,8 +176,9 @@ impl Session {
             history,
             logs,
             nodes,
-            last_key: number * KEYS,
-            is_key_used: false,
+            first_key: number * KEYS + 1,
+            fresh_keys: 0,
+            is_contradicted: false,
             missing_rules: MissingRules::default(),
         })
     }
@@ -184,18 +201,25 @@ impl Session {
         self.nodes.len()
     }
 
-    /// The key of an unused object, or of the only one if the workload has a single object.
-    pub fn fresh_key(&mut self) -> u64 {
-        if !self.script.has_single_object || !self.is_key_used {
-            self.last_key += 1;
+    /// The key of an unused object, or of the only one if there is a single object. The only lock of a
+    /// system is released first, through this node.
+    pub async fn fresh_key(&mut self, node: usize) -> Result<u64> {
+        self.fresh_keys += 1;
+        if self.workload.is_keyless && is_lock(self.workload.kind.model) && self.fresh_keys > 1 {
+            self.verify(node, self.first_key).await?;
         }
-        self.is_key_used = true;
-        self.last_key
+        Ok(match self.workload.is_keyless || self.script.has_single_object {
+            true => self.first_key,
+            false => self.first_key + self.fresh_keys - 1,
+        })
     }
 
     /// Carries out one step through a node.
     pub async fn run(&mut self, node: usize, step: &Step, key: u64) -> Result<Attempt> {
-        let step = step.for_object(key);
+        let step = match self.workload.is_keyless {
+            true => step.for_used_object(self.workload.kind.model, self.fresh_keys.saturating_sub(1)),
+            false => step.for_object(key),
+        };
         let operation = PlannedOperation::new(key, step.f, Argument::Fixed(step.argument.clone()));
         let client = &mut self.clients[node];
         client.perform(&operation).await;
@@ -218,7 +242,7 @@ impl Session {
 
     /// Updates a new object through a node; see [`Script::update`]. Returns the object's key.
     pub async fn update(&mut self, node: usize) -> Result<(u64, Attempt)> {
-        let key = self.fresh_key();
+        let key = self.fresh_key(node).await?;
         Ok((key, self.update_object(node, key).await?))
     }
 
@@ -228,20 +252,26 @@ impl Session {
         self.run(node, &step, key).await
     }
 
-    /// Updates new objects through these nodes in turn, until an update succeeds, a node exits or the
-    /// timeout ends. Returns the last attempt, the time it took in all, and the number of attempts.
-    pub async fn update_until_ok(
+    /// Sends a probe through these nodes in turn, until it succeeds, a node exits or the timeout ends.
+    /// Returns the last attempt, the time it took in all, and the number of attempts.
+    pub async fn probe_until_ok(
         &mut self,
         testbed: &Testbed,
         nodes: &[usize],
         timeout: Duration,
+        probe: Probe,
         until: Until,
     ) -> Result<(Attempt, Duration, usize)> {
+        let reads =
+            probe == Probe::KeepingState && self.workload.is_keyless && !is_lock(self.workload.kind.model);
         let start = Instant::now();
         let mut attempts = 0;
         loop {
             for node in nodes {
-                let (_, attempt) = self.update(*node).await?;
+                let attempt = match reads {
+                    true => self.verify(*node, self.first_key).await?,
+                    false => self.update(*node).await?.1,
+                };
                 let took = start.elapsed();
                 attempts += 1;
                 let is_final = match until {

@@ -2,9 +2,12 @@
 //! are emptied instead, and locks acquired and released.
 //!
 //! The workload determines the operations of a key, see `Workload::final_ops`. Those without an answer
-//! are repeated later, a few times, so that a single lost message leaves no verdict open. Queues are then
+//! are repeated later, a few times, so that a single lost message leaves no verdict open. Keys that no
+//! node has served are repeated for as long as an election may take; see `unserved`. Queues are then
 //! polled further while confirmed messages are missing: a broker delivers a message again if its receiver
 //! did not acknowledge it, but not at once.
+
+mod unserved;
 
 use super::plan::Plan;
 use crate::client::{Backlog, Client, ClientSpec};
@@ -13,9 +16,9 @@ use cluster::system::ServedBy;
 use history::EventType;
 use std::collections::BTreeSet;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
-use tokio::time::Instant;
+use unserved::{Action, Unserved};
 
 /// Time limit of all final operations.
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -39,6 +42,16 @@ const PAUSES: [Duration; 4] = [
 const EMPTY_RESULTS_MIN: usize = 5;
 const EMPTY_RESULT_PAUSE: Duration = Duration::from_millis(200);
 
+/// Result of the final operations on one key through one node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Response {
+    Served,
+    /// The node refused them, as it may: it is not the primary.
+    Refused,
+    /// They failed or timed out, and have to be repeated through this node.
+    Missing,
+}
+
 /// The longest time in which queues are emptied.
 pub fn drain_time_max(redelivered_within: Duration) -> Duration {
     TIMEOUT.max(redelivered_within) + MORE_TIME * MORE_TIMES_MAX
@@ -60,6 +73,11 @@ pub async fn run(
     let (node_count, client_count) = (plan.nodes.len(), clients.len());
     let keys = plan.workload.keys(operations);
     let served_by = plan.served_by();
+    let unserved = Arc::new(Unserved::new(
+        keys.clone(),
+        plan.election_time_max(),
+        Instant::now(),
+    ));
     let mut tasks = JoinSet::new();
     let is_served = |(index, _): &(usize, Client)| !crashed.contains(&plan.nodes[index % node_count]);
     for (index, mut client) in clients.into_iter().enumerate().filter(is_served) {
@@ -68,6 +86,7 @@ pub async fn run(
         let (node, share) = (index % node_count, index / node_count);
         let shares = (client_count - node).div_ceil(node_count);
         let (backlog, failed) = (Arc::clone(&spec.backlog), spec.recorder.failed());
+        let unserved = Arc::clone(&unserved);
         tasks.spawn(async move {
             // Each pass assigns the keys to the nodes in another way.
             let pass = |pass: usize| {
@@ -76,7 +95,8 @@ pub async fn run(
                     .filter(move |key| (*key as usize + node) % node_count == pass);
                 node_keys.skip(share).step_by(shares)
             };
-            let mut unanswered: Vec<u64> = (0..node_count).flat_map(pass).collect();
+            let own_keys: Vec<u64> = (0..node_count).flat_map(pass).collect();
+            let mut unanswered = own_keys.clone();
             for pause in PAUSES {
                 if unanswered.is_empty() {
                     break;
@@ -86,9 +106,25 @@ pub async fn run(
                     if *failed.borrow() {
                         return client;
                     }
-                    if !perform(&mut client, &workload.final_ops(key), &backlog, served_by).await {
-                        unanswered.push(key);
+                    match perform(&mut client, &workload.final_ops(key), &backlog, served_by).await {
+                        Response::Served => unserved.remove(key, Instant::now()),
+                        Response::Refused => {}
+                        Response::Missing => unanswered.push(key),
                     }
+                }
+            }
+            let mut retries = unserved.retries(own_keys);
+            while !*failed.borrow()
+                && let Some(action) = retries.next_action(Instant::now())
+            {
+                let Action::Retry(key) = action else {
+                    tokio::time::sleep(unserved::PAUSE).await;
+                    continue;
+                };
+                if perform(&mut client, &workload.final_ops(key), &backlog, served_by).await
+                    == Response::Served
+                {
+                    unserved.remove(key, Instant::now());
                 }
             }
             client.release_lock().await;
@@ -117,7 +153,7 @@ pub async fn run(
     };
     tokio::select! {
         () = completed => {}
-        () = time_out(&spec.backlog, plan.redelivered_within()) => {
+        () = time_out(&spec.backlog, plan.redelivered_within().max(plan.election_time_max() + MORE_TIME)) => {
             tracing::warn!("not all of the {total} final reads completed in time");
         }
     }
@@ -125,10 +161,10 @@ pub async fn run(
     ending.join_all().await;
 }
 
-/// Waits for the time limit, and longer while the number of missing messages goes down.
-async fn time_out(backlog: &Backlog, redelivered_within: Duration) {
+/// Waits for the time limit or for `at_least`, and longer while the number of missing messages goes down.
+async fn time_out(backlog: &Backlog, at_least: Duration) {
     let mut before = backlog.count();
-    tokio::time::sleep(TIMEOUT.max(redelivered_within)).await;
+    tokio::time::sleep(TIMEOUT.max(at_least)).await;
     for _ in 0..MORE_TIMES_MAX {
         let missing = backlog.count();
         if !(1..before).contains(&missing) {
@@ -139,25 +175,26 @@ async fn time_out(backlog: &Backlog, redelivered_within: Duration) {
     }
 }
 
-/// Performs the final operations on one key through one node. Returns false if the system did not
-/// answer them, so that they have to be repeated later.
-async fn perform(client: &mut Client, ops: &FinalOps, backlog: &Backlog, served_by: ServedBy) -> bool {
-    match &ops.repeat {
-        Repeat::Never => match client.perform(&ops.operation).await {
-            EventType::Ok => true,
-            // Other nodes than the primary refuse every read.
-            EventType::Fail => served_by == ServedBy::Primary,
-            _ => false,
-        },
+/// Performs the final operations on one key through one node.
+async fn perform(client: &mut Client, ops: &FinalOps, backlog: &Backlog, served_by: ServedBy) -> Response {
+    let outcome = match &ops.repeat {
+        Repeat::Never => client.perform(&ops.operation).await,
         Repeat::Once => {
             let outcome = client.perform(&ops.operation).await;
             client.perform(&ops.operation).await;
             client.release_lock().await;
-            // A lock that somebody else holds cannot be acquired, and that is an answer.
-            outcome != EventType::Info
+            outcome
         }
-        Repeat::UntilEmpty => empty(client, &ops.operation, backlog).await,
-        Repeat::UntilDrained(first) => drain(client, first, &ops.operation).await,
+        Repeat::UntilEmpty if empty(client, &ops.operation, backlog).await => EventType::Ok,
+        Repeat::UntilDrained(first) if drain(client, first, &ops.operation).await => EventType::Ok,
+        Repeat::UntilEmpty | Repeat::UntilDrained(_) => return Response::Missing,
+    };
+    match outcome {
+        EventType::Ok => Response::Served,
+        EventType::Fail if served_by == ServedBy::Primary => Response::Refused,
+        // A lock that another client holds cannot be acquired.
+        EventType::Fail if ops.repeat == Repeat::Once => Response::Served,
+        _ => Response::Missing,
     }
 }
 

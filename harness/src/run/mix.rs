@@ -2,7 +2,7 @@
 
 use super::plan::Subscriptions;
 use crate::cli::RunConfig;
-use crate::workload::{Chosen, ReadShare, TransactionLimits, Workload, WorkloadOptions};
+use crate::workload::{Chosen, ReadShare, SingleObject, TransactionLimits, Workload, WorkloadOptions};
 use anyhow::{Result, bail};
 use std::sync::Arc;
 
@@ -40,6 +40,10 @@ impl Mix {
             },
         };
         let workload = chosen.kind.make_with(seed, &options);
+        let workload: Arc<dyn Workload> = match chosen.is_keyless() {
+            true => Arc::new(SingleObject(workload)),
+            false => workload,
+        };
         let has_reads = workload.read_only(1).is_some();
         let readers = match config.readers {
             Some(readers) => readers.clients(nodes),
@@ -72,16 +76,16 @@ mod tests {
     use super::*;
     use crate::cli::Concurrency;
     use crate::workload::{Argument, Kind, section};
-    use cluster::system::Operations;
-    use serde_json::Value;
-    use std::collections::BTreeMap;
+    use cluster::system::{ClientCommand, Operations};
+    use serde::Deserialize;
+    use serde_json::{Value, json};
 
     fn mix(workload: &str, readers: Option<Concurrency>, read_share: Option<f64>) -> Result<Mix> {
         let chosen = Chosen {
             name: workload.to_owned(),
             section: section(workload),
             kind: Kind::find(workload).unwrap(),
-            operations: Operations::Http(BTreeMap::new()),
+            operations: Operations::Program(ClientCommand::deserialize(json!(["client"])).unwrap()),
         };
         let config = RunConfig {
             readers,

@@ -56,6 +56,8 @@ pub struct Plan {
     /// The section of the descriptor with the functions of the workload.
     pub section: String,
     pub kind: &'static workload::Kind,
+    /// Whether all operations use one object, because no request contains a key.
+    pub is_keyless: bool,
     /// Isolation level that the transactions of the workload have to satisfy, if they are checked at
     /// one.
     pub isolation: Option<isolation::Level>,
@@ -130,6 +132,7 @@ impl Plan {
             clients: workers.max(nodes.len()),
             isolation,
             workload,
+            is_keyless: chosen.is_keyless(),
             workload_name: chosen.name,
             kind: chosen.kind,
             schedule: schedule::new(&config, &system, &nodes, &versions, seed, lease)?,
@@ -201,6 +204,13 @@ impl Plan {
                 );
             }
             cluster::hosts::check_descriptor(&self.system.node).map_err(anyhow::Error::msg)?;
+            if self.has_service() && self.is_keyless {
+                bail!(
+                    "[workload.{}]: no request contains {{key}}, so the only object of a running service may hold earlier \
+                     data; add {{key}} to the requests, or omit `attach` in the file for --hosts",
+                    self.section
+                );
+            }
             if self.has_service() && NEEDS_NEW_CLUSTER.contains(&self.kind.name) {
                 bail!(
                     "--workload {} needs a cluster without data, which a service that runs already may have; choose another \
@@ -256,12 +266,23 @@ impl Plan {
         promises.redelivered_within.map_or(default, |within| within.0)
     }
 
-    /// How much longer the final operations may take than those of other objects than queues.
-    pub fn drain_time_max(&self) -> Duration {
-        match self.kind.name {
+    /// How long the final operations on a key are repeated while no node serves them. If only the primary
+    /// serves, an election cannot be told from the usual refusals, so it gets the whole time of a recovery.
+    pub fn election_time_max(&self) -> Duration {
+        let failover = self.system.failover.map_or(Duration::ZERO, |failover| failover.0);
+        match self.served_by() {
+            ServedBy::Primary => failover + self.config.recovery_time,
+            ServedBy::EveryNode => failover,
+        }
+    }
+
+    /// How much longer than usual the final operations may take, to empty queues or wait for an election.
+    pub fn final_ops_delay_max(&self) -> Duration {
+        let drain_time = match self.kind.name {
             "queue" => final_ops::drain_time_max(self.redelivered_within()),
             _ => Duration::ZERO,
-        }
+        };
+        drain_time + self.election_time_max()
     }
 
     /// The shared numbers of a workload with jobs.

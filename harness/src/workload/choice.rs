@@ -3,8 +3,9 @@
 use super::{ALL, Kind, maelstrom};
 use crate::suggest;
 use anyhow::{Context, Result, bail};
+use checker::Model;
 use cluster::System;
-use cluster::system::Operations;
+use cluster::system::{KeyPlace, Operations, WATCH_ALL};
 
 /// Workloads without functions of their own, and those whose functions they use.
 const BORROWERS: [(&str, &str); 3] = [
@@ -35,6 +36,29 @@ pub struct Chosen {
 }
 
 impl Chosen {
+    /// Whether the workload is meant for many objects, but the system has one, because no request
+    /// contains a key.
+    pub fn is_keyless(&self) -> bool {
+        let place = match self.kind.model {
+            Model::Bank | Model::UniqueIds => return false,
+            _ if self.kind.has_isolation() => KeyPlace::Steps,
+            _ => KeyPlace::Operation,
+        };
+        !self.operations.name_keys(place)
+    }
+
+    /// The reason why the workload cannot run on a single object, if there is one.
+    fn need_for_keys(&self, system: &System) -> Option<&'static str> {
+        let recipe = system.workloads.get(&self.section);
+        if self.operations.has("txn") && self.kind.model != Model::MultiRegister {
+            Some("transactions use several keys")
+        } else if recipe.is_some_and(|recipe| recipe.subscriptions.contains_key(WATCH_ALL)) {
+            Some("watch-all subscribes to several keys")
+        } else {
+            None
+        }
+    }
+
     /// Whether its clients hold locks.
     pub fn has_locks(&self) -> bool {
         let name = self.section.split('/').next();
@@ -107,12 +131,19 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
     if !problems.is_empty() {
         bail!("{system_name}: {}", problems.join("; "));
     }
-    Ok(Chosen {
+    let chosen = Chosen {
         name: name.to_owned(),
         section,
         kind,
         operations,
-    })
+    };
+    if let Some(reason) = chosen.need_for_keys(system).filter(|_| chosen.is_keyless()) {
+        bail!(
+            "{system_name}: [workload.{}]: no request contains {{key}}, but {reason}; add {{key}} to the requests",
+            chosen.section
+        );
+    }
+    Ok(chosen)
 }
 
 /// The variants of a workload, whose functions are in `section`, among the sections of a descriptor.
@@ -127,6 +158,71 @@ fn variants(name: &str, section: &str, available: &[&str]) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Whether a workload is keyless, if all its functions have this request.
+    fn is_keyless(workload: &str, request: &str) -> Result<bool> {
+        let rule = match request.split(' ').next() {
+            Some("sql") => "rows = '*'",
+            Some("port") => "reply = '$*'",
+            _ => "status = 200",
+        };
+        let mut text = "name = 'a'\ndescription = 'a'\n[node]\ncommand = ['a']\nready = { port = 1 }\n\
+                        database = { url = 'postgres://a@{ip}:1/a' }\n"
+            .to_owned();
+        for f in Kind::find(workload).unwrap().functions {
+            text += &format!(
+                "[workload.{workload}.{f}]\n{request}\nanswers = [{{ {rule}, outcome = 'ok', value = '' }}]\n"
+            );
+        }
+        Ok(choose("a", Some(workload), &System::parse(&text, "a")?)?.is_keyless())
+    }
+
+    #[test]
+    fn a_workload_is_keyless_if_no_request_contains_a_key() {
+        let http = "method = 'POST'\nurl = 'http://{ip}/";
+        for (workload, request) in [
+            ("decree", format!("{http}KEY'")),
+            ("register", format!("{http}'\nbody = '{{base64(KEY)}} {{value}}'")),
+            ("queue", format!("{http}'\nheaders = {{ queue = 'KEY' }}")),
+            ("set", "port = 1\ncommand = ['A', 'KEY']".to_owned()),
+            ("counter", "sql = 'SELECT KEY'".to_owned()),
+            ("lock", "sql = ['SELECT 1', 'SELECT KEY']".to_owned()),
+            (
+                "multi-key",
+                format!("{http}'\nbody = '{{steps}}'\nsteps = {{ read = 'KEY {{register}}', write = 'w' }}"),
+            ),
+            (
+                "multi-key",
+                "sql = '{steps}'\nsteps = { read = 'SELECT KEY', write = 'SELECT 1' }".to_owned(),
+            ),
+        ] {
+            assert!(is_keyless(workload, &request).unwrap(), "{request}");
+            assert!(
+                !is_keyless(workload, &request.replace("KEY", "{key}")).unwrap(),
+                "{request}"
+            );
+        }
+        assert!(!is_keyless("register", &format!("{http}{{key_base64}}'")).unwrap());
+        assert!(
+            !is_keyless("unique-ids", &format!("{http}'")).unwrap(),
+            "it has one object anyway"
+        );
+    }
+
+    #[test]
+    fn transactions_on_several_keys_are_refused_without_keys() {
+        let request = |body: &str| format!("method = 'POST'\nurl = 'http://{{ip}}/'\nbody = {body}");
+        assert!(
+            !is_keyless("txn", &request("'{value}'")).unwrap(),
+            "the steps contain their keys"
+        );
+        let steps = request("'{steps}'\nsteps = { read = 'r', append = '{value}' }");
+        let error = is_keyless("txn", &steps).unwrap_err().to_string();
+        assert!(
+            error.contains("[workload.txn]: no request contains {key}"),
+            "{error}"
+        );
+    }
 
     #[test]
     fn the_variants_of_a_workload_are_suggested() {

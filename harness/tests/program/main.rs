@@ -23,6 +23,8 @@ mod h2;
 mod hosts;
 mod images;
 mod init;
+mod keyless;
+mod leaders;
 mod left;
 mod libraries;
 mod maelstrom;

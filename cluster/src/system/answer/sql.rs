@@ -59,6 +59,15 @@ impl AnswerRules {
         Some(self.describe(index))
     }
 
+    pub(in crate::system) fn unmet_by_rows(
+        &self,
+        count: u64,
+        document: &Value,
+    ) -> Option<Vec<(String, Value)>> {
+        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Rows(rows) if rows.contains(count));
+        self.unmet_conditions(matches, document)
+    }
+
     /// Describes the rule that matches an error, or the default.
     pub(in crate::system) fn matching_error_rule(&self, error: &ServerError) -> String {
         match self.rule_for_error(error).0 {
