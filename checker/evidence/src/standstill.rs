@@ -139,7 +139,12 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         );
         return Some(Rule::new(NAME, false, value));
     }
-    (longest.lasted_ns() >= TOLD_NS_MIN).then(|| {
+    // If only the primary serves, refusals by other nodes say nothing about the object in the meantime.
+    let is_primary_only = history
+        .header
+        .as_ref()
+        .is_some_and(|header| header.served_by_primary);
+    (longest.lasted_ns() >= TOLD_NS_MIN && !is_primary_only).then(|| {
         let place = longest.place(history, model);
         let lasted_s = seconds(longest.lasted_ns());
         let value =

@@ -306,3 +306,17 @@ fn too_few_operations_are_not_blamed_on_the_majority() {
     assert!(reason(6_000).starts_with("too few operations"));
     assert!(reason(3_000).starts_with("no majority stayed connected"));
 }
+
+#[test]
+fn refusals_by_followers_are_no_standstill() {
+    let remark = |run: Run| {
+        let history = run.every(200).history(|ms, node, _| match (ms, node) {
+            (5_000..15_000, 1) => "",
+            (_, 1) => "ok",
+            _ => "fail",
+        });
+        crate::standstill::objects_answered(&history, Model::CasRegister).map(|rule| rule.value)
+    };
+    assert!(remark(Run::new(2)).is_some());
+    assert_eq!(remark(Run::new(2).served_by_primary()), None);
+}
