@@ -213,6 +213,19 @@ pub fn check_faults(plan: &mut Plan, hosts: &Hosts) -> Result<Option<String>> {
     Ok(Some(format!("the faults leave out {}", listed(&left_out, "and"))))
 }
 
+/// A note on the kinds of fault that `--nemesis all` lacks because a node is an attached service.
+pub fn irreversible_note(plan: &Plan) -> Option<String> {
+    let mut kinds = history::fault::KINDS.to_vec();
+    kinds.retain(|kind| !nemesis::reversible::is_reversible(kind));
+    let is_all = plan.config.nemesis.is_all() && plan.config.schedule.is_none();
+    (is_all && plan.has_service()).then(|| {
+        format!(
+            "with `attach`, --nemesis all leaves out {}, which the harness could not undo",
+            listed(&kinds, "and")
+        )
+    })
+}
+
 /// Why a host does not allow a kind of fault, if one does not. `delays` tells whether packets suffer more
 /// than losses.
 pub fn obstacle_to(fault: &str, hosts: &[(String, Vec<Ability>)], delays: bool) -> Option<String> {

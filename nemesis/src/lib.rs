@@ -18,6 +18,7 @@ pub mod feasible;
 pub mod interval;
 pub mod package;
 pub mod random;
+pub mod reversible;
 pub mod role;
 pub mod schedule;
 pub mod target;

@@ -174,6 +174,11 @@ impl HostList {
         self.hosts.iter().all(|host| host.service.is_some())
     }
 
+    /// Whether any node is an attached service.
+    pub fn has_service(&self) -> bool {
+        self.hosts.iter().any(|host| host.service.is_some())
+    }
+
     /// The command that runs a program on a host, without the program.
     pub fn command(&self, host: &str) -> Vec<String> {
         self.transport

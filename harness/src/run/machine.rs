@@ -21,7 +21,7 @@ use std::net::Ipv4Addr;
 pub fn check_faults(plan: &mut Plan) -> Result<Option<String>> {
     // `crate::hosts` asks those.
     if plan.hosts.is_some() {
-        return Ok(None);
+        return Ok(crate::hosts::irreversible_note(plan));
     }
     if !plan.config.nemesis.is_all() || plan.config.schedule.is_some() {
         if plan.disks().is_some() {

@@ -98,6 +98,10 @@ impl Plan {
         config.seed = Some(Seed::Number(seed));
         config.nemesis.packages = schedule::possible_packages(&config, &system, nodes.len());
         schedule::add_upgrades(&mut config, &versions)?;
+        let has_service = hosts.as_ref().is_some_and(HostList::has_service);
+        if has_service {
+            schedule::keep_reversible(&mut config)?;
+        }
         config.nemesis_interval = schedule::interval(&config, &system);
         let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
         let lease = system.promises(&chosen.section).lease.map(|lease| lease.0);
@@ -120,6 +124,7 @@ impl Plan {
         let subscriptions = subscriptions(&config, &chosen, &system)?;
         let Mix { workload, readers } =
             Mix::new(&config, &chosen, rewrites, &subscriptions, seed, nodes.len())?;
+        let schedule = schedule::new(&config, &system, &nodes, &versions, seed, lease, has_service)?;
         Ok(Plan {
             subscribers: match chosen.kind.model {
                 Model::Watch => subscribers::PER_NODE * nodes.len(),
@@ -135,7 +140,7 @@ impl Plan {
             is_keyless: chosen.is_keyless(),
             workload_name: chosen.name,
             kind: chosen.kind,
-            schedule: schedule::new(&config, &system, &nodes, &versions, seed, lease)?,
+            schedule,
             section: chosen.section,
             operations: Arc::new(chosen.operations),
             extra_args: planted_bug(&config)?,
@@ -226,14 +231,21 @@ impl Plan {
     pub fn redraw_faults(&mut self) -> Result<()> {
         let lease = self.promises().lease.map(|lease| lease.0);
         let (config, system) = (&self.config, &self.system);
-        self.schedule = schedule::new(config, system, &self.nodes, &self.versions, self.seed, lease)?;
+        self.schedule = schedule::new(
+            config,
+            system,
+            &self.nodes,
+            &self.versions,
+            self.seed,
+            lease,
+            self.has_service(),
+        )?;
         Ok(())
     }
 
     /// Whether the nodes are services that run already, and may have the data of earlier runs.
     pub fn has_service(&self) -> bool {
-        let hosts = self.hosts.iter().flat_map(|list| &list.hosts);
-        hosts.into_iter().any(|host| host.service.is_some())
+        self.hosts.as_ref().is_some_and(HostList::has_service)
     }
 
     /// Checks that the harness is still connected to the hosts. Without that, nobody knows what happened

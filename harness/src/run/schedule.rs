@@ -8,7 +8,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use cluster::System;
 use history::Fault;
 use nemesis::package::rollout::Rollout;
-use nemesis::{FailoverTime, Interval, Package, Request, Schedule, Shape};
+use nemesis::{FailoverTime, Interval, Package, Request, Schedule, Shape, reversible};
 use results::RunDir;
 use std::path::Path;
 use std::time::Duration;
@@ -22,7 +22,7 @@ const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 const BYTES_MAX: u64 = 64 << 20;
 
 /// Creates the schedule of a configuration. `versions` are those that the cluster has one after another, and
-/// `lease` is that of the locks that clients hold.
+/// `lease` is that of the locks that clients hold. `has_service` tells whether a node is an attached service.
 pub fn new(
     config: &RunConfig,
     system: &System,
@@ -30,6 +30,7 @@ pub fn new(
     versions: &[String],
     seed: u64,
     lease: Option<Duration>,
+    has_service: bool,
 ) -> Result<Schedule> {
     let schedule = match &config.schedule {
         Some(path) => {
@@ -53,6 +54,9 @@ pub fn new(
             schedule
         }
     };
+    if has_service {
+        reversible::check_schedule(&schedule)?;
+    }
     require_primary(&schedule, nodes, config, system)?;
     require_member(&schedule, config, system)?;
     require_versions(&schedule, versions)?;
@@ -93,6 +97,22 @@ pub fn possible_packages(config: &RunConfig, system: &System, nodes: usize) -> V
         });
     }
     packages
+}
+
+/// Removes the faults that could damage an attached service from `--nemesis all`.
+///
+/// # Errors
+/// If such a fault is requested explicitly.
+pub fn keep_reversible(config: &mut RunConfig) -> Result<()> {
+    if config.schedule.is_some() {
+        return Ok(());
+    }
+    if config.nemesis.is_all() {
+        // After `add_upgrades`, `all` has upgrades only if the user has named another version.
+        let is_kept = |kind: &str| reversible::is_reversible(kind) || kind == "upgrade";
+        config.nemesis.packages.retain(|package| is_kept(package.kind()));
+    }
+    Ok(reversible::check_packages(&config.nemesis.packages)?)
 }
 
 /// Whether the faults of a configuration include upgrades. An invalid schedule is reported later.

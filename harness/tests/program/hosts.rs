@@ -110,8 +110,8 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
     assert!(services.are_running());
     for (fault, reason) in [
         ("kill", "nothing would start the service again; add `start`"),
-        ("disk", "only a node that the harness starts itself"),
-        ("clock", "only a node that the harness starts itself"),
+        ("disk", "only for a node that it starts itself"),
+        ("clock", "only for a node that it starts itself"),
     ] {
         let mut test = lab.harness(&format!("test --hosts hosts.toml --yes --nemesis {fault}"));
         let told = err(&test.output().unwrap());

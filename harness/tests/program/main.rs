@@ -6,6 +6,7 @@
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod answers;
+mod attached;
 mod campaign;
 mod clients;
 mod config;

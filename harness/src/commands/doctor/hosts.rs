@@ -9,6 +9,7 @@ use anyhow::Result;
 use cluster::hosts::AbilityKind;
 use cluster::system::NodeRecipe;
 use cluster::{Backend, Hosts};
+use nemesis::reversible;
 use results::text::visible;
 use std::process::ExitCode;
 
@@ -28,7 +29,7 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
     let nodes: Vec<String> = list.hosts.iter().map(|host| host.node.clone()).collect();
     cluster::reaper::start()?;
     let connected = hosts::connect(&list, &nodes, ports.unwrap_or_default(), true)?;
-    let (text, is_usable) = describe(&connected, recipe.as_ref())?;
+    let (text, is_usable) = describe(&connected, recipe.as_ref(), list.has_service())?;
     print(&text);
     Ok(match is_usable {
         true => ExitCode::SUCCESS,
@@ -37,7 +38,7 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
 }
 
 /// Lists the hosts with their abilities, and then the faults. Also returns whether a test can run.
-fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>) -> Result<(String, bool)> {
+fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>, has_service: bool) -> Result<(String, bool)> {
     let (mut text, mut is_usable) = (String::new(), true);
     let examined = hosts::examine(connected, recipe)?;
     for (node, abilities) in &examined {
@@ -67,7 +68,10 @@ fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>) -> Result<(String, b
     for kind in &nemesis::package::KINDS {
         let packages = nemesis::parse(kind.name).expect("the name of a kind is a valid list");
         let refusal = nemesis::feasible::check_packages(&packages, Backend::Hosts).err();
-        let refusal = refusal.map(|error| error.to_string());
+        let refusal = match has_service && !reversible::is_reversible(kind.name) {
+            true => Some(format!("not with `attach`: {}", reversible::REASON)),
+            false => refusal.map(|error| error.to_string()),
+        };
         text += &match refusal.or_else(|| hosts::obstacle_to(kind.name, &examined, true)) {
             None => format!("✓ {}: {}\n", kind.name, kind.summary),
             Some(reason) => format!("{OPTIONAL} {}: {reason}\n", kind.name),
