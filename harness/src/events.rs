@@ -52,7 +52,7 @@ pub struct Line {
 pub enum Event {
     /// A run began.
     RunStarted {
-        /// Contents of `options.json`.
+        /// Contents of `options.json`, without secrets.
         run: Box<RunInfo>,
         /// Directory of the run.
         directory: String,

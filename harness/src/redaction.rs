@@ -1,8 +1,7 @@
-//! `--redact` for everything that this process prints or logs during a run: the display,
-//! `harness.log` and events.
+//! Redaction of what this process prints or logs: stderr, the display, `harness.log` and events.
 //!
-//! The crate `results` redacts the documents of a run. A process makes one run, so one pattern is
-//! enough.
+//! The crate `results` redacts the documents of a run. A process works on one run or campaign, so one
+//! expression is enough.
 
 use results::Redaction;
 use std::borrow::Cow;
@@ -10,21 +9,18 @@ use std::sync::OnceLock;
 
 static REDACTION: OnceLock<Redaction> = OnceLock::new();
 
-/// Redacts matches of this regular expression from now on.
-pub fn configure(pattern: Option<&str>) {
-    if let Some(pattern) = pattern {
-        // The command line has already validated it. If it is invalid all the same, hide
-        // everything.
-        let redaction = Redaction::parse(pattern).unwrap_or_else(|_| Redaction::everything());
-        // The command line is parsed once, so there is no second pattern.
-        let _ = REDACTION.set(redaction);
-    }
+/// Applies this redaction from now on. Until then, only the passwords of URLs are hidden.
+pub fn configure(redaction: Redaction) {
+    // Later calls, for another system of a campaign or for `--confirm`, have the same expression.
+    let _ = REDACTION.set(redaction);
 }
 
 /// Returns the text without its redacted parts.
 pub fn apply(text: &str) -> Cow<'_, str> {
-    match REDACTION.get() {
-        Some(redaction) => redaction.apply(text),
-        None => Cow::Borrowed(text),
-    }
+    REDACTION.get().unwrap_or(&Redaction::default()).apply(text)
+}
+
+/// Returns a stored command line for readers.
+pub fn arguments(argv: &[String]) -> Vec<String> {
+    Redaction::of_arguments(argv).arguments(argv)
 }

@@ -80,7 +80,7 @@ pub async fn run(
     prepare_directory(&mut plan, &directory)?;
     let load = LoadMonitor::start();
     events.emit(Event::RunStarted {
-        run: Box::new(info.clone()),
+        run: Box::new(info.redacted()),
         directory: directory.path().display().to_string(),
     });
 

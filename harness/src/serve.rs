@@ -144,7 +144,10 @@ async fn run_page(State(state): State<AppState>, UrlPath((name, id)): UrlPath<(S
             return Ok(html(StatusCode::OK, page));
         }
         let (files, omitted) = files::list(directory.path());
-        let argv = directory.info().map(|info| info.argv).unwrap_or_default();
+        let argv = directory
+            .info()
+            .map(|info| info.redacted().argv)
+            .unwrap_or_default();
         Ok(html(StatusCode::OK, run::page(&found, &argv, &files, omitted)?))
     })
     .await
@@ -212,7 +215,7 @@ fn find_side<'a>(store: &Store, runs: &'a [RunEntry], name: &str) -> Result<comp
     Ok(compare::Side {
         entry,
         results: directory.results(),
-        info: directory.info(),
+        info: directory.info().map(|info| info.redacted()),
     })
 }
 

@@ -1,4 +1,4 @@
-//! `eprint!` and `eprintln!` that never panic, for the whole program.
+//! `eprint!` and `eprintln!` that redact secrets and never panic, for the whole program.
 //!
 //! The standard macros panic once nobody reads stderr any more, as after `2>&1 | head` or when the
 //! terminal closes during a run. These ignore such errors.
@@ -6,13 +6,13 @@
 macro_rules! eprint {
     ($($arguments:tt)*) => {{
         use std::io::Write as _;
-        let _ = write!(std::io::stderr(), $($arguments)*);
+        let _ = write!(std::io::stderr(), "{}", $crate::redaction::apply(&format!($($arguments)*)));
     }};
 }
 
 macro_rules! eprintln {
     ($($arguments:tt)*) => {{
         use std::io::Write as _;
-        let _ = writeln!(std::io::stderr(), $($arguments)*);
+        let _ = writeln!(std::io::stderr(), "{}", $crate::redaction::apply(&format!($($arguments)*)));
     }};
 }

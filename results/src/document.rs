@@ -8,6 +8,7 @@
 //! Read next: `build` for how a document is made, `verdict` for the verdict, `violation` for
 //! counterexamples.
 
+use crate::redaction::Redaction;
 use crate::replays::Replays;
 use crate::run_info::{RunInfo, Scenario};
 use evidence::Rule;
@@ -129,7 +130,7 @@ pub struct Results {
     pub exit_code: u8,
     /// Reason of the verdict.
     pub reason: ReasonGiven,
-    /// Identity and options of the run; null for a history file that this harness did not write.
+    /// Identity and options of the run, without secrets; null for a history file that this harness did not write.
     pub run: Option<RunInfo>,
     /// System under test when the run began. Absent for a history file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -189,9 +190,32 @@ pub struct Results {
     pub remarks: Vec<String>,
     /// Other files of the run by purpose, relative to this one. Empty if none were written.
     pub files: BTreeMap<String, String>,
+    /// Redaction of the logs and the history in reports. It is not stored, because its expression may contain
+    /// the secret.
+    #[serde(skip)]
+    pub(crate) redaction: Redaction,
 }
 
 impl Results {
+    /// Redaction of the logs and the history in reports.
+    pub fn redaction(&self) -> &Redaction {
+        &self.redaction
+    }
+
+    /// Redacts more, in this document and in the reports that are made from it.
+    pub fn redact(&mut self, redaction: Redaction) {
+        if let Some(run) = &mut self.run {
+            run.redact(&redaction);
+        }
+        if let Some(system) = &mut self.system {
+            system.command = redaction.words(&system.command);
+            let texts = system.program.iter_mut().chain(&mut system.version);
+            texts.for_each(|text| redaction.text(text));
+        }
+        redaction.results(self);
+        self.redaction.extend(redaction);
+    }
+
     /// Special circumstances of the run, as sentences: an early end, changes of the primary, late effects
     /// of updates, the scenario of the faults, and changes to the command of the nodes.
     pub fn circumstances(&self) -> Vec<String> {

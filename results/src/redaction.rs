@@ -1,8 +1,12 @@
-//! Redaction of text from nodes and clients in everything that readers see: `--redact`.
+//! Redaction of secrets in everything that readers see: the matches of `--redact`, and always the passwords
+//! of URLs.
 //!
 //! The verdict is derived from the original values. Documents and the report are then made from
-//! redacted copies of the history and its analysis. Files that are the record itself are never
-//! redacted: `history.jsonl`, `counterexample.jsonl` and the logs of the nodes.
+//! redacted copies of the options, the history and its analysis. The files from which a run is checked or
+//! replayed are never redacted: `options.json`, the copy of the descriptor, `history.jsonl`,
+//! `counterexample.jsonl` and the logs of the nodes.
+
+mod passwords;
 
 use crate::document::Results;
 use checker::{Analysis, Span};
@@ -11,19 +15,41 @@ use regex::Regex;
 use serde_json::{Map, Value as Json};
 use std::borrow::Cow;
 use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 
 /// Replacement for redacted text.
-const BLACK: &str = "███";
+pub(crate) const BLACK: &str = "███";
+const FLAG: &str = "--redact";
 
-/// The text to redact, as a regular expression. By default there is none.
+/// The text to redact: the passwords of URLs, and the matches of some regular expressions (by default none).
 #[derive(Clone, Debug, Default)]
-pub struct Redaction(Option<Regex>);
+pub struct Redaction(Vec<Regex>);
+
+impl PartialEq for Redaction {
+    fn eq(&self, other: &Redaction) -> bool {
+        self.0
+            .iter()
+            .map(Regex::as_str)
+            .eq(other.0.iter().map(Regex::as_str))
+    }
+}
 
 impl Redaction {
     /// Parses a regular expression.
     pub fn parse(expression: &str) -> Result<Redaction, String> {
         let regex = Regex::new(expression).map_err(|error| error.to_string())?;
-        Ok(Redaction(Some(regex)))
+        Ok(Redaction(vec![regex]))
+    }
+
+    /// The redaction for the value of `--redact`, if any. An invalid expression redacts everything.
+    pub fn requested(expression: Option<&str>) -> Redaction {
+        let parsed = expression.map_or_else(|| Ok(Redaction::default()), Redaction::parse);
+        parsed.unwrap_or_else(|_| Redaction::everything())
+    }
+
+    /// The redaction that a stored command line requests.
+    pub fn of_arguments(argv: &[String]) -> Redaction {
+        Redaction::requested(expression_index(argv).map(|index| argv[index].as_str()))
     }
 
     /// Redacts all text. This is the safe choice if the requested expression is invalid.
@@ -31,22 +57,92 @@ impl Redaction {
         Redaction::parse("(?s).+").unwrap_or_else(|_| unreachable!("the expression is valid"))
     }
 
-    /// Whether there is nothing to redact.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_none()
+    /// Also redacts the matches of another redaction.
+    pub fn extend(&mut self, other: Redaction) {
+        self.0.extend(other.0);
+    }
+
+    /// Also redacts the passwords of the URLs in this text wherever else they occur.
+    #[must_use]
+    pub fn with_passwords_in(mut self, text: &str) -> Redaction {
+        self.0.extend(passwords::literals(text));
+        self
     }
 
     /// Redacts a text.
     pub fn apply<'t>(&self, text: &'t str) -> Cow<'t, str> {
-        match &self.0 {
-            Some(regex) => regex.replace_all(text, regex::NoExpand(BLACK)),
-            None => Cow::Borrowed(text),
+        match self.ranges(text).as_slice() {
+            [] => Cow::Borrowed(text),
+            ranges => Cow::Owned(black_out(text, 0..text.len(), ranges)),
         }
+    }
+
+    /// Redacts the words of a command. A match may span several words, as `--password \S+` does.
+    pub fn words(&self, words: &[String]) -> Vec<String> {
+        let line = words.join(" ");
+        let ranges = self.ranges(&line);
+        let mut start = 0;
+        let redact = |word: &String| {
+            let redacted = black_out(&line, start..start + word.len(), &ranges);
+            start += word.len() + 1;
+            // An expression with `^` or `$` matches the word, but not the line.
+            self.apply(&redacted).into_owned()
+        };
+        words.iter().map(redact).collect()
+    }
+
+    /// Redacts the arguments of `harness`, including the value of `--redact`, which may contain the secret.
+    pub fn arguments(&self, argv: &[String]) -> Vec<String> {
+        let mut redacted = self.words(argv);
+        if let Some(index) = expression_index(argv) {
+            FLAG.clone_into(&mut redacted[index - 1]);
+            BLACK.clone_into(&mut redacted[index]);
+        }
+        redacted
+    }
+
+    /// The parts of a text to redact, in order and without overlaps.
+    fn ranges(&self, text: &str) -> Vec<Range<usize>> {
+        let matches = self.0.iter().flat_map(|regex| regex.find_iter(text));
+        let matches = matches
+            .map(|found| found.range())
+            .filter(|range| !range.is_empty());
+        let mut ranges: Vec<Range<usize>> = matches.chain(passwords::ranges(text)).collect();
+        ranges.sort_by_key(|range| range.start);
+        ranges.dedup_by(|next, previous| {
+            let overlaps = next.start < previous.end;
+            if overlaps {
+                previous.end = previous.end.max(next.end);
+            }
+            overlaps
+        });
+        ranges
     }
 }
 
-/// Sections of the document without text from nodes or clients. `run` has the command line, with
-/// the expression itself.
+/// The position of the value of `--redact`. Arguments after `--` belong to the nodes.
+fn expression_index(argv: &[String]) -> Option<usize> {
+    let mut own = argv.iter().take_while(|word| *word != "--");
+    let index = own.position(|word| word == FLAG)? + 1;
+    (index < argv.len()).then_some(index)
+}
+
+/// Returns a part of a text, with [`BLACK`] in place of these ordered ranges of the text.
+fn black_out(text: &str, part: Range<usize>, ranges: &[Range<usize>]) -> String {
+    let (mut redacted, mut position) = (String::new(), part.start);
+    for range in ranges
+        .iter()
+        .filter(|range| range.start < part.end && range.end > part.start)
+    {
+        redacted += &text[position..range.start.max(position)];
+        redacted += BLACK;
+        position = range.end.min(part.end);
+    }
+    redacted + &text[position..part.end]
+}
+
+/// Sections of the document without free text, and `run` and `system`, which [`Results::redact`] redacts as
+/// command lines.
 const KEPT_SECTIONS: [&str; 12] = [
     "schema",
     "verdict",
@@ -96,20 +192,24 @@ const KEPT_FIELDS: [&str; 26] = [
 impl Redaction {
     /// Redacts the document: every string, except in [`KEPT_SECTIONS`] and [`KEPT_FIELDS`].
     pub(crate) fn results(&self, results: &mut Results) {
-        if self.is_empty() {
-            return;
-        }
-        let mut document = serde_json::to_value(&*results).expect("the document is JSON");
+        let original = serde_json::to_value(&*results).expect("the document is JSON");
+        let mut document = original.clone();
         let sections = document.as_object_mut().into_iter().flatten();
         for (_, section) in sections.filter(|(name, _)| !KEPT_SECTIONS.contains(&name.as_str())) {
             self.json(section);
         }
-        *results = serde_json::from_value(document).expect("fields that are not free text are kept");
+        if document != original {
+            *results = Results {
+                redaction: std::mem::take(&mut results.redaction),
+                ..serde_json::from_value(document).expect("fields that are not free text are kept")
+            };
+        }
     }
 
-    /// Returns a redacted copy of a history. Different values stay different.
+    /// Returns a redacted copy of a history, or the history itself if it has no secret. Different values stay
+    /// different.
     pub(crate) fn history<'h>(&self, history: &'h History) -> Cow<'h, History> {
-        if self.is_empty() {
+        if self.0.is_empty() && !has_password(history) {
             return Cow::Borrowed(history);
         }
         let mut redacted = history.clone();
@@ -117,25 +217,16 @@ impl Redaction {
         for error in redacted.errors.values_mut() {
             *error = self.apply(error).into();
         }
-        for (_, note) in &mut redacted.notes {
-            match note {
-                Note::Fault(fault) => fault.evidence.iter_mut().for_each(|text| self.text(text)),
-                Note::Exit { status, .. } => self.text(status),
-                Note::PrimaryLog { line, .. } => self.text(line),
-                Note::InvalidOutput { problem, .. } => self.text(problem),
-                Note::Phase(_)
-                | Note::Stop(_)
-                | Note::Primary { .. }
-                | Note::ClientEnd { .. }
-                | Note::ExtraAnswer { .. } => {}
-            }
-        }
+        let notes = redacted.notes.iter_mut();
+        notes
+            .filter_map(|(_, note)| free_text(note))
+            .for_each(|text| self.text(text));
         Cow::Owned(redacted)
     }
 
     /// Returns a redacted copy of an analysis.
     pub(crate) fn analysis<'a>(&self, analysis: &'a Analysis) -> Cow<'a, Analysis> {
-        if self.is_empty() {
+        if analysis.violations.is_empty() {
             return Cow::Borrowed(analysis);
         }
         let mut redacted = analysis.clone();
@@ -167,7 +258,7 @@ impl Redaction {
         Cow::Owned(redacted)
     }
 
-    fn text(&self, text: &mut String) {
+    pub(crate) fn text(&self, text: &mut String) {
         if let Cow::Owned(redacted) = self.apply(text) {
             *text = redacted;
         }
@@ -214,6 +305,30 @@ impl Redaction {
         };
         values.rewritten(|json| replacements.json(json))
     }
+}
+
+/// The text from a node or a client in a note.
+fn free_text(note: &mut Note) -> Option<&mut String> {
+    match note {
+        Note::Fault(fault) => fault.evidence.as_mut(),
+        Note::Exit { status, .. } => Some(status),
+        Note::PrimaryLog { line, .. } => Some(line),
+        Note::InvalidOutput { problem, .. } => Some(problem),
+        Note::Phase(_)
+        | Note::Stop(_)
+        | Note::Primary { .. }
+        | Note::ClientEnd { .. }
+        | Note::ExtraAnswer { .. } => None,
+    }
+}
+
+/// Whether a history has a URL with a password. Most have none, and need no copy.
+fn has_password(history: &History) -> bool {
+    let is_in = |text: &str| passwords::ranges(text).next().is_some();
+    let is_in_note = |(_, note): &(u64, Note)| free_text(&mut note.clone()).is_some_and(|text| is_in(text));
+    history.values.texts().any(is_in)
+        || history.errors.values().any(|error| is_in(error))
+        || history.notes.iter().any(is_in_note)
 }
 
 /// Replacements for texts in values. Different texts get different ones: `███`, `███ 2`.
@@ -269,6 +384,39 @@ mod tests {
         assert_eq!(redaction.apply("nothing here"), "nothing here");
         assert_eq!(Redaction::default().apply("token=s3cret"), "token=s3cret");
         assert!(Redaction::parse("(").unwrap_err().contains("unclosed group"));
+    }
+
+    #[test]
+    fn overlapping_matches_are_redacted_as_one() {
+        let redaction = Redaction::parse("app:s3|x*").unwrap();
+        assert_eq!(redaction.apply("http://app:s3cret@db"), "http://███@db");
+    }
+
+    #[test]
+    fn a_command_line_is_redacted_within_and_across_words() {
+        let redacted = |expression: &str| {
+            let argv = [
+                "test", "--redact", expression, "--set", "pin=ä7", "--", "--pass", "s3cret", "-v",
+            ];
+            let argv = argv.map(str::to_owned);
+            Redaction::of_arguments(&argv).arguments(&argv)[1..].join(" ")
+        };
+        assert_eq!(
+            redacted("s3(c)ret|ä7"),
+            "--redact ███ --set pin=███ -- --pass ███ -v"
+        );
+        assert_eq!(redacted(r"pass \w+"), "--redact ███ --set pin=ä7 -- --███ ███ -v");
+        assert_eq!(redacted("^pin=.*$"), "--redact ███ --set ███ -- --pass s3cret -v");
+    }
+
+    #[test]
+    fn a_history_is_copied_only_if_it_has_a_password() {
+        let mut history = stale_read();
+        assert!(matches!(Redaction::default().history(&history), Cow::Borrowed(_)));
+        history
+            .errors
+            .insert(0, "cannot connect to amqp://app:s3cret@db".into());
+        assert!(!format!("{:?}", Redaction::default().history(&history)).contains("s3cret"));
     }
 
     #[test]

@@ -3,11 +3,12 @@
 //! Most of it is known before the run starts. The load of the machine and the program of the nodes
 //! are added at the end.
 
-use crate::redaction::Redaction;
+use crate::redaction::{BLACK, Redaction};
 use crate::text::{command, visible};
 use evidence::{RunFacts, Strictness};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 /// Identity and options of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -110,17 +111,47 @@ impl RunInfo {
     }
 
     /// Redaction that the run requested with `--redact`.
-    pub fn redaction(&self) -> Result<Redaction, String> {
-        match self.option("redact").and_then(|value| value.as_str()) {
-            Some(expression) => Redaction::parse(expression),
-            None => Ok(Redaction::default()),
-        }
+    pub fn redaction(&self) -> Redaction {
+        Redaction::requested(self.option("redact").and_then(Value::as_str))
     }
 
-    /// The same for documents. An invalid expression redacts everything. Without a run there is none.
+    /// The same if there may be no run.
     pub fn redaction_of(run: Option<&RunInfo>) -> Redaction {
-        let requested = run.map_or_else(|| Ok(Redaction::default()), RunInfo::redaction);
-        requested.unwrap_or_else(|_| Redaction::everything())
+        run.map(RunInfo::redaction).unwrap_or_default()
+    }
+
+    /// A copy for readers, without secrets and without the expression of `--redact`, which may contain one.
+    /// It cannot repeat the run.
+    #[must_use]
+    pub fn redacted(&self) -> RunInfo {
+        let mut info = self.clone();
+        info.redact(&self.redaction());
+        info
+    }
+
+    pub(crate) fn redact(&mut self, redaction: &Redaction) {
+        self.argv = redaction.arguments(&self.argv);
+        self.command = redaction.words(&self.command);
+        self.node_args = redaction.words(&self.node_args);
+        self.program.iter_mut().for_each(|path| redaction.text(path));
+        if let Some(program) = &mut self.program_file {
+            redaction.text(&mut program.path);
+            program.version.iter_mut().for_each(|text| redaction.text(text));
+        }
+        for (name, value) in &mut self.options {
+            match value {
+                Value::String(text) if name == "redact" => BLACK.clone_into(text),
+                Value::String(text) => redaction.text(text),
+                Value::Array(words) => {
+                    let texts: Option<Vec<String>> =
+                        words.iter().map(|word| Some(word.as_str()?.to_owned())).collect();
+                    if let Some(texts) = texts {
+                        *value = redaction.words(&texts).into();
+                    }
+                }
+                _ => {}
+            }
+        }
     }
 
     /// Arguments that repeat the run, for the report. `--redact` is left out, since its expression

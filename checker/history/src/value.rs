@@ -185,7 +185,7 @@ impl Values {
     }
 
     /// All interned texts, in the order in which they were added.
-    pub(crate) fn texts(&self) -> impl Iterator<Item = &str> {
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.texts.iter().map(AsRef::as_ref)
     }
 

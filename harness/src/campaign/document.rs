@@ -104,7 +104,7 @@ pub struct RunRow {
     /// Duration of its main phase, in seconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub main_phase_s: Option<f64>,
-    /// The arguments of `harness` that repeat this run. Absent for valid runs.
+    /// The arguments of `harness` that repeat this run, without secrets. Absent for valid runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<String>,
     /// Directory of the run, if it was kept. In a campaign's own file it is relative to that file.

@@ -95,6 +95,7 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
     let mut plans = Vec::new();
     for system in or_default(&options.systems) {
         let base = parse(options, system, None, None)?;
+        crate::redaction::configure(results::Redaction::requested(base.page.redact.as_deref()));
         check_test_args(options, &base)?;
         // Options after `--` override those of the campaign from the environment and `harness.toml`.
         let workloads = match is_typed(&base.origins, "workload") {

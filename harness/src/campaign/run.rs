@@ -5,7 +5,7 @@ use super::document::{Combination, RunRow, ViolationKind};
 use super::summary::name_of_run;
 use crate::scorecard::retention;
 use crate::stop::Stop;
-use crate::{child, ci};
+use crate::{child, ci, redaction};
 use anyhow::Result;
 use results::text::line;
 use results::{Outcome, Results, Store};
@@ -45,7 +45,7 @@ impl Job {
         let row = results.map(|results| {
             let mut row = self.row(&results, started.elapsed());
             if row.verdict != Outcome::Valid || !row.crashes.is_empty() {
-                row.command = command;
+                row.command = redaction::arguments(&command);
                 row.directory = move_run(&folder, campaign_directory, results.as_ref().ok());
             }
             row

@@ -22,9 +22,9 @@ pub struct RunOptions {
 /// Options for the contents of a report.
 #[derive(Clone, Debug, Default, Args)]
 pub struct PageOptions {
-    /// Black out matches of this regular expression in text from nodes and clients (errors, log
-    /// lines, messages, string values), wherever it is shown. history.jsonl, counterexample.jsonl
-    /// and the nodes' own files keep it
+    /// Black out matches of this regular expression wherever they are shown: in options, commands,
+    /// errors, log lines, messages and string values. options.json, the history and the nodes' own
+    /// files keep them
     #[arg(long, value_name = "REGEX", value_parser = parse_redaction, help_heading = "Output")]
     pub redact: Option<String>,
 

@@ -9,7 +9,7 @@ use crate::campaign::{junit, page, summary, workers};
 use crate::cli::{CampaignFormat, CampaignOptions, ProgressKind, UnknownIs};
 use crate::series::capacity::Capacity;
 use crate::series::display::Display;
-use crate::{child, ci, exit, replay};
+use crate::{child, ci, exit, redaction, replay};
 use anyhow::{Context, Result, ensure};
 use results::RunDir;
 use results::store::RunLock;
@@ -28,7 +28,7 @@ pub fn campaign(options: &CampaignOptions) -> Result<ExitCode> {
     if let Err(error) = ci::check_output_path("junit", options.junit.as_deref()) {
         return Ok(refuse(error_text(&error)));
     }
-    let finished = if let Some(name) = &options.resume {
+    let mut finished = if let Some(name) = &options.resume {
         resume(options, name)?
     } else if !options.merge.is_empty() {
         merge_parts(&options.merge)?
@@ -39,6 +39,10 @@ pub fn campaign(options: &CampaignOptions) -> Result<ExitCode> {
             Err(Refusal::Invalid(error)) => return Ok(refuse(error_text(&error))),
         }
     };
+    // Only `--resume` needs the secrets, and reads them from the stored document.
+    for combination in &mut finished.campaign.combinations {
+        combination.command = redaction::arguments(&combination.command);
+    }
     publish(options, &finished.campaign)?;
     Ok(exit_code(options, &finished).into())
 }

@@ -10,7 +10,7 @@ use crate::cli::{Format, ListFormat, ReplayOptions, TestOptions};
 use crate::replay::Part;
 use crate::run::analysis;
 use crate::series::Tally;
-use crate::{child, exit, hosts, systems};
+use crate::{child, exit, hosts, redaction, systems};
 use anyhow::{Context, Result, bail};
 use checker::is_same_bug;
 use clap::ValueEnum;
@@ -52,6 +52,7 @@ pub fn confirm(options: &TestOptions) {
 /// Runs the replays and returns their exit code. Without a format, nothing is printed on stdout.
 fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
     let (run, info) = find_original(&Store::at(&options.store), &options.run)?;
+    redaction::configure(info.redaction());
     let shown = visible(&run.path().display().to_string(), 200);
     let results = run.results().with_context(|| {
         format!("cannot replay {shown}: it has no verdict yet; check it with: harness check")
@@ -66,7 +67,7 @@ fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
             " run      {shown}\n {:8} {}\n again    harness {}\n{}\n",
             results.verdict.word(),
             line(&results.reason.sentence),
-            visible(&command(&arguments), 2000),
+            visible(&command(&redaction::arguments(&arguments)), 2000),
             note.unwrap_or_default(),
         ));
     }

@@ -5,7 +5,7 @@ use crate::browser;
 use crate::cli::{Format, PageOptions, ReportOptions, RunOptions};
 use crate::run::analysis;
 use anyhow::{Context, Result};
-use results::{Outcome, Results, Store};
+use results::{Outcome, Redaction, Results, RunInfo, Store};
 use std::process::ExitCode;
 
 pub fn show(options: &RunOptions) -> Result<ExitCode> {
@@ -24,6 +24,7 @@ pub fn report(options: &ReportOptions) -> Result<ExitCode> {
     match run.results().filter(|results| results.verdict == Outcome::Error) {
         // Keeps the error as the result. `harness check` can still judge the incomplete history.
         Some(mut results) => {
+            results.redact(RunInfo::redaction_of(run.info().as_ref()));
             override_options(&mut results, &options.page);
             let history = history::read_file(&run.file("history.jsonl")).unwrap_or_default();
             analysis::write_report_without_verdict(&results, &history, &run)?;
@@ -42,13 +43,10 @@ pub fn report(options: &ReportOptions) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Replaces the report options of the run by those of this command.
+/// Applies the report options of this command. `--redact` adds to the redaction of the run.
 fn override_options(results: &mut Results, page: &PageOptions) {
-    let Some(run) = &mut results.run else { return };
-    let redact = page.redact.clone().map(Into::into);
-    let max_ops = page.report_max_ops.map(Into::into);
-    for (name, value) in [("redact", redact), ("report_max_ops", max_ops)] {
-        run.options
-            .extend(value.map(|value: serde_json::Value| (name.to_owned(), value)));
+    results.redact(Redaction::requested(page.redact.as_deref()));
+    if let (Some(run), Some(max_ops)) = (&mut results.run, page.report_max_ops) {
+        run.options.insert("report_max_ops".to_owned(), max_ops.into());
     }
 }

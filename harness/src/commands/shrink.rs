@@ -15,7 +15,7 @@ use crate::shrink::publish::publish;
 use crate::shrink::runs::{Runs, SCHEDULE, Setup};
 use crate::shrink::search::{self, Shrunk};
 use crate::shrink::sentence;
-use crate::{child, exit, hosts};
+use crate::{child, exit, hosts, redaction};
 use anyhow::{Context, Result};
 use results::text::{line, visible};
 use results::{Replay, Results, RunDir, Store};
@@ -25,6 +25,7 @@ use std::process::ExitCode;
 pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     let store = Store::at(&options.store);
     let (run, info) = find_original(&store, &options.run)?;
+    redaction::configure(info.redaction());
     let shown = visible(&run.path().display().to_string(), 200);
     let results = run.results().with_context(|| {
         format!("cannot shrink {shown}: it has no verdict yet; check it with: harness check")
@@ -189,7 +190,7 @@ fn smallest(shrunk: &Shrunk, runs: &Runs<'_>, setup: &Setup<'_>, store: &Store) 
         original_rate: shrunk.original.into(),
         faults: case.faults.iter().map(sentence::timed).collect(),
         schedule: schedule.display().to_string(),
-        argv: setup.command.for_case(case, &schedule),
+        argv: redaction::arguments(&setup.command.for_case(case, &schedule)),
         sentence: results.map(|results| line(&results.reason.sentence)),
         directory,
     }

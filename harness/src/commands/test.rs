@@ -16,12 +16,13 @@ use crate::{browser, exit, hosts, log, parent_death, redaction, systems, termina
 use anyhow::{Context, Result, anyhow, bail};
 use cluster::{Backend, Side};
 use results::text::visible;
-use results::{Results, Store};
+use results::{Redaction, Results, Store};
 use std::process::ExitCode;
 use std::sync::Arc;
 
 pub fn test(test: TestCommand) -> Result<ExitCode> {
     let TestCommand { config, options } = test;
+    redaction::configure(Redaction::requested(config.page.redact.as_deref()));
     if let Some(parent) = options.die_with
         && !parent_death::die_with_parent(parent)?
     {
@@ -60,7 +61,7 @@ fn last_seed(options: &TestOptions) -> Result<u64> {
     let unreadable = || format!("cannot read options.json in {}", run.path().display());
     let info = run.info().with_context(unreadable)?;
     if options.progress != ProgressKind::None {
-        let command = visible(&results::text::command(&info.argv), 2000);
+        let command = visible(&results::text::command(&info.redacted().argv), 2000);
         eprintln!("note: --seed last repeats only the seed of: harness {command}");
     }
     Ok(info.seed)
@@ -190,7 +191,6 @@ fn run_without_sandbox(plan: Plan, options: &TestOptions, decision: &Decision) -
 
 /// Runs the plan, and prints and stores its results. Returns the exit code.
 fn run_and_report(plan: Plan, options: &TestOptions, forwards: Option<PortForwards>) -> u8 {
-    redaction::configure(plan.config.page.redact.as_deref());
     log::install(options.logging_json, options.verbose);
     let events = Events::begin(options.format);
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -236,14 +236,15 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
     let Some((info, directory)) = &failed_run.stored else {
         // Programs that read the output get a document in any case.
         if options.format != Format::Human {
-            let sentence = sentence(&error_text(&failed_run.error));
+            let sentence = sentence(&redaction::apply(&error_text(&failed_run.error)));
             let results = Results::error(None, &history::History::default(), sentence, Vec::new());
             return publish(&results, None, options, events);
         }
         return failed(&failed_run.error);
     };
     let history = history::read_file(&directory.file("history.jsonl")).unwrap_or_default();
-    let text = error_text(&failed_run.error);
+    // Before the sentence is cut to its length, so that no part of a secret remains.
+    let text = redaction::apply(&error_text(&failed_run.error)).into_owned();
     let mut lines = text.lines();
     let sentence = sentence(lines.next().unwrap_or("unknown error"));
     let mut detail: Vec<String> = lines.map(str::to_owned).collect();

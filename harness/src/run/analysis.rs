@@ -209,6 +209,8 @@ fn check(
     };
     let mut results =
         Results::with_evidence(info.as_ref(), &history, &analysis, &coverage, strictness, writer);
+    let redaction = results.redaction().clone();
+    let remarks = remarks.iter().map(|remark| redaction.apply(remark).into_owned());
     results.remarks.extend(remarks);
     Ok(RunAnalysis {
         results,

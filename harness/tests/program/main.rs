@@ -49,6 +49,7 @@ mod refusals;
 mod replay;
 mod scenarios;
 mod seaweedfs;
+mod secrets;
 mod series;
 mod serve;
 mod shrink;

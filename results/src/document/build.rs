@@ -100,7 +100,7 @@ impl Results {
         };
         results.coverage.evidence = rules;
         results.files.extend(proof.iter().map(named_file));
-        redaction.results(&mut results);
+        results.redact(redaction);
         results
     }
 
@@ -115,7 +115,7 @@ impl Results {
         let crashes = evidence::crashes(history, &coverage.faults);
         let verdict = (Outcome::Error, reason("error", "", sentence, detail));
         let mut results = Results::unchecked(info, history, &coverage, 0.0, &crashes, verdict);
-        RunInfo::redaction_of(info).results(&mut results);
+        results.redact(RunInfo::redaction_of(info));
         results
     }
 
@@ -156,6 +156,7 @@ impl Results {
             isolation: None,
             remarks: Vec::new(),
             files: files(info),
+            redaction: Redaction::default(),
         }
     }
 }

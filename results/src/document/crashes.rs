@@ -5,7 +5,6 @@
 
 use super::{ReasonGiven, Results};
 use crate::report::logs::{End, last_output};
-use crate::run_info::RunInfo;
 use crate::text::{names, seconds};
 use evidence::Crash;
 use evidence::crashes::{CODE, Ending, RULE};
@@ -165,9 +164,6 @@ impl Results {
     /// Adds the last lines of the logs of crashed nodes. `directory` is the folder of the run.
     pub fn add_crash_logs(&mut self, directory: &Path) {
         let run = self.run.as_ref();
-        let redaction = run.map_or_else(|| Ok(Default::default()), RunInfo::redaction);
-        // Without a valid expression, nothing is shown.
-        let Ok(redaction) = redaction else { return };
         let logs_to_stdout = run.is_none_or(|run| run.environment.network != "messages");
         for row in &mut self.crashes {
             let output = last_output(
@@ -179,7 +175,7 @@ impl Results {
                     at_ns: (row.at_s * 1e9).round() as u64,
                     logs_to_stdout,
                 },
-                &redaction,
+                &self.redaction,
             );
             row.add_output(&output);
         }

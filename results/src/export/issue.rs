@@ -8,6 +8,7 @@ use super::Run;
 use crate::block::{call, when};
 use crate::document::{CoreRow, FaultRow, Outcome, Results, ViolationRow};
 use crate::markdown::{bounded, cell, code_block, crashes, fenced, prose, reasons, table};
+use crate::redaction::Redaction;
 use crate::report::logs;
 use crate::text::{capitalized, command, counted, line, listed, seconds, visible};
 use regex::Regex;
@@ -43,6 +44,21 @@ pub struct Repetition {
     pub argv: Vec<String>,
     /// Files that these name, with their contents.
     pub files: Vec<(String, String)>,
+    /// URL of a node's SQL server. It is not shown, but its password is hidden wherever it occurs.
+    pub database_url: Option<String>,
+}
+
+impl Repetition {
+    /// All texts that may contain a URL with a password.
+    fn texts(&self) -> impl Iterator<Item = &String> {
+        let named = [&self.requests, &self.node_files, &self.files]
+            .into_iter()
+            .flatten();
+        named
+            .map(|(_, text)| text)
+            .chain(&self.argv)
+            .chain(&self.database_url)
+    }
 }
 
 /// Writes the report. `None` if nothing is wrong.
@@ -60,9 +76,12 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
         sections.extend(node_logs(run, violation));
     }
     sections.extend(crashes(results, LOGS_MAX));
-    sections.extend(how_to_repeat(results, repetition));
-    let text = bounded(&sections, CUT);
-    Some(run.redaction.apply(&text).into_owned())
+    // The report is public, and a descriptor also has the password where it creates the user.
+    let add_passwords = |redaction: Redaction, text: &String| redaction.with_passwords_in(text);
+    let redaction = repetition.texts().fold(run.redaction.clone(), add_passwords);
+    sections.extend(how_to_repeat(results, repetition, &redaction));
+    sections.iter_mut().for_each(|section| redaction.text(section));
+    Some(bounded(&sections, CUT))
 }
 
 /// `etcd 3.4.23: stale read after a network partition`
@@ -315,7 +334,8 @@ fn template(words: &[String]) -> String {
     words.collect::<Vec<_>>().join(" ")
 }
 
-fn how_to_repeat(results: &Results, repetition: &Repetition) -> Vec<String> {
+/// Commands are redacted before they are quoted and cut, which could break a match.
+fn how_to_repeat(results: &Results, repetition: &Repetition, redaction: &Redaction) -> Vec<String> {
     let mut sections = Vec::new();
     if let Some(system) = &results.system
         && !system.command.is_empty()
@@ -323,14 +343,18 @@ fn how_to_repeat(results: &Results, repetition: &Repetition) -> Vec<String> {
         sections.push(
             "The command of a node, with its own name, address and data in the place of `{…}`:".to_owned(),
         );
-        sections.push(fenced(&visible(&template(&system.command), 4_000)));
+        sections.push(fenced(&visible(
+            &template(&redaction.words(&system.command)),
+            4_000,
+        )));
         for (name, text) in &repetition.node_files {
             sections.push(file(name, text));
         }
     }
     if !repetition.requests.is_empty() {
         let requests = repetition.requests.iter();
-        let requests = requests.map(|(label, request)| format!("# {label}\n{}", visible(request, 1_000)));
+        let requests = requests
+            .map(|(label, request)| format!("# {label}\n{}", visible(&redaction.apply(request), 1_000)));
         sections.push("The requests, with the names of the nodes as addresses:".to_owned());
         sections.push(fenced(&requests.collect::<Vec<_>>().join("\n")));
     }
@@ -339,7 +363,8 @@ fn how_to_repeat(results: &Results, repetition: &Repetition) -> Vec<String> {
         sections.push(format!(
             "With `harness` {version}, which starts the nodes and injects the faults:"
         ));
-        let typed = format!("harness {}", visible(&command(&repetition.argv), 2_000));
+        let argv = redaction.arguments(&repetition.argv);
+        let typed = format!("harness {}", visible(&command(&argv), 2_000));
         sections.push(fenced(&typed));
         sections.extend(repetition.files.iter().map(|(name, text)| file(name, text)));
     }

@@ -26,7 +26,6 @@ use super::palette::Palette;
 use super::span::{StyledSpan, styled};
 use super::visible_ops::VisibleOps;
 use crate::document::{Outcome, Results, ViolationRow};
-use crate::redaction::Redaction;
 use crate::run_info::RunInfo;
 use crate::text::{count, counted, visible};
 use ::evidence::coverage::Coverage;
@@ -111,26 +110,21 @@ pub fn report_html(
     coverage: &Coverage,
     directory: Option<&Path>,
 ) -> Result<String, askama::Error> {
-    let redaction = results
-        .run
-        .as_ref()
-        .map_or_else(|| Ok(Redaction::default()), RunInfo::redaction)
-        .map_err(|problem| askama::Error::Custom(problem.into()))?;
+    let redaction = results.redaction();
     let history = redaction.history(history);
     let analysis = analysis.map(|analysis| redaction.analysis(analysis));
-    let (mut results, mut coverage) = (Cow::Borrowed(results), Cow::Borrowed(coverage));
-    if !redaction.is_empty() {
-        redaction.results(results.to_mut());
-        coverage = Cow::Owned(Coverage::new(&history));
-    }
+    let coverage = match history {
+        Cow::Borrowed(_) => Cow::Borrowed(coverage),
+        Cow::Owned(_) => Cow::Owned(Coverage::new(&history)),
+    };
     let data = Run {
         history: &history,
         analysis: analysis.as_deref(),
         coverage: &coverage,
         directory,
-        redaction: &redaction,
+        redaction,
     };
-    page(&data, &results).render().map(crate::text::permitted)
+    page(&data, results).render().map(crate::text::permitted)
 }
 
 fn page<'a>(data: &Run<'a>, results: &'a Results) -> Page<'a> {

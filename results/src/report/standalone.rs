@@ -8,7 +8,6 @@ use crate::document::Results;
 use crate::report::svg::theme::{Theme, with_colours};
 use crate::report::timeline::{self, Context};
 use crate::report::visible_ops::VisibleOps;
-use crate::run_info::RunInfo;
 use checker::Analysis;
 use evidence::coverage::Coverage;
 use history::History;
@@ -22,7 +21,7 @@ pub fn counterexample_svg(
     analysis: &Analysis,
     coverage: &Coverage,
 ) -> Option<String> {
-    let redaction = RunInfo::redaction_of(results.run.as_ref());
+    let redaction = results.redaction();
     let (history, analysis) = (&redaction.history(history), &redaction.analysis(analysis));
     let violation = analysis.violations.first()?;
     let row = results.violations.first()?;

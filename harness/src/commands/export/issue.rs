@@ -85,6 +85,8 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     }
     let system = system(run, &info);
     let node_files = system.as_ref().map(|system| system.node.file_templates());
+    let database = system.as_ref().and_then(|system| system.node.database.as_ref());
+    let database_url = database.map(|database| database.url("node", "node"));
     let requests = system.map(|system| requests(&system, &info, results));
     let replays = || results.replays.as_ref().map(|replays| replays.sentence());
     Ok(Repetition {
@@ -95,6 +97,7 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         node_files: node_files.unwrap_or_default(),
         argv: without_redaction(argv),
         files,
+        database_url,
     })
 }
 
