@@ -232,10 +232,14 @@ pub struct ParseError(clap::Error);
 impl ParseError {
     /// Prints the message to stderr, or the requested text to stdout. Returns the exit code.
     pub fn print(self) -> ExitCode {
-        // If the terminal is gone, there is nowhere to report it.
-        let _ = self.0.print();
+        // If stderr is gone, there is nowhere to report it.
+        if let Err(error) = self.0.print()
+            && !self.0.use_stderr()
+        {
+            crate::stdout::report(&error);
+        }
         match self.0.kind() {
-            ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => ExitCode::SUCCESS,
+            ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => crate::stdout::exit_code(ExitCode::SUCCESS),
             _ => ExitCode::from(exit::BAD_ARGUMENTS),
         }
     }

@@ -26,9 +26,9 @@ mod test;
 
 use crate::cli::{Cli, Command, Format};
 use crate::exit;
+use crate::stdout::{self, print};
 use cluster::hosts::agent;
 use results::{BlockOptions, Results, RunDir, Store};
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
@@ -40,6 +40,15 @@ pub fn run(cli: Cli) -> ExitCode {
         }
     }
     let is_quiet = cli.global.quiet;
+    // The exit code of these commands is their verdict, which stands even if their output is lost.
+    let has_verdict = matches!(
+        cli.command,
+        Command::Test(_)
+            | Command::Check(_)
+            | Command::Replay(_)
+            | Command::Campaign(_)
+            | Command::Scorecard(_)
+    );
     exit::catch_panics(move || {
         let code = match cli.command {
             Command::Test(options) => test::test(*options),
@@ -68,7 +77,12 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::DieWithParent(options) => die_with_parent::run(&options),
             Command::CheckMeasured(options) => bench_checker::check_measured(&options),
         };
-        code.unwrap_or_else(|error| fail(&error))
+        let code = code.unwrap_or_else(|error| fail(&error));
+        if has_verdict {
+            code
+        } else {
+            stdout::exit_code(code)
+        }
     })
 }
 
@@ -91,13 +105,6 @@ fn refuse(message: impl std::fmt::Display) -> ExitCode {
 
 fn json(document: &impl serde::Serialize) -> String {
     serde_json::to_string_pretty(document).expect("documents are plain JSON") + "\n"
-}
-
-/// Prints to stdout. A closed pipe (`| head`) is not an error.
-fn print(text: &str) {
-    let mut out = anstream::stdout().lock();
-    let _ = out.write_all(text.as_bytes());
-    let _ = out.flush();
 }
 
 /// Prints the results in the selected format and returns their exit code.

@@ -276,8 +276,8 @@ impl Stream {
 fn write_lines(lines: &mpsc::Receiver<String>) {
     while let Ok(line) = lines.recv() {
         let mut out = std::io::stdout().lock();
-        if out.write_all(line.as_bytes()).and_then(|()| out.flush()).is_err() {
-            return;
+        if let Err(error) = out.write_all(line.as_bytes()).and_then(|()| out.flush()) {
+            return crate::stdout::report(&error);
         }
     }
 }

@@ -34,6 +34,7 @@ mod scorecard;
 mod series;
 mod serve;
 mod shrink;
+mod stdout;
 mod stop;
 mod suggest;
 mod systems;
@@ -48,7 +49,7 @@ fn main() -> ExitCode {
     exit::install_panic_hook();
     let code = match cli::parse() {
         Ok(Parsed::Command(cli)) => commands::run(*cli),
-        Ok(Parsed::Text(text)) => commands::print_text(&text),
+        Ok(Parsed::Text(text)) => stdout::exit_code(commands::print_text(&text)),
         Err(error) => error.print(),
     };
     cluster::reaper::finish();

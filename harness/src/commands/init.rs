@@ -15,8 +15,9 @@ use super::{print, refuse};
 use crate::cli::InitOptions;
 use crate::terminal;
 use anyhow::{Context, Result, bail};
-use std::fs::File;
+use std::fs::{File, Permissions};
 use std::io::{ErrorKind, Write, stderr, stdin};
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -70,8 +71,9 @@ fn create(options: &InitOptions) -> Result<String> {
     }
 }
 
-/// Writes a new file. If it exists, the error ends with `hint`.
-fn write_new(path: &Path, text: &str, hint: &str) -> Result<File> {
+/// Writes a new file. If it exists, the error ends with `hint`. A script becomes executable. After any other
+/// error no file remains, because it would block the next attempt.
+fn write_new(path: &Path, text: &str, hint: &str) -> Result<()> {
     let cannot_write = || format!("cannot write {}", path.display());
     let mut file = match File::create_new(path) {
         Ok(file) => file,
@@ -80,6 +82,11 @@ fn write_new(path: &Path, text: &str, hint: &str) -> Result<File> {
         }
         Err(error) => return Err(error).with_context(cannot_write),
     };
-    file.write_all(text.as_bytes()).with_context(cannot_write)?;
-    Ok(file)
+    let mut written = file.write_all(text.as_bytes());
+    if text.starts_with("#!") {
+        written = written.and_then(|()| file.set_permissions(Permissions::from_mode(0o755)));
+    }
+    written
+        .inspect_err(|_| drop(std::fs::remove_file(path)))
+        .with_context(cannot_write)
 }

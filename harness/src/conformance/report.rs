@@ -5,9 +5,9 @@
 //! `hints`.
 
 use crate::client::Exchange;
+use crate::stdout::print;
 use results::text::visible;
 use std::collections::BTreeSet;
-use std::io::Write;
 use std::time::Duration;
 
 /// Number of bytes of a request or an answer that are shown.
@@ -126,7 +126,7 @@ impl Report {
     }
 
     pub fn heading(&mut self, text: &str) {
-        self.print(&format!("\n{}\n", visible(text, LINE_CHARS_MAX)));
+        print(&format!("\n{}\n", visible(text, LINE_CHARS_MAX)));
     }
 
     pub fn pass(&mut self, line: &str) {
@@ -146,13 +146,13 @@ impl Report {
                 text.push('\n');
             }
         }
-        self.print(&text);
+        print(&text);
     }
 
     /// Adds a hint to the check that failed last.
     pub fn hint(&mut self, hint: &str) {
         let hint = visible(hint, LINE_CHARS_MAX);
-        self.print(&format!("{INDENT}{:LABEL_WIDTH$}{hint}\n", "hint"));
+        print(&format!("{INDENT}{:LABEL_WIDTH$}{hint}\n", "hint"));
     }
 
     /// Prints information that is not the result of a check.
@@ -170,7 +170,7 @@ impl Report {
     pub fn finish(&mut self, system: &str) -> bool {
         let system = visible(system, 60);
         let total = self.passed + self.failed;
-        self.print(&match self.failed {
+        print(&match self.failed {
             0 => format!("\n{system}: all {total} checks passed.\n"),
             failed => format!("\n{system}: {failed} of {total} checks failed.\n"),
         });
@@ -179,17 +179,10 @@ impl Report {
 
     fn print_line(&self, mark: char, style: &str, line: &str) {
         let line = visible(line, LINE_CHARS_MAX);
-        self.print(&match self.color {
+        print(&match self.color {
             true => format!("\u{1b}[{style}m{mark}\u{1b}[0m {line}\n"),
             false => format!("{mark} {line}\n"),
         });
-    }
-
-    /// Flushes at once, because the output also shows the progress. A closed stdout is no error.
-    fn print(&self, text: &str) {
-        let mut out = anstream::stdout().lock();
-        let _ = out.write_all(text.as_bytes());
-        let _ = out.flush();
     }
 }
 

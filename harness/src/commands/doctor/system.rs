@@ -7,7 +7,7 @@ use crate::cli::DoctorOptions;
 use crate::conformance::{self, Report, Target};
 use crate::network::{self, Decision};
 use crate::stop::Stop;
-use crate::{exit, log, systems, terminal};
+use crate::{exit, log, stdout, systems, terminal};
 use anyhow::{Context, Result};
 use cluster::{Backend, Side};
 use std::path::Path;
@@ -107,7 +107,7 @@ fn run_checks(subject: &Target, directory: &Path, backend: Backend) -> u8 {
             tokio::select! {
                 done = conformance::check(subject, &mut report, directory, backend) => {
                     done?;
-                    Ok(match report.finish(subject.name()) {
+                    Ok(match report.finish(subject.name()) && !stdout::has_failed() {
                         true => 0,
                         false => exit::ERROR,
                     })

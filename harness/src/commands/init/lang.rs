@@ -9,7 +9,6 @@ use crate::cli::{InitOptions, Language, Protocol};
 use crate::workload;
 use anyhow::{Context, Result, bail};
 use cluster::System;
-use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 const DESCRIPTOR: &str = include_str!("../../../templates/lang/system.toml");
@@ -133,13 +132,13 @@ pub fn write_files(directory: &Path, files: &[(&str, String)]) -> Result<()> {
         );
     }
     std::fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
-    for (name, text) in files {
-        let path = directory.join(name);
-        let file = write_new(&path, text, "another program has just created it")?;
-        if text.starts_with("#!") {
-            let mode = std::fs::Permissions::from_mode(0o755);
-            file.set_permissions(mode)
-                .with_context(|| format!("cannot make {} executable", path.display()))?;
+    for (index, (name, text)) in files.iter().enumerate() {
+        if let Err(error) = write_new(&directory.join(name), text, "another program has just created it") {
+            for (written, _) in &files[..index] {
+                // The first error is the one to report.
+                let _ = std::fs::remove_file(directory.join(written));
+            }
+            return Err(error);
         }
     }
     Ok(())

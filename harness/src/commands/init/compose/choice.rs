@@ -34,20 +34,20 @@ pub struct Cluster {
 pub fn choose(services: &Yaml, requested: &[String], reader: &mut Reader<'_>) -> Result<Cluster> {
     let started = started(services, requested, reader.remarks);
     let chosen = same_image::choose(&started, requested)?;
-    let (mut candidates, mut left_out) = (Vec::new(), Vec::new());
-    for (key, yaml) in started {
-        match image(yaml).as_deref().map(repository) == Some(repository(&chosen)) {
-            true => candidates.push(reader.read(&key.text, key.line, yaml)?),
-            false => left_out.push(key),
-        }
-    }
-    // Some of them may not be nodes.
+    let (candidates, left_out): (Vec<&Entry>, Vec<&Entry>) = started
+        .into_iter()
+        .partition(|(_, yaml)| image(yaml).as_deref().map(repository) == Some(repository(&chosen)));
+    // Some of them may not be nodes. They are counted before they are read, since each loads its files.
     if candidates.len() > 2 * NODES_MAX {
         bail!(
             "{} services share an image; the limit is {NODES_MAX} nodes",
             candidates.len()
         );
     }
+    let candidates = candidates
+        .iter()
+        .map(|(key, yaml)| reader.read(&key.text, key.line, yaml));
+    let candidates = candidates.collect::<Result<Vec<Service>>>()?;
     let has_image = |service: &Service| {
         let yaml = services.get(&service.name);
         yaml.and_then(image).as_ref() == Some(&chosen)
@@ -90,7 +90,7 @@ pub fn choose(services: &Yaml, requested: &[String], reader: &mut Reader<'_>) ->
         let remark = "restart has no counterpart: a node that exits by itself has crashed and stays down";
         reader.remarks.add(node.line_of("restart"), remark);
     }
-    for key in left_out {
+    for (key, _) in left_out {
         remark_left_out(&key.text, key.line, &nodes, reader.remarks);
     }
     Ok(Cluster {

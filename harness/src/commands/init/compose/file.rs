@@ -6,6 +6,8 @@ use std::collections::{BTreeMap, HashMap};
 
 /// Maximum number of values, those of anchors counted wherever they are used.
 const VALUES_MAX: usize = 50_000;
+/// Maximum size of the texts that anchors and aliases copy, in bytes.
+const COPIED_BYTES_MAX: usize = 4 << 20;
 /// Maximum number of lists and mappings inside each other.
 const DEPTH_MAX: usize = 50;
 
@@ -74,6 +76,19 @@ impl Yaml {
             Value::Map(entries) => entries.iter().map(|(_, value)| value.count()).sum(),
         }
     }
+
+    /// The size of all texts and keys in the value.
+    fn bytes(&self) -> usize {
+        match &self.value {
+            Value::Null => 0,
+            Value::Text(text) => text.len(),
+            Value::List(elements) => elements.iter().map(Yaml::bytes).sum(),
+            Value::Map(entries) => entries
+                .iter()
+                .map(|(key, value)| key.text.len() + value.bytes())
+                .sum(),
+        }
+    }
 }
 
 /// An error at a line of the file.
@@ -113,6 +128,17 @@ pub fn parse(text: &str) -> Result<Yaml> {
     let mut open: Vec<Open> = Vec::new();
     let mut anchors: HashMap<usize, Yaml> = HashMap::new();
     let mut count = 0;
+    let mut copied_bytes = 0;
+    let mut copy = |value: &Yaml, line: usize| {
+        copied_bytes += value.bytes();
+        match copied_bytes > COPIED_BYTES_MAX {
+            true => Err(at(
+                line,
+                "anchors and aliases expand to more than 4 MiB of text; use fewer aliases",
+            )),
+            false => Ok(value.clone()),
+        }
+    };
     while let Some(event) = parser.next_event() {
         let (event, span) = event.map_err(|error| syntax_error(&text, &error))?;
         let line = span.start.line();
@@ -151,7 +177,7 @@ pub fn parse(text: &str) -> Result<Yaml> {
             Event::Alias(anchor) => match anchors.get(&anchor) {
                 Some(value) => {
                     count += value.count();
-                    (value.clone(), 0)
+                    (copy(value, line)?, 0)
                 }
                 None => return Err(at(line, "an alias is part of the value that it stands for")),
             },
@@ -161,7 +187,7 @@ pub fn parse(text: &str) -> Result<Yaml> {
             return Err(at(line, format!("more than {VALUES_MAX} values")));
         }
         if anchor != 0 {
-            anchors.insert(anchor, value.clone());
+            anchors.insert(anchor, copy(&value, line)?);
         }
         match open.last_mut() {
             Some(parent) => parent.content.add(value)?,
@@ -289,5 +315,16 @@ mod tests {
         let doubled = |n: usize| format!("a{n}: &a{n} [*a{}, *a{}]\n", n - 1, n - 1);
         let laughs = format!("a0: &a0 ha\n{}", (1..40).map(doubled).collect::<String>());
         assert!(error(&laughs).contains("more than 50000 values"));
+    }
+
+    #[test]
+    fn aliases_of_a_long_text_or_key_are_refused_with_a_line() {
+        let long = "a".repeat(100_000);
+        let aliases = |count: usize| vec!["*a"; count].join(", ");
+        for anchor in [long.clone(), format!("{{? {long} : 1}}")] {
+            let file = |count: usize| format!("a: &a {anchor}\nb: [{}]\n", aliases(count));
+            assert!(parse(&file(30)).is_ok());
+            assert!(error(&file(50)).starts_with("line 2: anchors and aliases expand to more than 4 MiB"));
+        }
     }
 }
