@@ -178,6 +178,11 @@ impl Disk {
         &self.lasting.dir
     }
 
+    /// Whether a process has tried to write to a file since the disk was first mounted.
+    pub fn has_been_written(&self) -> bool {
+        self.lasting.faults.has_seen_write()
+    }
+
     /// Cuts the power: from now on every request fails with EIO and nothing changes. Waits for
     /// running requests, but not for a slow disk.
     ///

@@ -19,6 +19,8 @@ mod load;
 mod load_average;
 pub mod machine;
 mod mix;
+mod observations;
+pub mod open_files;
 mod plan;
 mod primary_watch;
 mod program;
@@ -41,6 +43,7 @@ use evidence::Writer;
 use load_average::LoadMonitor;
 pub use plan::{Plan, chosen_defaults, draw_seed};
 pub use program::digest;
+use results::observations::Observations;
 use results::{RunDir, RunInfo, Store, StoreError};
 use std::sync::Arc;
 use std::time::Duration;
@@ -89,7 +92,10 @@ pub async fn run(
     // The rest is known only after the experiment.
     info.environment.load_max = load.stop();
     info.program_file = program.await.ok().flatten();
-    info.server_messages = recording.as_ref().ok().and_then(|it| it.server_messages);
+    if let Ok(recording) = &recording {
+        info.server_messages = recording.server_messages;
+        info.observations = recording.observations.clone();
+    }
     info.environment.clock_error_ms = plan
         .agents
         .as_ref()
@@ -135,6 +141,7 @@ struct Recording {
     cluster: Option<Arc<Cluster>>,
     /// Number of messages between the nodes, if they are connected by messages.
     server_messages: Option<u64>,
+    observations: Observations,
 }
 
 /// Runs clients and faults against the system, and records what happens.
@@ -169,6 +176,7 @@ async fn record(
     testbed.recover(plan).await;
     testbed.run_final_ops(plan).await;
     let server_messages = testbed.server_messages();
+    let observations = testbed.observe(plan).await;
     let (progress, cluster) = if keeps_running && !interrupt.is_requested() {
         let (progress, cluster) = testbed.detach();
         (progress, Some(cluster))
@@ -180,6 +188,7 @@ async fn record(
         progress,
         cluster,
         server_messages,
+        observations,
     })
 }
 

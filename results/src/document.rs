@@ -217,7 +217,7 @@ impl Results {
     }
 
     /// Special circumstances of the run, as sentences: an early end, changes of the primary, late effects
-    /// of updates, the scenario of the faults, and changes to the command of the nodes.
+    /// of updates, the scenario of the faults, changes to the command of the nodes, and gaps in the descriptor.
     pub fn circumstances(&self) -> Vec<String> {
         let run = self.run.as_ref();
         let scenario = run.and_then(|run| run.scenario.as_ref()).map(Scenario::sentence);
@@ -226,7 +226,7 @@ impl Results {
         let may_fail_over = run.is_none_or(|run| run.nodes.len() > 1)
             && self.faults.iter().any(|fault| fault.started_s.is_some());
         let primary = self.primary.as_ref();
-        let primary = primary.and_then(|primary| primary.sentence(may_fail_over));
+        let primary = primary.and_then(|primary| primary.sentence(may_fail_over, run));
         let versions = self
             .versions
             .as_ref()
@@ -239,7 +239,12 @@ impl Results {
         let of_system = [versions, primary, late_effects];
         let of_run = [scenario, changed_command];
         let all = [self.cut_short()].into_iter().chain(of_system).chain(of_run);
-        all.flatten().collect()
+        // A violation shows that the faults sufficed.
+        let incomplete = run.filter(|_| self.verdict != Outcome::Invalid);
+        let gaps = incomplete
+            .into_iter()
+            .flat_map(|run| run.observations.sentences());
+        all.flatten().chain(gaps).collect()
     }
 
     /// Name of the isolation level that transactions had to satisfy.

@@ -20,6 +20,7 @@ pub mod document;
 pub mod export;
 pub mod junit;
 pub mod markdown;
+pub mod observations;
 pub mod redaction;
 pub mod replays;
 pub mod report;

@@ -3,6 +3,7 @@
 //! Most of it is known before the run starts. The load of the machine and the program of the nodes
 //! are added at the end.
 
+use crate::observations::Observations;
 use crate::redaction::{BLACK, Redaction};
 use crate::text::{command, visible};
 use evidence::{RunFacts, Strictness};
@@ -57,6 +58,9 @@ pub struct RunInfo {
     /// Number of messages between nodes. Only present for finished runs of Maelstrom nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server_messages: Option<u64>,
+    /// Gaps in the descriptor that kept faults from taking effect. Absent if none was observed.
+    #[serde(default, skip_serializing_if = "Observations::is_empty")]
+    pub observations: Observations,
     /// The machine and the version of the harness.
     pub environment: Environment,
 }
@@ -137,6 +141,9 @@ impl RunInfo {
         if let Some(program) = &mut self.program_file {
             redaction.text(&mut program.path);
             program.version.iter_mut().for_each(|text| redaction.text(text));
+        }
+        if let Some(probe) = &mut self.observations.primary_probe {
+            redaction.text(&mut probe.reason);
         }
         for (name, value) in &mut self.options {
             match value {

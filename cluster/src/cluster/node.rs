@@ -77,6 +77,8 @@ pub struct Lifecycle {
     pub process: Option<Arc<Process>>,
     /// Whether it has ever been ready, also before the last restart.
     pub has_been_ready: bool,
+    /// Whether its version has changed since it was last ready.
+    pub has_new_version: bool,
     /// The first companion that has exited since the last start, and how.
     pub companion_exit: Option<(String, Exit)>,
     /// How often it has joined as a new member.
@@ -270,6 +272,7 @@ impl Node {
             *lock(&self.surroundings) = Arc::new(Surroundings { isolation, root });
         }
         self.version.store(index, Ordering::Release);
+        self.lock().has_new_version = true;
         if let Some(joined) = joined {
             let command = self.joining_command(spec, network, &joined)?;
             self.lock().join_command = Some(command);

@@ -17,6 +17,10 @@ use std::time::{Duration, Instant};
 
 /// Number of the client that sends `init` to Maelstrom's nodes.
 const OPERATOR: u64 = 0;
+/// Longest wait for the full readiness probe after a node with a new version has opened its `restart_port`.
+const NEW_VERSION_PROBE_MAX: Duration = Duration::from_secs(3);
+/// Time that such a node has to keep running if its only probe is an open port.
+const NEW_VERSION_DELAY: Duration = Duration::from_secs(1);
 
 impl Shared {
     /// Starts nodes all at once; see [`super::Cluster::start_together`].
@@ -107,7 +111,11 @@ impl Shared {
         let waiting = async {
             match self.network.asking(OPERATOR) {
                 Some(operator) => readiness::initialize(&operator, index, &self.spec).await,
-                None => readiness::wait(&self.http, node, self.spec.epoch, &probe, ready).await,
+                None => {
+                    readiness::wait(&self.http, node, self.spec.epoch, &probe, ready).await?;
+                    self.wait_for_new_version(node, &probe).await;
+                    Ok(())
+                }
             }
         };
         let result = tokio::select! {
@@ -135,7 +143,7 @@ impl Shared {
         let took = begin.elapsed();
         let is_up = {
             let mut lifecycle = node.lock();
-            lifecycle.has_been_ready = true;
+            (lifecycle.has_been_ready, lifecycle.has_new_version) = (true, false);
             lifecycle.apply(Event::Ready).is_ok()
         };
         if is_up {
@@ -148,6 +156,24 @@ impl Shared {
         }
         // The node was ready, but has exited or been killed since.
         Err(node.exit_error(&self.spec, &process.ended().await, took))
+    }
+
+    /// Prolongs the first start with another version if the `passed` probe only shows an open port. Programs
+    /// such as etcd listen before they read their data, and an exit because of that data is a refusal of the
+    /// version, not a crash.
+    async fn wait_for_new_version(&self, node: &Node, passed: &ReadyProbe) {
+        if !node.lock().has_new_version || !matches!(passed, ReadyProbe::Connect(_)) {
+            return;
+        }
+        match &node.readiness.first_start {
+            ReadyProbe::Connect(_) => tokio::time::sleep(NEW_VERSION_DELAY).await,
+            probe => {
+                let ready = &self.spec.system.node.ready;
+                let serving = readiness::wait(&self.http, node, self.spec.epoch, probe, ready);
+                // Without a quorum the probe may never pass, which is no error of this node.
+                let _ = tokio::time::timeout(NEW_VERSION_PROBE_MAX, serving).await;
+            }
+        }
     }
 
     /// Spawns the main process of a node that is down.

@@ -66,6 +66,7 @@ pub struct Faults {
     seed: u64,
     any: AtomicBool,
     installed: AtomicU64,
+    has_seen_write: AtomicBool,
     list: RwLock<Vec<Arc<InstalledFault>>>,
 }
 
@@ -75,6 +76,7 @@ impl Faults {
             seed,
             any: AtomicBool::new(false),
             installed: AtomicU64::new(0),
+            has_seen_write: AtomicBool::new(false),
             list: RwLock::new(Vec::new()),
         }
     }
@@ -96,6 +98,15 @@ impl Faults {
         let healed = list.remove(index);
         self.any.store(!list.is_empty(), Relaxed);
         Some((healed.effect, healed.counters()))
+    }
+
+    /// Records a request to write, whether or not a fault is installed.
+    pub fn note_write(&self) {
+        self.has_seen_write.store(true, Relaxed);
+    }
+
+    pub fn has_seen_write(&self) -> bool {
+        self.has_seen_write.load(Relaxed)
     }
 
     /// What a fault has done so far.

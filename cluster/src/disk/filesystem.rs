@@ -128,6 +128,7 @@ impl FuseVolume {
     }
 
     fn write_from(&self, file: u64, offset: u64, data: &[u8]) -> Result<usize, Errno> {
+        self.faults.note_write();
         let _under_way = self.writes_of(file).read();
         let act = |volume: &Volume| {
             let end = offset.saturating_add(data.len() as u64);

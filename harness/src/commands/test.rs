@@ -11,7 +11,7 @@ use crate::cli::{Format, ProgressKind, RunConfig, Seed, TestCommand, TestOptions
 use crate::events::Events;
 use crate::interrupt::Interrupt;
 use crate::network::{self, Decision};
-use crate::run::{self, FailedRun, Plan, PortForwards, analysis, machine};
+use crate::run::{self, FailedRun, Plan, PortForwards, analysis, machine, open_files};
 use crate::{browser, exit, hosts, log, parent_death, redaction, systems, terminal};
 use anyhow::{Context, Result, anyhow, bail};
 use cluster::{Backend, Side};
@@ -106,7 +106,7 @@ fn run_once(mut plan: Plan, options: &TestOptions) -> u8 {
     if plan.is_keyless {
         eprintln!("note: no request contains {{key}}, so all operations use one object");
     }
-    match machine::check_faults(&mut plan) {
+    match open_files::reserve(&plan).and_then(|()| machine::check_faults(&mut plan)) {
         Ok(note) => note.iter().for_each(|note| eprintln!("note: {note}")),
         Err(error) => return report_error(options, &error.into(), &Events::begin(options.format)),
     }

@@ -30,9 +30,10 @@ impl Plan {
             command: command.chain(self.extra_args.iter().cloned()).collect(),
             node_args: node_args.cloned().collect(),
             program: config.program.clone(),
-            // Both are known after the run.
+            // These are known after the run.
             program_file: None,
             server_messages: None,
+            observations: Default::default(),
             environment: environment(config.network.backend()),
         }
     }

@@ -9,7 +9,7 @@ use super::key_handler::KeyHandler;
 use super::load::{self, Load, Pacer, PrimaryView, Rereads};
 use super::plan::Plan;
 use super::subscribers::Subscribers;
-use super::{clients, final_ops, primary_watch, stderr_tail};
+use super::{clients, final_ops, observations, primary_watch, stderr_tail};
 use crate::child;
 use crate::cli::TestOptions;
 use crate::client::{Client, ClientSpec, ClientSwitches};
@@ -26,6 +26,7 @@ use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
 use nemesis::{Journal, Schedule};
 use results::RunDir;
+use results::observations::Observations;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -314,6 +315,15 @@ impl Testbed {
     /// Number of messages between the nodes, if they are connected by messages.
     pub fn server_messages(&self) -> Option<u64> {
         self.cluster.network().server_messages()
+    }
+
+    /// Looks for gaps in the descriptor that kept faults from taking effect.
+    pub async fn observe(&self, plan: &Plan) -> Observations {
+        let has_had_primary = self
+            .primary
+            .as_ref()
+            .is_some_and(|view| view.claims.borrow().holder().is_some());
+        observations::collect(plan, &self.cluster, has_had_primary).await
     }
 
     /// Records which nodes wrote something else than messages, and ends the background tasks.

@@ -5,6 +5,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod advice;
 mod answers;
 mod attached;
 mod campaign;
@@ -28,6 +29,7 @@ mod keyless;
 mod leaders;
 mod left;
 mod libraries;
+mod limits;
 mod maelstrom;
 mod mariadb;
 mod mosquitto;

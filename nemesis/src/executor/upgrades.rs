@@ -199,7 +199,8 @@ fn refusal(error: &str, version: &str) -> String {
         .lines()
         .filter_map(|line| line.trim_start().strip_prefix("| "));
     match quoted.next_back() {
-        Some(last) => format!("{first}: {last}"),
+        // The verdict continues the sentence.
+        Some(last) => format!("{first}: {}", last.trim_end_matches('.')),
         None => first,
     }
 }
@@ -210,7 +211,7 @@ mod tests {
 
     #[test]
     fn a_refused_start_is_told_with_the_last_words_of_the_node() {
-        let error = "n1 ended during the start: exit status 3 after 5 ms\nits last lines:\n  | reading\n  | unknown format";
+        let error = "n1 ended during the start: exit status 3 after 5 ms\nits last lines:\n  | reading\n  | unknown format.";
         assert_eq!(
             refusal(error, "2.12"),
             "n1 did not start with 2.12: exit status 3 after 5 ms: unknown format"

@@ -5,7 +5,7 @@ use super::super::{error_text, print, refuse};
 use crate::cli::{self, Command, Parsed};
 use crate::exit;
 use crate::network;
-use crate::run::{Plan, machine};
+use crate::run::{Plan, machine, open_files};
 use anyhow::Result;
 use cluster::Backend;
 use results::text::visible;
@@ -53,5 +53,6 @@ const ONLY_TESTS: &str = "--for expects the command line of a test: --for \"test
 /// Adapts the plan to this machine, as `harness test` does. Returns a note about omitted faults.
 fn fit(plan: &mut Plan, backend: Backend) -> Result<Option<String>> {
     plan.set_network(backend)?;
+    open_files::reserve(plan)?;
     machine::check_faults(plan)
 }

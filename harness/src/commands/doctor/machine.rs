@@ -10,7 +10,8 @@ const OPEN_FILES_RECOMMENDED: u64 = 256;
 
 /// Returns the limit of open files and the number of processors.
 pub fn capabilities() -> [Capability; 2] {
-    let files = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(soft, _)| soft);
+    // A run raises the soft limit by itself.
+    let files = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(_, hard)| hard);
     let count = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let source = std::fs::read_to_string("/sys/devices/system/clocksource/clocksource0/current_clocksource");
     [open_files(files), processors(count, source.ok().as_deref())]

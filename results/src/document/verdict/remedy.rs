@@ -1,6 +1,7 @@
 //! Suggestions for runs that are unknown for lack of evidence.
 
 use crate::document::{Outcome, Results};
+use crate::observations::Observations;
 
 /// Suggestions by rule of evidence. The other rules show a defect, or name the way out themselves.
 pub const REMEDIES: &[(&str, &str)] = &[
@@ -33,14 +34,48 @@ pub const REMEDIES: &[(&str, &str)] = &[
 const SEE_ANSWERS: &str = "`harness doctor SYSTEM`, which shows how the system answers";
 const MORE_FAULTS: &str = "a longer run (--time-limit), or other faults (--nemesis)";
 const MORE_TIME: &str = "more time for the nodes to recover (--recovery-time)";
+/// The end of the error when the harness has too many open files. A history has only the text of an error.
+const EMFILE: &str = "(os error 24)";
 
 impl Results {
     /// Suggests how to get the missing evidence. `None` for other verdicts and for files of other tools.
     /// `What helps: a longer run (--time-limit), or other faults (--nemesis).`
     pub fn remedy(&self) -> Option<String> {
-        let is_ours = self.verdict == Outcome::Unknown && self.run.is_some();
-        let mut remedies = REMEDIES.iter().filter(|_| is_ours);
-        let (_, remedy) = remedies.find(|(rule, _)| *rule == self.reason.code)?;
+        if self.verdict != Outcome::Unknown {
+            return None;
+        }
+        let general = || {
+            let (_, remedy) = REMEDIES.iter().find(|(rule, _)| *rule == self.reason.code)?;
+            Some((*remedy).to_owned())
+        };
+        let remedy = self
+            .remedy_for_cause(&self.run.as_ref()?.observations)
+            .or_else(general)?;
         Some(format!("What helps: {remedy}."))
+    }
+
+    /// The remedy for a known cause, which neither a longer run nor more time would remove.
+    fn remedy_for_cause(&self, observations: &Observations) -> Option<String> {
+        if self
+            .reason
+            .detail
+            .iter()
+            .any(|sentence| sentence.contains(EMFILE))
+            || self.errors.iter().any(|row| row.error.contains(EMFILE))
+        {
+            return Some(
+                "a higher limit on open files (`ulimit -n`), or fewer clients (--concurrency)".to_owned(),
+            );
+        }
+        if !REMEDIES.contains(&(self.reason.code.as_str(), MORE_FAULTS)) {
+            return None;
+        }
+        let mut missed = self.faults.iter().filter(|fault| !fault.confirmed);
+        missed.find_map(|fault| match (fault.started_s, fault.kind.as_str()) {
+            (None, _) => observations.primary_remedy(),
+            (Some(_), "partition" | "packet") => observations.ports_remedy(),
+            (Some(_), "disk") => observations.storage_remedy(),
+            (Some(_), _) => None,
+        })
     }
 }

@@ -1,0 +1,43 @@
+//! The limit on open files (`ulimit -n`). A harness that runs out of them cannot restart nodes or connect
+//! clients, which would look like a failure of the system under test.
+
+use super::plan::Plan;
+use anyhow::{Context, Result, ensure};
+use cluster::system::Operations;
+use nix::sys::resource::{Resource, getrlimit, setrlimit};
+
+/// Files of the harness itself, including the pipes during the start of a node.
+const FILES_OF_HARNESS: u64 = 64;
+/// Logs, pipes and namespaces.
+const FILES_PER_NODE: u64 = 8;
+/// The pipes of a client program. Other clients have one connection.
+const FILES_PER_PROGRAM: u64 = 3;
+/// The usual soft limit.
+const USUAL_LIMIT: u64 = 1024;
+/// Margin for what the plan does not tell, such as the files that nodes open on simulated disks.
+const MARGIN: u64 = 4;
+
+/// Raises the soft limit if the plan may need more. Nodes inherit the limit, so a sufficient one is kept.
+///
+/// # Errors
+/// If the hard limit is too low.
+pub fn reserve(plan: &Plan) -> Result<()> {
+    let per_client = match *plan.operations {
+        Operations::Program(_) => FILES_PER_PROGRAM,
+        _ => 1,
+    };
+    let needed =
+        FILES_OF_HARNESS + FILES_PER_NODE * plan.nodes.len() as u64 + per_client * plan.all_clients();
+    let (soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).context("cannot read the limit on open files")?;
+    ensure!(
+        hard >= needed,
+        "the run needs about {needed} open files, but the limit is {hard}; raise it with `ulimit -n`, or use fewer \
+         clients (--concurrency)"
+    );
+    let wanted = (needed * MARGIN).max(USUAL_LIMIT).min(hard);
+    if soft < wanted {
+        setrlimit(Resource::RLIMIT_NOFILE, wanted, hard)
+            .with_context(|| format!("cannot raise the limit on open files; use `ulimit -n {wanted}`"))?;
+    }
+    Ok(())
+}

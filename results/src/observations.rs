@@ -1,0 +1,116 @@
+//! Gaps in the descriptor that the harness observed during a run, and the advice for each.
+//!
+//! They explain why faults had no effect, and never change a verdict. `harness/src/run/observations.rs`
+//! collects them.
+
+use crate::text::{listed, visible};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// Number of ports in a sentence.
+const PORTS_MAX: usize = 8;
+
+/// Gaps in the descriptor that keep faults from taking effect.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Observations {
+    /// TCP ports on which nodes on other machines listened, although `ports` of the descriptor lacks them.
+    /// Absent if there are none, or the run had no network faults.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unlisted_ports: Vec<u16>,
+    /// Place that disk faults affect, if no node wrote to it. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub unused_storage: Option<Storage>,
+    /// Result of the last probe for the primary, if no node ever claimed the role. Absent otherwise.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub primary_probe: Option<ProbeFailure>,
+}
+
+/// The place that disk faults affect.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Storage {
+    /// The data directory of a node.
+    DataDirectory,
+    /// The volumes of a container image.
+    Volumes,
+}
+
+/// A probe that found no primary.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct ProbeFailure {
+    /// The response or the error, such as `no answer within 500 ms`.
+    pub reason: String,
+    /// Whether the probe reached its time limit.
+    pub timed_out: bool,
+}
+
+impl Observations {
+    /// Whether nothing was observed.
+    pub fn is_empty(&self) -> bool {
+        *self == Observations::default()
+    }
+
+    /// Sentences about ports and storage. The sentence about the primary is part of [`crate::document::PrimaryRow`].
+    pub(crate) fn sentences(&self) -> impl Iterator<Item = String> {
+        let ports = self.ports().map(|ports| {
+            format!("The nodes listen on {ports}, which `ports` of [node] lacks, so network faults miss that traffic.")
+        });
+        let storage = self.unused_storage.map(|storage| {
+            let place = match storage {
+                Storage::DataDirectory => "{data}",
+                Storage::Volumes => "their volumes (`volumes` of [node])",
+            };
+            format!("The nodes wrote nothing to {place}, so disk faults and power failures miss their data.")
+        });
+        ports.into_iter().chain(storage)
+    }
+
+    pub(crate) fn ports_remedy(&self) -> Option<String> {
+        let ports = self.ports()?;
+        Some(format!("adding {ports} to `ports` of [node] in the descriptor"))
+    }
+
+    pub(crate) fn storage_remedy(&self) -> Option<String> {
+        let remedy = match self.unused_storage? {
+            Storage::DataDirectory => "a `command` in the descriptor that stores the data in {data}",
+            Storage::Volumes => "adding the directory with the data to `volumes` of [node] in the descriptor",
+        };
+        Some(remedy.to_owned())
+    }
+
+    pub(crate) fn primary_remedy(&self) -> Option<String> {
+        let remedy = match self.primary_probe.as_ref()?.timed_out {
+            true => "a higher `timeout_ms` of [node.primary] in the descriptor",
+            false => "correcting [node.primary] in the descriptor, which `harness doctor SYSTEM` checks",
+        };
+        Some(remedy.to_owned())
+    }
+
+    /// `port 2390`, `ports 2390 and 2391`
+    fn ports(&self) -> Option<String> {
+        let shown = self.unlisted_ports.iter().take(PORTS_MAX);
+        let mut ports: Vec<String> = shown.map(u16::to_string).collect();
+        if self.unlisted_ports.len() > PORTS_MAX {
+            ports.push("others".to_owned());
+        }
+        match ports.as_slice() {
+            [] => None,
+            [port] => Some(format!("port {port}")),
+            ports => Some(format!("ports {}", listed(ports, "and"))),
+        }
+    }
+}
+
+impl ProbeFailure {
+    /// The end of the sentence that no node claimed the role.
+    pub(crate) fn explanation(&self) -> String {
+        let advice = match self.timed_out {
+            true => "raise `timeout_ms` of",
+            false => "check",
+        };
+        format!(
+            "({}); {advice} [node.primary] in the descriptor",
+            visible(&self.reason, 200)
+        )
+    }
+}
