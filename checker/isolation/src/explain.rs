@@ -4,7 +4,7 @@
 
 use crate::anomaly::{Anomaly, Edge, Part, Sentence};
 use crate::link::Link;
-use crate::name::{lost_update, members, name};
+use crate::name::{cyclic_versions, lost_update, members, name};
 use crate::record::Record;
 use crate::transactions::{NONE, Transactions};
 use crate::{DataType, EdgeKind, Level};
@@ -23,13 +23,13 @@ pub(crate) fn anomaly(
     };
     let mut numbers = members(cycle);
     let records = Record::all(transactions, &numbers);
-    let name = name(transactions.data, &records, cycle);
+    let name = name(transactions.data, level, &records, cycle);
     numbers.extend(missing_readers(&records, seen));
     numbers.sort_unstable();
     Anomaly {
         name,
         level,
-        sentence: special(transactions, &records, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
+        sentence: special(transactions, level, &records, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
         transactions: numbers,
         edges: cycle.iter().map(|link| words.edge(link)).collect(),
         others: 0,
@@ -61,6 +61,7 @@ fn missing_readers(members: &[Record<'_>], seen: &FxHashMap<u32, u32>) -> Vec<u3
 /// A sentence for cycles that have a simpler explanation than their edges.
 fn special(
     transactions: &Transactions<'_>,
+    level: Level,
     records: &[Record<'_>],
     name: &str,
     cycle: &[Link<'_>],
@@ -78,7 +79,10 @@ fn special(
                 false => about(&pair, LOST_IN_RACE),
             })
         }),
-        "cyclic-versions" => Some(about(cycle.iter().find(|link| !link.key.is_empty())?, CAME_BACK)),
+        "cyclic-versions" => {
+            let key = cyclic_versions(level, records, cycle)?;
+            Some(Sentence::new(CAME_BACK, &[("key", Part::Key(key.to_owned()))]))
+        }
         _ => None,
     }
 }

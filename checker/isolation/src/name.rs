@@ -1,14 +1,15 @@
 //! Names of cycles, as in Elle.
 
+use crate::level::Order;
 use crate::link::Link;
 use crate::record::Record;
 use crate::transactions::NONE;
-use crate::{DataType, EdgeKind};
-use history::Outcome;
+use crate::{DataType, EdgeKind, Level};
+use history::{Operation, Outcome};
 
 /// Names a cycle by its kinds of edges and by what its transactions, the `records`, did.
-pub(crate) fn name(data: DataType, records: &[Record<'_>], cycle: &[Link<'_>]) -> &'static str {
-    if data == DataType::Registers && has_cyclic_versions(records) {
+pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: &[Link<'_>]) -> &'static str {
+    if data == DataType::Registers && cyclic_versions(level, records, cycle).is_some() {
         return "cyclic-versions";
     }
     if has(cycle, EdgeKind::Overwritten) && cycle.iter().any(|link| lost_update(records, link).is_some()) {
@@ -77,8 +78,19 @@ pub(crate) fn lost_update<'h>(records: &[Record<'h>], link: &Link<'_>) -> Option
     read.map(|read| read.key)
 }
 
-/// Whether a value of a register came back after another one was read.
-fn has_cyclic_versions(members: &[Record<'_>]) -> bool {
+/// A register of the cycle in which a value came back after another one was read. Only an order of
+/// reads that the level respects counts: any other explains nothing.
+pub(crate) fn cyclic_versions<'h>(
+    level: Level,
+    members: &[Record<'h>],
+    cycle: &[Link<'_>],
+) -> Option<&'h str> {
+    let is_before = |first: &Operation, second: &Operation| {
+        let is_respected = level.order() == Order::RealTime
+            || level.order() != Order::Any && first.process == second.process;
+        is_respected && first.precedes(second)
+    };
+    let links: Vec<&Link<'_>> = cycle.iter().flat_map(Link::all).collect();
     let mut reads = Vec::new();
     for member in members
         .iter()
@@ -88,12 +100,14 @@ fn has_cyclic_versions(members: &[Record<'_>]) -> bool {
             reads.push((member.operation, read));
         }
     }
-    reads.iter().any(|(first, old)| {
-        let later = reads.iter().filter(|(second, _)| first.precedes(second));
+    reads.retain(|(_, read)| links.iter().any(|link| link.key == read.key));
+    let came_back = reads.iter().find(|(first, old)| {
+        let later = reads.iter().filter(|(second, _)| is_before(first, second));
         let mut changed = later.filter(|(_, new)| new.key == old.key && new.values != old.values);
         changed.any(|(second, _)| {
-            let mut last = reads.iter().filter(|(third, _)| second.precedes(third));
+            let mut last = reads.iter().filter(|(third, _)| is_before(second, third));
             last.any(|(_, again)| again.key == old.key && again.values == old.values)
         })
-    })
+    });
+    came_back.map(|(_, read)| read.key)
 }
