@@ -189,7 +189,7 @@ pub fn remaining_guarantees<S: SequentialSpec + ?Sized>(
         None => findings.check_versions(&whole, budget),
     }
     RemainingGuarantees {
-        promises: findings.guarantees(),
+        promises: findings.guarantees(history.has_times()),
         of,
     }
 }
@@ -198,7 +198,8 @@ struct TimedCalls<'a, S: SequentialSpec + ?Sized> {
     spec: &'a S,
     calls: Vec<CallOf<S>>,
     processes: Vec<u32>,
-    /// Start and end of each call, in nanoseconds.
+    /// Start and end of each call, in nanoseconds. In a history without times, event numbers replace
+    /// them: those still show whether any delay explains the reads.
     times: Vec<(u64, u64)>,
 }
 
@@ -213,10 +214,14 @@ impl<'a, S: SequentialSpec + ?Sized> TimedCalls<'a, S> {
             false => history.operations[call.number as usize].process,
         });
         let processes = processes.collect();
+        let has_times = history.has_times();
         let times = calls.iter().map(|call| {
             let operation = &history.operations[call.number as usize];
-            let start = if is_relaxed(call) { 0 } else { operation.start_ns };
-            (start, operation.end_ns)
+            let (start, end) = match has_times {
+                true => (operation.start_ns, operation.end_ns),
+                false => (u64::from(operation.invoke) + 1, u64::from(operation.complete) + 1),
+            };
+            (if is_relaxed(call) { 0 } else { start }, end)
         });
         TimedCalls {
             spec,
@@ -300,7 +305,7 @@ impl Findings {
         };
     }
 
-    fn guarantees(self) -> Vec<Guarantee> {
+    fn guarantees(self, has_times: bool) -> Vec<Guarantee> {
         let mut guarantees = vec![
             Guarantee::Sequential(self.sequential),
             Guarantee::OrderedSequential(self.ordered),
@@ -308,7 +313,7 @@ impl Findings {
         if self.has_reads {
             guarantees.push(Guarantee::Regular(self.regular));
             guarantees.push(Guarantee::Versions(self.versions));
-            guarantees.push(Guarantee::Age(self.age));
+            guarantees.extend(has_times.then_some(Guarantee::Age(self.age)));
         }
         guarantees
     }

@@ -5,7 +5,7 @@
 
 use crate::analysis::{KeyCounts, Reason, Stats, Violation};
 use crate::anomalies::{self, others_sentence};
-use crate::proof::format::{duration, list, plain, plain_beside};
+use crate::proof::format::{gap, list, plain, plain_beside};
 use crate::proof::parts;
 use crate::{Analysis, CheckError, Label, Model, ReasonKind, Settings, sentence, severity};
 use history::{History, Operation};
@@ -188,12 +188,11 @@ fn reason(history: &History, anomaly: &Anomaly, edge: &Edge) -> Reason {
         EdgeKind::Written | EdgeKind::Read | EdgeKind::Overwritten => ReasonKind::Value,
     };
     let short = match edge.kind {
-        // A history without times only has the order.
-        EdgeKind::Process | EdgeKind::RealTime if gap_ns == 0 => {
-            format!("{one} completed before {other} began")
-        }
         EdgeKind::Process | EdgeKind::RealTime => {
-            format!("{one} completed {} before {other} began", duration(gap_ns))
+            format!(
+                "{one} completed{} before {other} began",
+                gap(operation(edge.from), operation(edge.to))
+            )
         }
         EdgeKind::Read => format!("{other} saw {access}"),
         EdgeKind::Overwritten => format!("{one} missed {access}"),

@@ -225,6 +225,15 @@ impl History {
         true
     }
 
+    /// Whether the events have times. Some histories of other tools only have their order.
+    pub fn has_times(&self) -> bool {
+        // Usually the first operation decides.
+        self.operations
+            .iter()
+            .any(|operation| operation.known_end_ns() > 0)
+            || self.end_ns() > 0
+    }
+
     /// The latest time in the history, in nanoseconds.
     pub fn end_ns(&self) -> u64 {
         let operations = self.operations.iter().map(Operation::known_end_ns);

@@ -124,7 +124,7 @@ impl SequentialSpec for MaxRegister<'_> {
             (2, Op::Read) => (
                 "max-register.going-back",
                 format!(
-                    "{subject} returned {other} and, {} later, {returned}.",
+                    "{subject} returned {other} and,{} later, {returned}.",
                     wait(self.history, greatest, read)
                 ),
             ),

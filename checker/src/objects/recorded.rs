@@ -1,7 +1,7 @@
 //! The operations of a history behind the calls of a core, for explanations.
 
 use crate::Call;
-use crate::proof::format::duration;
+use crate::proof::format::gap;
 use history::{History, Operation, Outcome};
 
 pub(super) fn operation<'h, I, O>(history: &'h History, call: &Call<I, O>) -> &'h Operation {
@@ -28,8 +28,8 @@ pub(super) fn acknowledged<'h, I, O>(history: &'h History, call: &Call<I, O>) ->
     on_same_object(history, call).filter(is_ok).collect()
 }
 
-/// The time from the completion of one call to the invocation of the other.
+/// The [`gap`] between two calls.
 pub(super) fn wait<I, O>(history: &History, first: &Call<I, O>, second: &Call<I, O>) -> String {
     let [first, second] = [first, second].map(|call| operation(history, call));
-    duration(second.start_ns.saturating_sub(first.end_ns))
+    gap(first, second)
 }

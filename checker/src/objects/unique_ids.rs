@@ -9,7 +9,7 @@ use crate::consistency::RemainingGuarantees;
 use crate::history_model::{HistoryModel, KeyHistory, ParsedCall};
 use crate::objects::recorded;
 use crate::proof::explain::Explanation;
-use crate::proof::format::{client, duration, value};
+use crate::proof::format::{client, gap, value};
 use crate::{Budget, CallOf, CheckError, SearchResult, SequentialSpec, Settings, sentence};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -82,9 +82,9 @@ impl SequentialSpec for UniqueIds<'_> {
         let id = first.output.map(|id| self.show_output(&id)).unwrap_or_default();
         let [earlier, later] = [first, second].map(|call| recorded::operation(self.history, call));
         let (a, b) = (client(self.history, earlier), client(self.history, later));
-        let when = match later.start_ns.checked_sub(earlier.end_ns) {
-            Some(wait_ns) => format!(" and, {} later,", duration(wait_ns)),
-            None => " and, at the same time,".to_owned(),
+        let when = match earlier.precedes(later) {
+            true => format!(" and,{} later,", gap(earlier, later)),
+            false => " and, at the same time,".to_owned(),
         };
         let sentence = format!(
             "Id {} was issued twice: to {a}{when} to {b}.",

@@ -51,6 +51,15 @@ pub fn through(history: &History, operation: &Operation) -> String {
     node.map_or_else(String::new, |node| format!(" through {}", plain(node)))
 }
 
+/// The time from the completion of one operation to the invocation of another, with a leading space:
+/// ` 386 ms`. Empty if their times do not tell it, as in a history without times.
+pub fn gap(first: &Operation, second: &Operation) -> String {
+    match second.start_ns.saturating_sub(first.end_ns) {
+        0 => String::new(),
+        gap_ns => format!(" {}", duration(gap_ns)),
+    }
+}
+
 /// Joins words to a list: "read, write and cas".
 pub fn list(words: &[&str]) -> String {
     match words {
@@ -77,7 +86,7 @@ impl Subject<'_> {
     /// Start and end of an operation in nanoseconds; `None` if the history has no times.
     pub fn times_ns(&self, number: u32) -> Option<(u64, u64)> {
         let operation = self.operation(number)?;
-        let has_times = self.history.is_some_and(|history| history.end_ns() > 0);
+        let has_times = self.history.is_some_and(History::has_times);
         has_times.then_some((operation.start_ns, operation.end_ns))
     }
 
@@ -94,13 +103,18 @@ impl Subject<'_> {
                 None => format!("{label}: {input} has an unknown outcome."),
             };
         };
-        let (client, start) = (client(history, operation), timestamp(operation.start_ns));
+        let client = client(history, operation);
+        let at = |time_ns| match history.has_times() {
+            true => format!(" at {}", timestamp(time_ns)),
+            false => String::new(),
+        };
+        let start = at(operation.start_ns);
         match output {
             Some(output) => {
-                let end = timestamp(operation.end_ns);
-                format!("{label}: {client} called {input} at {start}; it returned {output} at {end}.")
+                let end = at(operation.end_ns);
+                format!("{label}: {client} called {input}{start}; it returned {output}{end}.")
             }
-            None => format!("{label}: {client} called {input} at {start}; its outcome is unknown."),
+            None => format!("{label}: {client} called {input}{start}; its outcome is unknown."),
         }
     }
 
@@ -126,10 +140,10 @@ impl Subject<'_> {
         ReasonKind::RealTime { gap_ns }
     }
 
-    /// Time between the two operations, with a leading space: " 386 ms"; empty if it is unknown.
+    /// The [`gap`] between the two operations.
     pub fn delay(&self, first: u32, second: u32) -> String {
-        match (self.history, self.real_time(first, second)) {
-            (Some(_), ReasonKind::RealTime { gap_ns }) => format!(" {}", duration(gap_ns)),
+        match (self.operation(first), self.operation(second)) {
+            (Some(first), Some(second)) => gap(first, second),
             _ => String::new(),
         }
     }

@@ -63,6 +63,7 @@ mod streamed;
 mod tarantool;
 mod terminal;
 mod transactions;
+mod true_sentences;
 mod unanswered;
 mod upgrades;
 mod valkey;

@@ -43,7 +43,7 @@ pub fn operations(history: &History, coverage: &Coverage, main_s: f64) -> Operat
         } else {
             0.0
         },
-        latency_ms: latency(&mut latencies_ns),
+        latency_ms: latency(&mut latencies_ns).filter(|_| history.has_times()),
     }
 }
 
@@ -87,7 +87,7 @@ fn by_group<'a>(
             ok: group.tally.ok,
             fail: group.tally.fail,
             info: group.tally.info,
-            latency_ms: latency(&mut group.latencies_ns),
+            latency_ms: latency(&mut group.latencies_ns).filter(|_| history.has_times()),
         };
         (visible(group.name, 60), row)
     };

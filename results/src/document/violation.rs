@@ -238,7 +238,7 @@ pub struct EdgeRow {
     /// `real-time` if the first one completed before the other began, or `value` if returned values
     /// require the order.
     pub kind: String,
-    /// Time between the two operations; null unless the kind is `real-time`.
+    /// Time between the two operations; null unless the kind is `real-time` and the history has times.
     pub gap_ms: Option<f64>,
     /// The reason as a sentence.
     pub sentence: String,
@@ -345,7 +345,9 @@ pub(super) fn violation_row(
     let labels = |order: &[usize]| -> Vec<String> { order.iter().map(|index| label(*index)).collect() };
     let edge = |reason: &checker::Reason| {
         let (kind, gap_ms) = match reason.kind {
-            ReasonKind::RealTime { gap_ns } => ("real-time", Some(gap_ns as f64 / 1e6)),
+            ReasonKind::RealTime { gap_ns } => {
+                ("real-time", history.has_times().then_some(gap_ns as f64 / 1e6))
+            }
             ReasonKind::Value => ("value", None),
         };
         EdgeRow {

@@ -37,6 +37,7 @@ pub fn write_csv(history: &History, out: impl Write) -> Result<(), ::csv::Error>
     let phases = history::timeline::phases(history);
     let mut table = ::csv::Writer::from_writer(out);
     table.write_record(COLUMNS)?;
+    let time = time_cells(history);
     for (index, operation) in history.operations.iter().enumerate() {
         let json = |id| value(&history.values.json(id));
         let has_answer = operation.outcome == Outcome::Ok;
@@ -60,9 +61,9 @@ pub fn write_csv(history: &History, out: impl Write) -> Result<(), ::csv::Error>
                 false => String::new(),
             },
             text(error.map_or("", |error| error)),
-            operation.start_ns.to_string(),
-            optional(end_ns),
-            optional(duration_ns),
+            time(Some(operation.start_ns)),
+            time(end_ns),
+            time(duration_ns),
             optional(history.revisions.get(&(index as u32)).copied()),
         ])?;
     }
@@ -81,6 +82,7 @@ fn write_subscriptions(
         false => value(&history.values.json(id)),
     };
     let node = |index: u16| text(history.nodes.get(index as usize).map_or("", String::as_str));
+    let time = time_cells(history);
     for subscription in &history.subscriptions {
         let end_ns = (subscription.end_ns != u64::MAX).then_some(subscription.end_ns);
         table.write_record([
@@ -96,9 +98,9 @@ fn write_subscriptions(
             subscription.outcome.name().to_owned(),
             String::new(),
             text(subscription.error.as_deref().unwrap_or_default()),
-            subscription.start_ns.to_string(),
-            optional(end_ns),
-            optional(end_ns.map(|end_ns| end_ns.saturating_sub(subscription.start_ns))),
+            time(Some(subscription.start_ns)),
+            time(end_ns),
+            time(end_ns.map(|end_ns| end_ns.saturating_sub(subscription.start_ns))),
             String::new(),
         ])?;
     }
@@ -117,13 +119,19 @@ fn write_subscriptions(
             "event".to_owned(),
             json(event.value),
             String::new(),
-            event.time_ns.to_string(),
+            time(Some(event.time_ns)),
             String::new(),
             String::new(),
             optional((event.revision > 0).then_some(event.revision)),
         ])?;
     }
     Ok(())
+}
+
+/// Formats times and durations. Their cells are empty if the history has no times.
+fn time_cells(history: &History) -> impl Fn(Option<u64>) -> String {
+    let has_times = history.has_times();
+    move |time_ns| optional(time_ns.filter(|_| has_times))
 }
 
 fn optional(number: Option<u64>) -> String {

@@ -280,7 +280,10 @@ impl<'a> Violations<'a> {
     fn others(&self, history: &History) -> Vec<OtherView> {
         let first = self.shapes.shown.len();
         let view = |(number, index): (usize, &usize)| OtherView {
-            at: format!("{:.3} s", self.rows[*index].window_s[0]),
+            at: match self.rows[*index].has_times() {
+                true => format!("{:.3} s", self.rows[*index].window_s[0]),
+                false => String::new(),
+            },
             sentence: visible(&self.rows[*index].sentence, 200),
             like: match self.shapes.similar_to(*index) {
                 Some(number) => format!("like {number}"),

@@ -78,7 +78,7 @@ impl Append<'_> {
             return Some((
                 "append.dirty-read",
                 format!(
-                    "A read of {name} returned {}, which was never committed: {} later it was gone.",
+                    "A read of {name} returned {}, which was never committed:{} later it was gone.",
                     self.show_value(gone),
                     wait(self.history, first, second)
                 ),
@@ -91,7 +91,7 @@ impl Append<'_> {
                 Some((
                     "append.going-back",
                     format!(
-                        "A read of {name} returned {length} element{plural}; another, {} later, only {}.",
+                        "A read of {name} returned {length} element{plural}; another,{} later, only {}.",
                         wait(self.history, first, second),
                         self.lists.length(after)
                     ),
@@ -117,7 +117,7 @@ impl Append<'_> {
                     true => (
                         "append.stale-read",
                         format!(
-                            "A read of {name} missed {shown}, whose append had completed {} earlier.",
+                            "A read of {name} missed {shown}, whose append had completed{} earlier.",
                             wait(self.history, first, second)
                         ),
                     ),
@@ -169,7 +169,7 @@ impl Append<'_> {
         let (earlier_shown, later_shown) = (self.show_value(earlier), self.show_value(later));
         let sentence = if self.has(list, earlier) {
             format!(
-                "In {name}, {later_shown} comes before {earlier_shown}, which was appended {} earlier.",
+                "In {name}, {later_shown} comes before {earlier_shown}, which was appended{} earlier.",
                 wait(self.history, first, second)
             )
         } else {

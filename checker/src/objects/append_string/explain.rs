@@ -97,7 +97,7 @@ fn explain_gone(
     let wait = recorded::wait(history, first, second);
     if is_rolled_back(string, first, longer, gone) {
         let sentence = format!(
-            "Client {} got {} from {name}, which was never committed: {wait} later it was gone.",
+            "Client {} got {} from {name}, which was never committed:{wait} later it was gone.",
             history.client(first_get),
             quote(gone)
         );
@@ -108,7 +108,7 @@ fn explain_gone(
         ));
     }
     let sentence = format!(
-        "Client {} got a text from {name} that lacks {}, which a get had returned {wait} earlier.",
+        "Client {} got a text from {name} that lacks {}, which a get had returned{wait} earlier.",
         history.client(second_get),
         quote(gone)
     );

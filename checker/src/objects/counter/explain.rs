@@ -113,12 +113,12 @@ impl Counter<'_> {
                 true => (
                     "counter.dirty-read",
                     format!(
-                        "{subject} returned {before}, but a part was never committed: {wait} later it returned {shown}."
+                        "{subject} returned {before}, but a part was never committed:{wait} later it returned {shown}."
                     ),
                 ),
                 false => (
                     "counter.going-back",
-                    format!("{subject} returned {before} and, {wait} later, {shown}."),
+                    format!("{subject} returned {before} and,{wait} later, {shown}."),
                 ),
             });
         }

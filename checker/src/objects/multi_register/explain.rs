@@ -52,7 +52,7 @@ impl MultiRegister<'_> {
             true => (
                 "multi-register.dirty-read",
                 format!(
-                    "Client {} read {newer} from {name}, but it was never committed: {} later {name} was back at {older}.",
+                    "Client {} read {newer} from {name}, but it was never committed:{} later {name} was back at {older}.",
                     self.history.client(from),
                     wait(self.history, first, second)
                 ),

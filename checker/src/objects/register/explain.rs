@@ -14,7 +14,7 @@ use crate::history_model::HistoryModel;
 use crate::objects::names::upper_first;
 use crate::objects::recorded;
 use crate::proof::explain::Explanation;
-use crate::proof::format::{duration, plain, through, value_beside};
+use crate::proof::format::{gap, plain, through, value_beside};
 use crate::{Call, sentence};
 use history::{Outcome, Value};
 use std::cmp::Reverse;
@@ -87,12 +87,11 @@ impl Case<'_> {
             operations.filter(|operation| self.value_written(operation) == Some(read))
         };
         if let Some(first) = writes().find(|write| write.outcome != Outcome::Fail) {
-            let delay_ns = first.start_ns.saturating_sub(self.operation(reader).end_ns);
             return Some(Explanation::new(
                 "register.read-from-nowhere",
                 format!(
-                    "{found} {} before the first write of {shown} began.",
-                    duration(delay_ns)
+                    "{found}{} before the first write of {shown} began.",
+                    gap(self.operation(reader), first)
                 ),
                 WRITTEN_FIRST,
             ));
@@ -202,7 +201,7 @@ impl Case<'_> {
             return Some(Explanation::new(
                 "register.dirty-read",
                 format!(
-                    "{}, but it was never committed: {} later {} was back at {}.",
+                    "{}, but it was never committed:{} later {} was back at {}.",
                     self.found(newer, read_between),
                     recorded::wait(self.register.history, newer, last),
                     self.name,
@@ -247,7 +246,7 @@ impl Case<'_> {
         Some(Explanation::new(
             "register.stale-read",
             format!(
-                "{} {} after the {update} {} had completed.",
+                "{}{} after the {update} {} had completed.",
                 self.found(reader, old),
                 recorded::wait(self.register.history, write, reader),
                 self.show(written)

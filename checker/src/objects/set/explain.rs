@@ -98,11 +98,11 @@ impl Set<'_> {
         match self.is_rolled_back(first, lost) {
             true => (
                 "set.dirty-read",
-                format!("{shown} was in {name}, but it was never committed: {wait} later it was gone."),
+                format!("{shown} was in {name}, but it was never committed:{wait} later it was gone."),
             ),
             false => (
                 "set.going-back",
-                format!("{shown} was in {name}, but {wait} later it was not."),
+                format!("{shown} was in {name}, but{wait} later it was not."),
             ),
         }
     }
@@ -120,7 +120,7 @@ impl Set<'_> {
         Some(match (&first.input, left) {
             (Op::Add(_), true) if is_update && is_seen => (
                 "set.stale-read",
-                format!("{shown} was added to {name}, but {wait} later it was missing."),
+                format!("{shown} was added to {name}, but{wait} later it was missing."),
             ),
             (Op::Add(_), true) if is_update => (
                 "set.lost",
@@ -128,12 +128,12 @@ impl Set<'_> {
             ),
             (Op::Remove(_), false) if is_update => (
                 "set.stale-read",
-                format!("{shown} was removed from {name}, but {wait} later it was still there."),
+                format!("{shown} was removed from {name}, but{wait} later it was still there."),
             ),
             (_, true) => self.explain_loss(name, first, second, changed),
             (_, false) => (
                 "set.going-back",
-                format!("{shown} was not in {name}, but {wait} later it was."),
+                format!("{shown} was not in {name}, but{wait} later it was."),
             ),
         })
     }

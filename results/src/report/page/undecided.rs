@@ -93,6 +93,8 @@ fn suspect(row: &SuspectRow) -> SuspectView {
         },
         client: format!("client {}{node}", row.client),
         when: match row.end_ns {
+            // The history has no times.
+            None | Some(0) if row.start_ns == 0 => String::new(),
             Some(end) if row.kind != "info" => format!("{} – {}", moment(row.start_ns), moment(end)),
             _ => format!("from {}", moment(row.start_ns)),
         },

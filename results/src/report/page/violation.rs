@@ -171,11 +171,11 @@ fn subtitle(history: &History, ops: &VisibleOps<'_>, key_name: &str) -> String {
         0 => String::new(),
         _ => format!("the last {} operations · ", ops.violation.core.len()),
     };
-    format!(
-        "{:.digits$} – {:.digits$} s · {key_name} · {hidden}a lane per node, a row per client",
-        seconds(from),
-        seconds(to)
-    )
+    let times = match history.has_times() {
+        true => format!("{:.digits$} – {:.digits$} s · ", seconds(from), seconds(to)),
+        false => String::new(),
+    };
+    format!("{times}{key_name} · {hidden}a lane per node, a row per client")
 }
 
 /// The choices of operations to draw beside the core. `others` is the number of all operations on

@@ -3,7 +3,7 @@
 
 use super::Case;
 use crate::objects::decree::Op;
-use crate::proof::format::{duration, value_beside};
+use crate::proof::format::{gap, value_beside};
 use crate::proof::parts::{self, letter};
 use crate::sentence::{self, expectation, lower_first, unmarked};
 use crate::{BrokenOrder, CoreOperation, ReasonKind, SequentialSpec, Violation};
@@ -121,12 +121,11 @@ impl Case<'_> {
     /// A read returned null after another operation had returned the decision.
     pub(super) fn undone(&self, response: u32, read: u32) -> Violation {
         let value = self.operation(response).output;
-        let (start_ns, end_ns) = (self.operation(read).start_ns, self.operation(response).end_ns);
         let sentence = format!(
-            "{} was decided as {}, but a read {} later found it undecided.",
+            "{} was decided as {}, but a read{} later found it undecided.",
             self.subject.name,
             self.show(value),
-            duration(start_ns.saturating_sub(end_ns))
+            gap(self.operation(response), self.operation(read))
         );
         let rule = "A decision is never undone.";
         let mut violation = self.violation("decree.undone", &sentence, rule, &[response, read]);
