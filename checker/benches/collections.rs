@@ -137,12 +137,21 @@ fn generate(path: &Path, case: Case, operations: u64) {
                     }
                     Some(_) if wrong && started > operations / 100 * 95 && !adds => {
                         wrong = false;
-                        line("ok", adds, &value.to_string());
+                        let is_lock = matches!(case.model, Model::Mutex | Model::OwnedMutex);
+                        line(
+                            "ok",
+                            adds,
+                            &if is_lock {
+                                "null".to_owned()
+                            } else {
+                                value.to_string()
+                            },
+                        );
                         let again = format!(
                             r#"{{"process":{},"type":"invoke","f":"{add}","value":1,"time":{time}}}"#,
                             process[client]
                         );
-                        if matches!(case.model, Model::Mutex | Model::OwnedMutex) {
+                        if is_lock {
                             // Two other clients acquire the lock at once.
                             for number in [1, 2] {
                                 let other = again.replace(

@@ -24,6 +24,7 @@ mod latency;
 pub(crate) use divergence::is_code as is_divergence;
 pub use latency::stable_latencies;
 
+use crate::history_model::require_functions;
 use crate::{Analysis, CheckError, Model, Settings, Watch, history_check, keys};
 use history::timeline::phases;
 use history::{History, Operation, Outcome, Phase, Value};
@@ -45,6 +46,8 @@ pub(crate) fn check(
         divergence::add(history, &mut analysis);
         return Ok(analysis);
     }
+    // `set_is_possible` takes every update for an add.
+    require_functions(history, model.name(), &["add", "broadcast", "read"])?;
     // The summary needs all reads, also those that the reduced history lacks.
     let complete = with_set_functions(history);
     let whole = history_check::new(&complete, Model::Set, options)?;

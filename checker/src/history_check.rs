@@ -15,7 +15,7 @@ use crate::{
     Algorithm, Budget, Call, CallOf, CheckError, Inconclusive, Model, SearchResult, Settings, Undecided,
     Violation,
 };
-use history::{History, NEVER, Note, Operation, Phase, Value};
+use history::{History, NEVER, Note, Operation, Phase};
 use std::cell::OnceCell;
 
 /// Creates the check of a history against a model.
@@ -137,7 +137,7 @@ pub(crate) trait HistoryCheck<'h>: Sync {
     fn element_summary(&self) -> Option<ElementSummary>;
 
     /// See [`HistoryModel::with_found_initial`].
-    fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn HistoryCheck<'h> + 'h>, Value)>;
+    fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn HistoryCheck<'h> + 'h>, String)>;
 }
 
 struct ModelCheck<'h, M> {
@@ -299,7 +299,7 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
         self.model.element_summary()
     }
 
-    fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn HistoryCheck<'h> + 'h>, Value)> {
+    fn with_found_initial(&self, violation: &Violation) -> Option<(Box<dyn HistoryCheck<'h> + 'h>, String)> {
         let (model, value) = self.model.with_found_initial(violation)?;
         let history = self.history;
         Some((Box::new(ModelCheck { history, model }), value))

@@ -54,10 +54,10 @@ pub(crate) trait HistoryModel<'h>: SequentialSpec<Output: Eq + Hash, State: 'sta
         consistency::remaining_guarantees(erased.spec(), key_history.history, erased.calls(), core, budget)
     }
 
-    /// The same model with another initial value: the one that the single operation of a violation
-    /// returned although it was never written. `None` for other violations and for objects with a
-    /// fixed initial state.
-    fn with_found_initial(&self, _violation: &Violation) -> Option<(Self, Value)> {
+    /// The same model with another initial value, and that value as JSON text: the one that the single
+    /// operation of a violation returned although it was never written. `None` for other violations
+    /// and for objects with a fixed initial state.
+    fn with_found_initial(&self, _violation: &Violation) -> Option<(Self, String)> {
         None
     }
 

@@ -111,14 +111,13 @@ pub(crate) fn suggest<'h>(
     if history.values.initial().is_some() {
         return;
     }
-    let Some((changed, value)) = violations
+    let Some((changed, json)) = violations
         .iter()
         .filter(|violation| violation.possible.is_none())
         .find_map(|violation| check.with_found_initial(violation))
     else {
         return;
     };
-    let json = history.values.json(value);
     let Some(argument) = as_argument(&json) else {
         return;
     };

@@ -72,6 +72,7 @@ mod severity;
 mod symptoms;
 #[cfg(test)]
 mod test_register;
+mod unchecked;
 mod violations;
 pub mod watch;
 mod witness;

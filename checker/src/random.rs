@@ -10,7 +10,8 @@
 //!
 //! Read next: [`spec`] for the second implementations, [`generate`] for the histories, [`brute`] for the
 //! search, [`agree`] for verdicts, [`limits`] for those within limits, [`counterexamples`] and
-//! [`explanations`] for violations, [`lost`] for lost data.
+//! [`explanations`] for violations, [`lost`] for lost data, [`mutations`] for fields that must not be
+//! ignored, [`untimed`] for histories without times.
 
 pub mod agree;
 mod brute;
@@ -19,8 +20,10 @@ mod explanations;
 mod generate;
 pub mod limits;
 pub mod lost;
+pub mod mutations;
 mod sizes;
 mod spec;
+pub mod untimed;
 mod with_initial;
 
 pub use spec::{Response, Spec};
@@ -35,7 +38,7 @@ macro_rules! compare {
     ($($name:ident: $spec:expr;)*) => {$(
         mod $name {
             use super::*;
-            use $crate::random::{agree, counterexamples, limits, lost};
+            use $crate::random::{agree, counterexamples, limits, lost, mutations, untimed};
 
             #[test]
             fn the_checker_and_brute_force_agree() {
@@ -51,6 +54,16 @@ macro_rules! compare {
             #[test]
             fn a_limit_makes_no_verdict_wrong() {
                 limits::never_make_a_verdict_wrong(&$spec);
+            }
+
+            #[test]
+            fn a_changed_field_is_noticed() {
+                mutations::are_noticed(&$spec);
+            }
+
+            #[test]
+            fn a_history_without_times_has_no_durations() {
+                untimed::have_no_durations(&$spec);
             }
 
             #[test]

@@ -8,9 +8,11 @@
 //! Some responses contradict the type of their event: `ok` with the value `false`. Client libraries
 //! often return whether a compare-and-set or a lock succeeded, and a recorder that passes this on
 //! writes such events. Either half could be wrong.
+//!
+//! Read next: `unchecked` for results that a model does not check.
 
 use crate::history_model::HistoryModel;
-use crate::{CheckError, Model, Settings, anomalies, eventual, history_check};
+use crate::{CheckError, Model, Settings, anomalies, eventual, history_check, unchecked};
 use history::{History, NEVER, Operation, Outcome, Value};
 use std::borrow::Cow;
 
@@ -35,18 +37,23 @@ impl Settings {
     ) -> Result<Vec<MalformedResponse>, CheckError> {
         let (model, settings) = anomalies::resolve(model, self);
         let model = model.for_history(history);
+        let mut responses = unchecked::malformed(history, model, &settings);
         if model.has_anomalies() {
             let problem = anomalies::response_problem(history, model);
-            return Ok(malformed(history, &*problem));
+            responses.extend(malformed(history, &*problem));
+        } else {
+            let history = match model {
+                Model::EventualSet => eventual::with_set_functions(history),
+                _ => Cow::Borrowed(history),
+            };
+            let check = history_check::new(&history, model, &settings)?;
+            responses.extend(malformed(&history, &|operation| {
+                check.response_problem(operation)
+            }));
         }
-        let history = match model {
-            Model::EventualSet => eventual::with_set_functions(history),
-            _ => Cow::Borrowed(history),
-        };
-        let check = history_check::new(&history, model, &settings)?;
-        Ok(malformed(&history, &|operation| {
-            check.response_problem(operation)
-        }))
+        responses.sort_by_key(|response| response.operation);
+        responses.dedup_by_key(|response| response.operation);
+        Ok(responses)
     }
 }
 
@@ -101,7 +108,11 @@ impl Model {
             f: 0,
             outcome: Outcome::Ok,
         });
-        let malformed = Settings::default().malformed_responses(&history, self).ok()?;
+        let settings = Settings {
+            allows_extra_results: true,
+            ..Settings::default()
+        };
+        let malformed = settings.malformed_responses(&history, self).ok()?;
         malformed.first().map(|response| response.problem)
     }
 }
@@ -126,8 +137,8 @@ pub(crate) fn problem<'h>(
 }
 
 /// Problems and how to record the event instead.
-const AMBIGUOUS: &str = "`ok` with the value false is ambiguous: record `fail` if the operation had no effect, or `ok` \
-                        without this value if it had";
+pub(crate) const AMBIGUOUS: &str = "`ok` with the value false is ambiguous: record `fail` if the operation had no effect, or `ok` \
+                        without this value if it had; for a history file, --map FUNCTION.result=applied reads false as `fail`";
 const NEVER_ADDED: &str = "it returned false, which was never added: record null if it was empty, or `fail` if the operation had no effect";
 const NO_ID: &str = "`ok` without an id: record the id, or `fail` if none was generated";
 

@@ -2,7 +2,7 @@
 
 use crate::{
     Algorithm, Analysis, CheckError, Limits, Model, Options, ShrinkBudget, Watch, anomalies, eventual,
-    history_check, keys,
+    history_check, keys, unchecked,
 };
 use history::{History, Promises};
 
@@ -42,6 +42,10 @@ pub struct Settings {
     /// Promises of the system about its queues, locks and accounts. Their isolation level is ignored;
     /// [`Settings::isolation`] decides.
     pub promises: Promises,
+    /// Whether an update may return a result that the model does not check, unless that result may
+    /// report a refusal. By default such a history is refused. Histories with a header always allow
+    /// them; [`Model::unchecked_results`] names the functions.
+    pub allows_extra_results: bool,
 }
 
 impl From<Options> for Settings {
@@ -83,6 +87,7 @@ impl Settings {
     ) -> Result<Analysis, CheckError> {
         let (model, settings) = anomalies::resolve(model, self);
         let settings = &settings;
+        unchecked::validate(history, model, settings)?;
         if model.has_anomalies() {
             return anomalies::check(history, model, settings);
         }

@@ -394,7 +394,8 @@ impl Client {
         let message = if f == "enqueue" { argument } else { &value };
         self.spec.backlog.complete(f, key, kind, message);
         if kind == EventType::Ok && self.spec.operations.has("cas") {
-            self.remember_value(f, key, &value);
+            // The result of an update may be a mere acknowledgement.
+            self.remember_value(f, key, if argument.is_null() { &value } else { argument });
         }
         self.spec.recorder.complete(pending, kind, value, error);
         if kind == EventType::Info {

@@ -6,11 +6,14 @@
 
 mod keys;
 mod order;
+mod results;
 mod types;
 
 #[doc(hidden)]
 pub use crate::renamed::import::*;
 pub use order::{Order, sorted_by_time};
+pub use results::is_applied;
+pub(crate) use results::is_success_word;
 pub use types::Types;
 
 use crate::read::{self, Mapping};
@@ -64,6 +67,7 @@ impl Import {
             rename_functions(&mut history, &self.mapping);
             read::expand_drains(&mut history);
             types::unify(&mut history, self.types)?;
+            results::apply(&mut history, &self.mapping)?;
             remarks.extend(order::apply(&mut history, self.order)?);
         }
         Ok(Imported { history, remarks })

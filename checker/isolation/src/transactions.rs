@@ -7,7 +7,7 @@
 //! Read next: [`crate::steps`] for the text of a transaction, [`crate::direct`] for what single
 //! reads show.
 
-use crate::steps::{Action, Elements, RawSteps};
+use crate::steps::{Action, Elements, RawStep, RawSteps};
 use crate::{DataType, ReadError};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
@@ -15,6 +15,9 @@ use std::borrow::Cow;
 
 /// Stands for the absence of a number.
 pub(crate) const NONE: u32 = u32::MAX;
+
+const OTHER_STEPS: &str = "the response does not repeat the steps of the transaction; if its steps are right and those of \
+                           the argument are not, pass --map txn.argument=none";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
@@ -140,11 +143,13 @@ pub fn response_problem(history: &History, operation: &Operation, data: DataType
             outcome,
             ..*operation
         };
-        let value = alone
-            .values
-            .parse(steps_text(history, &only))
-            .unwrap_or(Value::NULL);
-        (only.input, only.output) = (value, value);
+        let mut copy = |value| {
+            alone
+                .values
+                .parse(&history.values.json(value))
+                .unwrap_or(Value::NULL)
+        };
+        (only.input, only.output) = (copy(operation.input), copy(operation.output));
         alone.operations.push(only);
         match Transactions::new(&alone, data) {
             Err(ReadError::Malformed { problem, .. }) => Some(problem),
@@ -219,8 +224,35 @@ impl<'h> Reader<'h> {
                 });
             }
             mark_last(&mut self.transactions.writes[first..]);
+            if operation.outcome == Outcome::Ok && !self.repeats_argument(operation)? {
+                return Err(malformed(history, operation, OTHER_STEPS));
+            }
         }
         Ok(())
+    }
+
+    /// Whether the response has the steps of the argument. Some recorders leave the argument out.
+    fn repeats_argument(&self, operation: &Operation) -> Result<bool, ReadError> {
+        if operation.input.is_null() || operation.input == operation.output {
+            return Ok(true);
+        }
+        let invoked = Operation {
+            outcome: Outcome::Info,
+            ..*operation
+        };
+        let request = |step: Result<RawStep<'h>, &'static str>| {
+            step.map(|step| {
+                (
+                    step.action,
+                    step.key,
+                    (step.action == Action::Write).then_some(step.value),
+                )
+            })
+        };
+        let returned = self.raw_steps(operation)?.map(request);
+        Ok(self
+            .raw_steps(&invoked)
+            .is_ok_and(|steps| steps.map(request).eq(returned)))
     }
 
     /// Reads the steps of all transactions. Reads of one that did not end `ok` say nothing.

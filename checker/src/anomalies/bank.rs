@@ -17,6 +17,8 @@ const SAME_TOTAL: &str = "A transfer only moves money, so all reads return the s
 const NO_DEBTS: &str = "The system promises that no balance is ever negative.";
 const ALL_ACCOUNTS: &str = "A read returns the balances of all accounts.";
 const NO_BALANCES: &str = "a read of a bank has to return {account: balance, ...} with integers";
+const NO_TRANSFER: &str = "a transfer has to be {\"from\": account, \"to\": account, \"amount\": integer}; to check only \
+                           the totals, pass --map transfer.argument=none";
 
 /// The balances by account; `None` for null.
 type Balances = BTreeMap<String, Option<i64>>;
@@ -70,7 +72,12 @@ impl<'h> Bank<'h> {
                         total,
                     });
                 }
-                (false, Outcome::Ok | Outcome::Info) => bank.transfers.push(operation),
+                (false, Outcome::Ok | Outcome::Info) => {
+                    if !operation.input.is_null() && transfers::parse(history, operation).is_none() {
+                        return Err(CheckError::malformed(operation.invoke, NO_TRANSFER));
+                    }
+                    bank.transfers.push(operation);
+                }
                 _ => {}
             }
         }

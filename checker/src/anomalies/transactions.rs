@@ -21,7 +21,7 @@
 use super::{Anomaly, ResponseProblem, json, marked, require_functions, through};
 use crate::proof::format::plain;
 use crate::{CheckError, Model};
-use history::{History, Outcome};
+use history::{History, Operation, Outcome};
 use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 use std::cell::OnceCell;
@@ -55,7 +55,7 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
         if operation.outcome != Outcome::Ok {
             continue;
         }
-        let steps = steps(history, operation.invoke, operation.output)?;
+        let steps = returned_steps(history, operation)?;
         if reads_list(&steps) && !has_lists.get_or_init(|| writes_lists(history)) {
             return Err(CheckError::malformed(operation.invoke, STRANGE_LIST));
         }
@@ -105,7 +105,7 @@ pub fn response_problem(history: &History) -> ResponseProblem<'_> {
     let has_lists = OnceCell::new();
     Box::new(move |operation| {
         steps(history, 0, operation.input).ok()?;
-        match steps(history, 0, operation.output) {
+        match returned_steps(history, operation) {
             Err(_) => Some(NO_TRANSACTION),
             Ok(steps) if !reads_list(&steps) => None,
             Ok(_) => (!has_lists.get_or_init(|| writes_lists(history))).then_some(STRANGE_LIST),
@@ -152,6 +152,20 @@ fn writes(history: &History) -> Result<FxHashMap<(String, String), Write>, Check
         }
     }
     Ok(writes)
+}
+
+/// The steps in the response of a transaction, which have to repeat those of its argument.
+fn returned_steps(history: &History, operation: &Operation) -> Result<Vec<Step>, CheckError> {
+    let invoked = steps(history, operation.invoke, operation.input)?;
+    let returned = steps(history, operation.complete, operation.output)?;
+    let is_repeated = |(step, again): (&Step, &Step)| {
+        (step.is_write, &step.register) == (again.is_write, &again.register)
+            && (!step.is_write || step.value == again.value)
+    };
+    match invoked.len() == returned.len() && invoked.iter().zip(&returned).all(is_repeated) {
+        true => Ok(returned),
+        false => Err(CheckError::malformed(operation.complete, NO_TRANSACTION)),
+    }
 }
 
 fn steps(history: &History, event: u32, value: history::Value) -> Result<Vec<Step>, CheckError> {

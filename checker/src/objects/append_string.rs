@@ -6,6 +6,8 @@
 //! compare-and-set, any other append is a write that is never read, and the register's
 //! [`zones`](super::register::zones) decide. In all other cases the general search does.
 //!
+//! `get-and-put` and `get-and-append` also return the text before the update, atomically.
+//!
 //! Read next: [`decomposition`] for how texts are decomposed, `explain` for the sentences.
 
 mod decomposition;
@@ -27,6 +29,10 @@ pub struct AppendString<'h> {
     texts: FxHashMap<Value, Arc<str>>,
     /// All texts that gets returned, sorted.
     seen: Vec<Arc<str>>,
+    /// Whether puts return the previous text.
+    puts_get: bool,
+    /// Whether appends return the previous text.
+    appends_get: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
@@ -73,19 +79,16 @@ impl SequentialSpec for AppendString<'_> {
     }
 
     fn step(&self, state: &Text, input: &Op, output: Option<&Response>) -> Option<Text> {
-        match (input, output) {
-            (Op::Get, Some(Response::Text(returned))) => match state {
-                Text::Known(text) if text == returned => Some(state.clone()),
-                Text::Known(_) | Text::Unseen => None,
-            },
-            (Op::Get, None) => Some(state.clone()),
-            (Op::Put(text), None | Some(Response::Done)) => Some(self.state_of(text.clone())),
-            (Op::Append(more), None | Some(Response::Done)) => Some(match state {
-                Text::Known(text) => self.state_of(format!("{text}{more}").into()),
-                Text::Unseen => Text::Unseen,
-            }),
-            (Op::Get, Some(Response::Done)) | (Op::Put(_) | Op::Append(_), Some(Response::Text(_))) => None,
-        }
+        let fits = match output {
+            Some(Response::Text(returned)) => matches!(state, Text::Known(text) if text == returned),
+            Some(Response::Done) => *input != Op::Get,
+            None => true,
+        };
+        fits.then(|| match (input, state) {
+            (Op::Put(text), _) => self.state_of(text.clone()),
+            (Op::Append(more), Text::Known(text)) => self.state_of(format!("{text}{more}").into()),
+            (Op::Get, _) | (Op::Append(_), Text::Unseen) => state.clone(),
+        })
     }
 
     fn is_pure(&self, input: &Op, _: Option<&Response>) -> bool {
@@ -94,9 +97,10 @@ impl SequentialSpec for AppendString<'_> {
 
     fn answer(&self, state: &Text, input: &Op) -> Option<Response> {
         match (input, state) {
-            (Op::Get, Text::Known(text)) => Some(Response::Text(text.clone())),
-            (Op::Get, Text::Unseen) => None,
-            (Op::Put(_) | Op::Append(_), _) => Some(Response::Done),
+            (Op::Put(_), _) if !self.puts_get => Some(Response::Done),
+            (Op::Append(_), _) if !self.appends_get => Some(Response::Done),
+            (_, Text::Known(text)) => Some(Response::Text(text.clone())),
+            (_, Text::Unseen) => None,
         }
     }
 
@@ -155,8 +159,15 @@ impl SequentialSpec for AppendString<'_> {
     }
 
     fn tell(&self, name: &str, core: &[&CallOf<Self>]) -> Explanation {
-        explain::explain(self, name, core)
+        match core.iter().any(|call| is_update_with_text(call)) {
+            true => Explanation::general(name, core.len()),
+            false => explain::explain(self, name, core),
+        }
     }
+}
+
+fn is_update_with_text(call: &CallOf<AppendString>) -> bool {
+    call.input != Op::Get && text_got(call).is_some()
 }
 
 fn text_got<'a>(call: &'a CallOf<AppendString>) -> Option<&'a str> {
@@ -167,7 +178,7 @@ fn text_got<'a>(call: &'a CallOf<AppendString>) -> Option<&'a str> {
 }
 
 impl<'h> HistoryModel<'h> for AppendString<'h> {
-    const FUNCTIONS: &'static [&'static str] = &["get", "put", "append"];
+    const FUNCTIONS: &'static [&'static str] = &["get", "put", "append", "get-and-put", "get-and-append"];
 
     fn new(history: &'h History, _: &Settings) -> Result<Self, CheckError> {
         let mut texts = FxHashMap::from_iter([(Value::NULL, Arc::from(""))]);
@@ -181,7 +192,7 @@ impl<'h> HistoryModel<'h> for AppendString<'h> {
             }
         }
         let is_get = |operation: &&Operation| {
-            operation.outcome == Outcome::Ok && history.function_name(operation) == "get"
+            operation.outcome == Outcome::Ok && history.function_name(operation).starts_with("get")
         };
         let gets = history.operations.iter().filter(is_get);
         let mut seen: Vec<Arc<str>> = gets
@@ -189,21 +200,28 @@ impl<'h> HistoryModel<'h> for AppendString<'h> {
             .collect();
         seen.sort_unstable();
         seen.dedup();
-        Ok(AppendString { history, texts, seen })
+        Ok(AppendString {
+            history,
+            texts,
+            seen,
+            puts_get: history.function("get-and-put").is_some(),
+            appends_get: history.function("get-and-append").is_some(),
+        })
     }
 
     fn parse(&self, operation: &Operation) -> Result<ParsedCall<Self>, &'static str> {
         let text = |value| self.texts.get(&value).cloned();
         let argument = || text(operation.input).ok_or("the argument of put and append must be a string");
-        let input = match self.history.function_name(operation) {
-            "put" => Op::Put(argument()?),
-            "append" => Op::Append(argument()?),
+        let f = self.history.function_name(operation);
+        let input = match f {
+            "put" | "get-and-put" => Op::Put(argument()?),
+            "append" | "get-and-append" => Op::Append(argument()?),
             _ => Op::Get,
         };
-        Ok(match (operation.outcome, &input) {
+        Ok(match (operation.outcome, f.starts_with("get")) {
             (Outcome::Fail, _) => None,
             (Outcome::Info, _) => Some((input, None)),
-            (Outcome::Ok, Op::Get) => {
+            (Outcome::Ok, true) => {
                 let returned = text(operation.output).ok_or("the response to a get must be a string")?;
                 Some((input, Some(Response::Text(returned))))
             }
@@ -212,6 +230,9 @@ impl<'h> HistoryModel<'h> for AppendString<'h> {
     }
 
     fn decide(&self, calls: &[CallOf<Self>], budget: &Budget) -> (&'static str, SearchResult) {
+        if calls.iter().any(is_update_with_text) {
+            return search::decide(self, calls, budget);
+        }
         let found = decomposition::decompose(calls).and_then(|register| register.judge(budget));
         match stop::result(found) {
             Ok(Some(result)) => ("zones", result),

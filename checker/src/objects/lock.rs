@@ -41,7 +41,7 @@ use history::{History, NEVER, Operation, Outcome, Value};
 use loss::Losses;
 use rustc_hash::FxHashMap;
 
-pub(crate) use tokens::has_tokens;
+pub(crate) use tokens::{STATUS_CODES, explained_numbers, has_tokens};
 
 const NO_TOKEN: &str = "an acquire of a fenced lock returns its token, an integer; without tokens, check the history as \
                         `owned-mutex`";

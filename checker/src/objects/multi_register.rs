@@ -30,7 +30,8 @@ use transactions::Transactions;
 
 const NO_TRANSACTION: &str =
     "the argument must be a transaction [[\"read\", register, null], [\"write\", register, value], ...]";
-const NO_RESPONSE: &str = "the response must be the transaction, with the values that were read";
+const NO_RESPONSE: &str = "the response must be the transaction, with the values that were read; if its steps are right and \
+                           those of the argument are not, pass --map txn.argument=none";
 
 /// With at most this many calls, the general search is faster than the graph.
 const FEW_CALLS: usize = 12;

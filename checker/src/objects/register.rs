@@ -198,7 +198,7 @@ impl<'h> HistoryModel<'h> for Register<'h> {
         })
     }
 
-    fn with_found_initial(&self, violation: &Violation) -> Option<(Self, Value)> {
+    fn with_found_initial(&self, violation: &Violation) -> Option<(Self, String)> {
         let [member] = violation.core.as_slice() else {
             return None;
         };
@@ -212,7 +212,8 @@ impl<'h> HistoryModel<'h> for Register<'h> {
             initial: found,
             ..self.clone()
         };
-        Some((register, found))
+        // The old value of a cas may be missing from the values of the history.
+        Some((register, self.values.json(found).into_owned()))
     }
 
     fn setup_operation(&self, _: &[&CallOf<Self>]) -> Option<(&'static str, serde_json::Value)> {

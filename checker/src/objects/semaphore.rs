@@ -30,6 +30,9 @@ use crate::{Budget, CheckError, SequentialSpec, Settings};
 use history::{History, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
+const NO_COUNT: &str = "the argument must be a number of permits; if it is always 1, pass --map acquire.argument=none \
+                        --map release.argument=none";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Op {
     /// Whether it acquires permits or releases them.
@@ -246,6 +249,13 @@ impl<'h, const MUTEX: bool> HistoryModel<'h> for Semaphore<'h, MUTEX> {
                 .ok()
                 .filter(|count| *count > 0)
                 .ok_or("the number of permits to acquire or release must be 1 or more")?,
+            // A string names the client.
+            None if !MUTEX
+                && !operation.input.is_null()
+                && !self.history.values.json(operation.input).starts_with('"') =>
+            {
+                return Err(NO_COUNT);
+            }
             _ => 1,
         };
         let input = Op {

@@ -17,6 +17,11 @@ struct Call<'a> {
 
 /// Whether the operations of each key have a legal order.
 pub fn is_legal(spec: &dyn Spec, history: &History) -> bool {
+    is_legal_from(spec, history, &spec.possible_initials())
+}
+
+/// The same, from one of these initial states.
+pub fn is_legal_from(spec: &dyn Spec, history: &History, initials: &[Value]) -> bool {
     let keys = 0..history.keys.len() as u32;
     keys.into_iter().all(|key| {
         let counts = |operation: &&Operation| {
@@ -38,8 +43,7 @@ pub fn is_legal(spec: &dyn Spec, history: &History) -> bool {
             failed: HashSet::new(),
         };
         assert!(search.calls.len() <= 32, "too many operations for brute force");
-        let mut initials = spec.possible_initials().into_iter();
-        initials.any(|initial| search.can_complete(0, &initial))
+        initials.iter().any(|initial| search.can_complete(0, initial))
     })
 }
 

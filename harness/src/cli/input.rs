@@ -14,7 +14,8 @@ pub struct InputOptions {
     pub independent: IndependentKeys,
 
     /// Translate a name in the file: a function (write-set=add), a field (op=f) or an event type
-    /// (call=invoke). `time=ms` is the unit of times, and `none` ignores a field; repeatable
+    /// (call=invoke). `time=ms` is the unit of times, and `none` ignores a field.
+    /// `write.result=previous`, `applied` or `none` is the meaning of an update's result; repeatable
     #[arg(long, value_name = "THEIRS=OURS", value_parser = parse_pair)]
     pub map: Vec<(String, String)>,
 

@@ -67,6 +67,38 @@ mod tests {
     }
 
     #[test]
+    fn an_answer_that_may_report_a_refusal_leaves_the_outcome_unknown() {
+        let kind = |model, f, argument, result| {
+            recorded(Some(model), f, &argument, Outcome::done(Some(result))).kind
+        };
+        let cas = |result| kind(Model::CasRegister, "cas", json!([6, 7]), result);
+        let write = |result| kind(Model::CasRegister, "write", json!(7), result);
+        let acquire = |result| kind(Model::OwnedMutex, "acquire", json!("a"), result);
+        let unknown = [
+            cas(json!({"applied": false})),
+            cas(json!(4)),
+            write(json!({"error": "no leader"})),
+            acquire(json!("busy")),
+            kind(Model::TotalQueue, "enqueue", json!(7), json!(false)),
+        ];
+        assert_eq!(unknown, [EventType::Info; 5]);
+        let ok = [
+            cas(json!("OK")),
+            cas(json!(6)),
+            cas(json!(7)),
+            write(json!({"revision": 9})),
+            acquire(json!(41)),
+        ];
+        assert_eq!(ok, [EventType::Ok; 5]);
+        // The example clients name the status of every response.
+        let with_error = Outcome {
+            error: Some("status 200".to_owned()),
+            ..Outcome::done(None)
+        };
+        assert_eq!(recorded(None, "write", &json!(7), with_error).kind, EventType::Ok);
+    }
+
+    #[test]
     fn an_update_without_a_result_has_its_argument() {
         let add = |outcome| recorded(Some(Model::Set), "add", &json!(7), outcome).value;
         assert_eq!(add(Outcome::done(None)), Some(json!(7)));

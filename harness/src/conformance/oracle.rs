@@ -95,7 +95,10 @@ impl Oracle {
             strict_fail: true,
             ..Options::default()
         };
-        match checker::check_with(&history, self.model, &options) {
+        let mut settings = checker::Settings::from(options);
+        // As in a run, whose history has a header.
+        settings.allows_extra_results = true;
+        match settings.check(&history, self.model) {
             Ok(analysis) if analysis.verdict == Verdict::Invalid => {
                 let violation = analysis.violations.into_iter().next();
                 let sentence = violation.map(|violation| violation.sentence);

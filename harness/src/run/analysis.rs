@@ -198,6 +198,7 @@ fn check(
         analysis = settings.check_watched(&history, model, watch);
     }
     let analysis = analysis.map_err(|error| explain_check_error(&history, error))?;
+    remarks.extend(odd_responses::unchecked(&history, model));
     refuse_ambiguous_order(&history, model, &analysis, settings.clone())?;
     let coverage = Coverage::new(&history);
     let strictness = match (question.evidence, &info, &history.header) {

@@ -2,7 +2,7 @@
 //!
 //! This handles histories in JSON; `read/jepsen/keys.rs` does the same for Jepsen's own formats.
 
-use crate::{History, Outcome, ReadError, Value};
+use crate::{History, Operation, Outcome, ReadError, Value};
 use indexmap::IndexSet;
 use rustc_hash::FxBuildHasher;
 
@@ -11,6 +11,12 @@ use rustc_hash::FxBuildHasher;
 /// # Errors
 /// When a value is not such a pair, or a completion has another key than its invocation.
 pub fn split(history: &mut History) -> Result<(), ReadError> {
+    let has_key = |operation: &&Operation| !history.keys[operation.key as usize].is_null();
+    if let Some(operation) = history.operations.iter().find(has_key) {
+        let problem = "the event has a field `key`, and --independent yes takes another key from its value; omit that \
+                       option, or pass --map key=none";
+        return Err(ReadError::at(operation.invoke as usize + 1, problem));
+    }
     let values = &mut history.values;
     let mut keys: IndexSet<Value, FxBuildHasher> = IndexSet::default();
     for operation in &mut history.operations {

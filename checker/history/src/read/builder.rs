@@ -93,6 +93,14 @@ impl Sink for Builder {
     }
 }
 
+/// Whether the key of a completion contradicts its invocation. A completion need not repeat the key, and
+/// may have "7" for 7.
+#[inline]
+fn is_other_key(invoked: Value, completed: Value) -> bool {
+    let is_same_type = || invoked.as_integer().is_some() == completed.as_integer().is_some();
+    invoked != completed && !completed.is_null() && (invoked.is_null() || is_same_type())
+}
+
 fn process_number(process: u64) -> Result<u32, Problem> {
     u32::try_from(process).map_err(|_| {
         Problem::semantic(format!(
@@ -261,6 +269,13 @@ impl Builder {
         number: u32,
     ) -> Result<(), Problem> {
         let operation = &mut self.history.operations[index as usize];
+        // The texts of keys are still with the decoder, so the error cannot name them.
+        if is_other_key(self.history.keys[operation.key as usize], event.key) {
+            return Err(Problem::semantic(format!(
+                "process {process} completes an operation on another key than that of its invocation; record the \
+                 key with the invocation"
+            )));
+        }
         let f = &self.history.functions[operation.f as usize];
         if f.as_bytes() != event.f {
             return Err(Problem::semantic(format!(

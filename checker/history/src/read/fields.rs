@@ -6,6 +6,7 @@
 use super::mapping::Mapping;
 use super::names;
 use super::time::Unit;
+use crate::EventType;
 use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
@@ -13,6 +14,9 @@ use std::borrow::Cow;
 pub const EVENT_FIELDS: [&str; 9] = [
     "index", "time", "process", "type", "f", "key", "value", "node", "error",
 ];
+
+/// The index of `value` in [`EVENT_FIELDS`].
+pub const VALUE: usize = 6;
 
 /// The field with which a broker announces that it had delivered a message before.
 pub const REDELIVERED: &str = "redelivered";
@@ -28,6 +32,8 @@ pub struct Fields<'a> {
     watch: [Option<&'a RawValue>; WATCH_FIELDS.len()],
     /// Whether the line has the field [`REDELIVERED`], and it is true.
     pub is_redelivered: bool,
+    /// A field that was renamed to `value`, although the line has one.
+    second_value: Option<&'a RawValue>,
     /// The unit in the original name of the field `time`.
     time_unit: Option<Unit>,
     others: Vec<(Cow<'a, str>, &'a RawValue)>,
@@ -80,6 +86,21 @@ impl<'a> Fields<'a> {
         names::advice(&missing.collect::<Vec<_>>(), self.other_names())
     }
 
+    /// The JSON text of the value. In an `ok`, a field that was renamed to `value` takes precedence.
+    pub fn value(&self, kind: EventType) -> Option<&'a str> {
+        let result = self.second_value.filter(|_| kind == EventType::Ok);
+        result.map(RawValue::get).or(self.get("value"))
+    }
+
+    /// What to do if a further field of an `ok` has a result; see [`names::second_result`].
+    pub fn second_result(&self, f: &str) -> Option<String> {
+        let value = self.value(EventType::Ok).unwrap_or("null");
+        let others = self.others.iter().map(|(name, json)| (name.as_ref(), json.get()));
+        let previous = self.watch_field("previous").map(|json| ("previous", json));
+        let mut all = others.chain(previous);
+        all.find_map(|(name, json)| names::second_result(f, name, || parse(json).zip(parse(value))))
+    }
+
     fn other_names(&self) -> impl Iterator<Item = &str> + Clone {
         self.others.iter().map(|(name, _)| name.as_ref())
     }
@@ -106,11 +127,15 @@ impl<'de> Visitor<'de> for FieldsVisitor<'_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Fields<'de>, A::Error> {
         let mut fields = Fields::default();
+        let mut renamed_value = None;
         while let Some(FieldName(name)) = map.next_key::<FieldName<'de>>()? {
             let value = map.next_value::<&'de RawValue>()?;
             let renamed = self.0.field(&name);
             match EVENT_FIELDS.iter().position(|known| *known == renamed) {
-                Some(index) if fields.known[index].is_some() => {
+                Some(_) if renamed == "value" && name != "value" && renamed_value.is_none() => {
+                    renamed_value = Some(value)
+                }
+                Some(index) if fields.known[index].is_some() || renamed == "value" && name != "value" => {
                     let problem = format!("duplicate field `{}`", super::printable(renamed));
                     return Err(serde::de::Error::custom(problem));
                 }
@@ -121,12 +146,18 @@ impl<'de> Visitor<'de> for FieldsVisitor<'_> {
                     fields.known[index] = Some(value);
                 }
                 None if renamed == "none" => {}
-                None if renamed == REDELIVERED => fields.is_redelivered = value.get() == "true",
+                None if renamed == REDELIVERED => {
+                    fields.is_redelivered = is_redelivered(value.get()).map_err(serde::de::Error::custom)?;
+                }
                 None => match WATCH_FIELDS.iter().position(|known| *known == renamed) {
                     Some(index) => fields.watch[index] = Some(value),
                     None => fields.others.push((name, value)),
                 },
             }
+        }
+        match &mut fields.known[VALUE] {
+            Some(_) => fields.second_value = renamed_value,
+            missing => *missing = renamed_value,
         }
         Ok(fields)
     }
@@ -134,6 +165,18 @@ impl<'de> Visitor<'de> for FieldsVisitor<'_> {
 
 #[derive(serde::Deserialize)]
 struct FieldName<'a>(#[serde(borrow)] Cow<'a, str>);
+
+/// Parses the field [`REDELIVERED`], in JSON or EDN.
+///
+/// # Errors
+/// When it is no flag.
+pub fn is_redelivered(text: &str) -> Result<bool, &'static str> {
+    match text {
+        "true" | "1" => Ok(true),
+        "false" | "0" | "null" | "nil" => Ok(false),
+        _ => Err("the field `redelivered` must be true or false; --map redelivered=none ignores it"),
+    }
+}
 
 /// Parses the JSON text of a field; `None` if it has another type.
 pub fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> Option<T> {

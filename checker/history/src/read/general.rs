@@ -121,7 +121,13 @@ impl GeneralDecoder {
             refuse_synonym(&fields, "value")?;
             refuse_synonym(&fields, "key")?;
         }
-        let value = intern(fields.get("value"), line, &mut self.values)?;
+        if kind == EventType::Ok
+            && !self.has_header
+            && let Some(advice) = fields.second_result(self.mapping.function(&f))
+        {
+            return Err(Problem::semantic(advice));
+        }
+        let value = intern(fields.value(kind), line, &mut self.values)?;
         if value.is_none() && needs_result(kind, f.as_bytes()) {
             return Err(Problem::semantic(format!(
                 "a completed `{f}` has no field `value`; use null if it returned nothing"

@@ -13,7 +13,8 @@ pub const WATCH_EVENT: &str = "event";
 ///
 /// `OURS` decides what is renamed: a field (`op=f`), an event type (`call=invoke`), or otherwise a
 /// function (`write-set=add`). The name `none` ignores a field, and `time=ms` is the unit of all
-/// timestamps: `ns`, `us`, `ms` or `s`.
+/// timestamps: `ns`, `us`, `ms` or `s`. `write.result=previous`, `cas.result=applied`, `add.result=none` and
+/// `read.argument=none` give the results or arguments of a function a meaning.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mapping(Vec<(String, String)>);
 
@@ -77,6 +78,11 @@ impl Mapping {
     /// Whether another function than usual subscribes.
     pub(super) fn names_subscriptions(&self) -> bool {
         self.0.iter().any(|(_, ours)| ours == WATCH)
+    }
+
+    /// The meaning of the `result` or the `argument` of a function.
+    pub(crate) fn meaning(&self, function: &str, part: &str) -> Option<&str> {
+        self.get(&format!("{function}.{part}"))
     }
 
     /// The new name of a function.

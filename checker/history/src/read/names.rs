@@ -1,6 +1,8 @@
 //! Names that other recorders give to the fields of an event.
 
 use super::time::Unit;
+use crate::import::{is_applied, is_success_word};
+use serde_json::Value as Json;
 
 /// Fields that must not be there under another name, because they would be ignored silently.
 pub const REFUSED: [&str; 5] = ["process", "type", "f", "key", "value"];
@@ -163,6 +165,50 @@ fn is_misspelt(word: &[u8], correct: &[u8]) -> bool {
     };
     let is_swapped = matches!((word, correct), ([a, b, ..], [c, d, ..]) if (a, b) == (d, c)) && is_rest(2, 2);
     is_rest(0, 1) || is_rest(1, 0) || is_rest(1, 1) || is_swapped
+}
+
+/// Names of fields that hold a result, as their [`letters`].
+const RESULTS: [&str; 11] = [
+    "result",
+    "results",
+    "res",
+    "output",
+    "ret",
+    "return",
+    "returned",
+    "returnvalue",
+    "retval",
+    "prev",
+    "previous",
+];
+
+/// What to do about a further field of an `ok` that has another result than `value`, or denies the
+/// success. `None` for all other fields. `parse` returns the content of the field and that of `value`.
+pub fn second_result(f: &str, name: &str, parse: impl FnOnce() -> Option<(Json, Json)>) -> Option<String> {
+    let is_one_of = |names: &[&str]| names.iter().any(|known| letters(name).eq(known.bytes()));
+    let (is_result, is_status) = (is_one_of(&RESULTS), is_one_of(&["status", "outcome"]));
+    // A read may say so that it found nothing.
+    let is_flag = is_success_word(name) && !matches!(f, "read" | "get" | "dequeue" | "pop" | "delete-min");
+    if !is_result && !is_status && !is_flag {
+        return None;
+    }
+    let (content, value) = parse()?;
+    let is_failure =
+        |word: &str| ["fail", "failed", "error", "timeout"].contains(&word.to_lowercase().as_str());
+    let (name, f) = (super::printable(name), super::printable(f));
+    let remedy = if is_result && !content.is_null() && content != value && is_applied(&content) != Some(true)
+    {
+        format!("pass --map {name}=value if it is the result")
+    } else if is_flag && (content == false || content == 0) {
+        format!("pass --map {name}=value --map {f}.result=applied if it says whether the update took effect")
+    } else if is_status && content.as_str().is_some_and(is_failure) {
+        "record `fail` or `info` if the operation did not succeed".to_owned()
+    } else {
+        return None;
+    };
+    Some(format!(
+        "the field `{name}` of this `ok` could change the verdict; {remedy}, or --map {name}=none to ignore it"
+    ))
 }
 
 /// What to do about fields of an event that are missing, but seem to be there under another name.

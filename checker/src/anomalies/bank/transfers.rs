@@ -8,7 +8,7 @@ use crate::anomalies::{Anomaly, json, marked};
 use crate::proof::format::plain;
 use history::text::count;
 use history::timeline::{CATCH_UP_NS, settled_ns};
-use history::{Operation, Outcome};
+use history::{History, Operation, Outcome};
 use std::collections::BTreeMap;
 
 const TRANSFERS_STAY: &str = "An acknowledged transfer stays.";
@@ -102,7 +102,19 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
     })
 }
 
-/// The possible last balances by account. `None` if a transfer cannot be read.
+/// The two accounts of a transfer, each with the change of its balance.
+pub(super) fn parse(history: &History, transfer: &Operation) -> Option<[(String, i128); 2]> {
+    let value = json(history, transfer.input);
+    let amount = i128::from(value["amount"].as_i64()?);
+    let account = |field: &str| match &value[field] {
+        serde_json::Value::String(name) => Some(name.clone()),
+        serde_json::Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    };
+    Some([(account("from")?, -amount), (account("to")?, amount)])
+}
+
+/// The possible last balances by account. `None` if a transfer has no argument.
 fn expected(bank: &Bank<'_>, first: &Read<'_>) -> Option<BTreeMap<String, Range>> {
     let balances = first.balances.iter();
     let range = |balance: i64| Range {
@@ -114,14 +126,7 @@ fn expected(bank: &Bank<'_>, first: &Read<'_>) -> Option<BTreeMap<String, Range>
         .collect();
     let is_later = |transfer: &&&Operation| !transfer.precedes(first.operation);
     for transfer in bank.transfers.iter().filter(is_later) {
-        let value = json(bank.history, transfer.input);
-        let amount = i128::from(value["amount"].as_i64()?);
-        for (account, amount) in [("from", -amount), ("to", amount)] {
-            let account = match &value[account] {
-                serde_json::Value::String(name) => name.clone(),
-                serde_json::Value::Number(number) => number.to_string(),
-                _ => return None,
-            };
+        for (account, amount) in parse(bank.history, transfer)? {
             if let Some(range) = expected.get_mut(&account) {
                 range.add(amount, transfer.outcome);
             }

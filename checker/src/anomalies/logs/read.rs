@@ -160,12 +160,12 @@ impl Logs {
             _ => return None,
         };
         for (index, step) in sent.iter().enumerate() {
+            let returned = match &output {
+                Some(output) => Some(output.get(index).filter(|returned| returned[0] == step[0])?),
+                None => None,
+            };
             match step.as_array()?.as_slice() {
                 [kind, log, text] if kind == "send" => {
-                    let returned = match &output {
-                        Some(output) => Some(output.get(index)?),
-                        None => None,
-                    };
                     self.read_send(number, operation.outcome, (log, text), returned)?;
                 }
                 [kind, ..] if kind == "poll" => {}
@@ -174,8 +174,12 @@ impl Logs {
         }
         let Some(output) = &output else { return Some(()) };
         let mut messages = Vec::new();
-        for step in output.as_array()?.iter().filter(|step| step[0] == "poll") {
-            self.read_poll(number, step.get(1)?, &mut messages)?;
+        for (index, step) in output.as_array()?.iter().enumerate() {
+            if step[0] == "poll" {
+                self.read_poll(number, step.get(1)?, &mut messages)?;
+            } else if index >= sent.len() {
+                return None;
+            }
         }
         let operation = number;
         self.polls.push(Poll { operation, messages });
@@ -195,10 +199,18 @@ impl Logs {
         self.messages[message as usize].sender.get_or_insert(number);
         if let Some(returned) = returned {
             self.messages[message as usize].acknowledged.get_or_insert(number);
+            if self.log(returned.get(1)?) != log {
+                return None;
+            }
             // The offset may be unknown.
-            match returned.get(2)?.get(0) {
-                None | Some(Value::Null) => {}
-                Some(offset) => self.add_offset(log, offset.as_u64()?, message, number),
+            let returned = returned.get(2)?;
+            match returned.as_array().map(Vec::as_slice) {
+                _ if returned == text => {}
+                Some([Value::Null, again]) if again == text => {}
+                Some([offset, again]) if again == text => {
+                    self.add_offset(log, offset.as_u64()?, message, number)
+                }
+                _ => return None,
             }
         }
         if outcome != Outcome::Fail {

@@ -143,8 +143,20 @@ impl<'a> Order<'a> {
             }
             return 0;
         }
-        let Some(Writer::Only(writer)) = self.writes.of(key, operation.output) else {
-            return 0;
+        let may_have_written = |writer: u32| {
+            let write = &self.history.operations[writer as usize];
+            write.outcome != Outcome::Fail && write.invoke < operation.complete
+        };
+        let writer = match self.writes.of(key, operation.output) {
+            Some(Writer::Several) => return 0,
+            Some(Writer::Only(writer)) if may_have_written(writer) => writer,
+            // The value can only be the initial one, which any change replaces.
+            _ => {
+                if let Some(latest) = latest {
+                    found.add(STALE_READ, || (self.stale(number, latest, before), None));
+                }
+                return 0;
+            }
         };
         let revision = self.created[writer as usize];
         if let Some(latest) = latest

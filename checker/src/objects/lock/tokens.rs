@@ -5,34 +5,49 @@
 
 use super::{LockCall, Owner, Response};
 use crate::objects::stop::Stop;
-use history::{History, Outcome};
+use history::{History, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
 /// Results that mean success.
-const STATUS_CODES: [i64; 3] = [0, 1, 200];
+pub(crate) const STATUS_CODES: [i64; 3] = [0, 1, 200];
 
 /// Whether the acquires of a reentrant lock return fencing tokens. Some clients return their argument,
 /// a status code, or how often the owner has acquired the lock.
 pub(crate) fn has_tokens(history: &History) -> bool {
-    let mut depths: FxHashMap<(u32, Owner), i64> = FxHashMap::default();
     let (mut integers, mut tokens) = (0, 0);
-    for operation in &history.operations {
-        let depth = depths.entry((operation.key, Owner::new(operation))).or_default();
-        if history.function_name(operation) != "acquire" {
-            *depth = (*depth - i64::from(operation.outcome != Outcome::Fail)).max(0);
-            continue;
-        }
-        if operation.outcome != Outcome::Ok {
-            continue;
-        }
-        *depth += 1;
-        if let Some(result) = operation.output.as_integer() {
-            let means_success = STATUS_CODES.contains(&result) || result == *depth;
+    for (operation, depth) in with_depths(history) {
+        if let ("acquire", Some(result)) = (history.function_name(operation), operation.output.as_integer()) {
+            let means_success = STATUS_CODES.contains(&result) || result == depth;
             integers += 1;
             tokens += usize::from(!means_success && operation.output != operation.input);
         }
     }
     tokens > 0 && 2 * tokens >= integers
+}
+
+/// For each operation on a reentrant lock, whether its result is a fencing token or the number of times
+/// that the owner now holds the lock.
+pub(crate) fn explained_numbers(history: &History) -> Vec<bool> {
+    let has_tokens = has_tokens(history);
+    let is_explained = |(operation, depth): (&Operation, i64)| {
+        let is_token = has_tokens && history.function_name(operation) == "acquire";
+        let result = operation.output.as_integer();
+        result.is_some_and(|result| is_token || result == depth)
+    };
+    with_depths(history).map(is_explained).collect()
+}
+
+/// Each operation with the number of times that its owner holds the lock afterwards.
+fn with_depths(history: &History) -> impl Iterator<Item = (&Operation, i64)> {
+    let mut depths: FxHashMap<(u32, Owner), i64> = FxHashMap::default();
+    history.operations.iter().map(move |operation| {
+        let depth = depths.entry((operation.key, Owner::new(operation))).or_default();
+        *depth = match history.function_name(operation) {
+            "acquire" => *depth + i64::from(operation.outcome == Outcome::Ok),
+            _ => (*depth - i64::from(operation.outcome != Outcome::Fail)).max(0),
+        };
+        (operation, *depth)
+    })
 }
 
 pub(super) fn are_alone(calls: &[LockCall]) -> bool {

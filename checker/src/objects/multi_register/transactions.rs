@@ -7,13 +7,16 @@ use history::{History, Outcome, Value, Values};
 use indexmap::IndexSet;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
+/// Whether a step reads, its register and its value.
+type RawStep = (bool, Value, Value);
+
 #[derive(Debug, Default)]
 pub struct Transactions {
     registers: IndexSet<Value, FxBuildHasher>,
     /// By argument, the transaction.
     by_argument: FxHashMap<Value, Op>,
-    /// By response, the values of all steps.
-    by_response: FxHashMap<Value, Vec<Value>>,
+    /// By response, all its steps.
+    by_response: FxHashMap<Value, Vec<RawStep>>,
 }
 
 impl Transactions {
@@ -40,8 +43,7 @@ impl Transactions {
             if operation.outcome == Outcome::Ok && !transactions.by_response.contains_key(&operation.output) {
                 // A response without steps has no entry.
                 if let Some(steps) = parse_steps(operation.output, values) {
-                    let read = steps.into_iter().map(|(_, _, value)| value).collect();
-                    transactions.by_response.insert(operation.output, read);
+                    transactions.by_response.insert(operation.output, steps);
                 }
             }
         }
@@ -65,15 +67,23 @@ impl Transactions {
         self.by_argument.get(&input).cloned()
     }
 
+    /// The values that a transaction read; `None` if the output does not repeat its steps.
     pub fn response(&self, op: &Op, output: Value) -> Option<Response> {
-        let values = self.by_response.get(&output)?;
-        let steps = op.iter().zip(values);
-        let read = steps.filter_map(|(step, value)| matches!(step, Step::Read(_)).then_some(*value));
-        (values.len() == op.len()).then(|| read.collect())
+        let returned = self.by_response.get(&output)?;
+        let is_repeated = |(step, (is_read, register, value)): (&Step, &RawStep)| {
+            let is_same_action = match step {
+                Step::Read(_) => *is_read,
+                Step::Write(_, written) => !is_read && written == value,
+            };
+            is_same_action && self.register(step.register()) == *register
+        };
+        let read = returned.iter().filter(|(is_read, ..)| *is_read);
+        let repeats = returned.len() == op.len() && op.iter().zip(returned).all(is_repeated);
+        repeats.then(|| read.map(|(.., value)| *value).collect())
     }
 }
 
-fn parse_steps(list: Value, values: &mut Values) -> Option<Vec<(bool, Value, Value)>> {
+fn parse_steps(list: Value, values: &mut Values) -> Option<Vec<RawStep>> {
     let steps = values.elements(list)?;
     let step = |step: Value| match values.elements(step)?.as_slice() {
         [kind, register, value] => {

@@ -74,6 +74,11 @@ impl Spec for Semaphore {
         Response::Ok(argument.clone())
     }
 
+    /// Null acknowledges an operation, too.
+    fn allows(&self, state: &mut Value, f: &str, argument: &Value, result: &Value) -> bool {
+        self.apply(state, f, argument) != Response::Fail && (result.is_null() || result == argument)
+    }
+
     fn wrong_result(&self, _: &str, argument: &Value, _: &mut ChaCha8Rng) -> Value {
         argument.clone()
     }

@@ -43,6 +43,18 @@ pub fn set_aside(history: &mut History, model: Model, settings: &Settings) -> Op
     ))
 }
 
+/// A remark about updates of a run that returned results which the model does not check.
+pub fn unchecked(history: &History, model: Model) -> Option<String> {
+    let functions = model.unchecked_results(history);
+    (!functions.is_empty()).then(|| {
+        format!(
+            "The results of {} were not checked: the model {} has none for these updates.",
+            history::text::listed(&functions, "and"),
+            model.name()
+        )
+    })
+}
+
 /// The models without anomalies that have all operations of a history, if a few responses are set
 /// aside.
 pub fn fitting(history: &History) -> Vec<Model> {

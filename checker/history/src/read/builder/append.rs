@@ -10,6 +10,7 @@ pub struct Completion {
     kind: EventType,
     /// In the unit of the section's other times.
     pub(super) time: u64,
+    key: Value,
     value: Value,
     /// Index into the functions of its own section.
     f: u8,
@@ -26,6 +27,7 @@ impl Completion {
             process,
             kind: event.kind,
             time: event.time,
+            key: event.key,
             value: event.value,
             f,
             error: event.error.map(Box::from),
@@ -62,7 +64,7 @@ impl Builder {
                 process: u64::from(completion.process),
                 kind: completion.kind,
                 f: name.as_bytes(),
-                key: Value::NULL,
+                key: indices.value(completion.key),
                 value: indices.value(completion.value),
                 node: None,
                 error: completion.error.as_deref(),

@@ -1,7 +1,7 @@
 //! Parses one event: a map with `:process`, `:type`, `:f`, `:value`, and any other fields that a
 //! test adds.
 
-use super::super::fields::{EVENT_FIELDS, REDELIVERED};
+use super::super::fields::{EVENT_FIELDS, REDELIVERED, VALUE, is_redelivered};
 use super::super::jepsen::{Event, ProcessId, Time};
 use super::super::mapping::Mapping;
 use super::super::time::Unit;
@@ -37,6 +37,8 @@ impl EventError {
 struct Fields<'a> {
     /// In the order of [`EVENT_FIELDS`].
     known: [Option<Field<'a>>; EVENT_FIELDS.len()],
+    /// A field that was renamed to `value`, although the event has one.
+    second_value: Option<Field<'a>>,
     /// The unit in the original name of the field `time`.
     time_unit: Option<Unit>,
     is_final: bool,
@@ -135,7 +137,8 @@ pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventErr
         false => value::text(fields.required("f")?.text),
     };
     let key = fields.get("key").map(Field::to_json).transpose()?;
-    let value = fields.get("value").map(Field::to_json).transpose();
+    let result = fields.second_value.filter(|_| kind == EventType::Ok);
+    let value = result.or(fields.get("value")).map(Field::to_json).transpose();
     // The value of a failure or of the nemesis is not needed, and may be something that only
     // Clojure understands.
     let needs_value = matches!(kind, EventType::Invoke | EventType::Ok) && !process.is_nemesis();
@@ -146,6 +149,14 @@ pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventErr
     } else {
         value.unwrap_or_default()
     };
+    if needs_value && kind == EventType::Ok {
+        for (name, field) in &fields.others {
+            let parse = || Some((field.to_json().ok()?, value.clone().unwrap_or_default()));
+            if let Some(advice) = names::second_result(mapping.function(&f), name, parse) {
+                return Err(EventError::Invalid(advice));
+            }
+        }
+    }
     let text = |name: &str| fields.get(name).filter(|field| field.text != "nil");
     let node = text("node").map(|field| value::text(field.text));
     Ok(Event {
@@ -182,6 +193,7 @@ fn parse_fields<'a>(form: &'a str, mapping: &Mapping) -> Result<Fields<'a>, Even
     }
     at += 1;
     let mut fields = Fields::default();
+    let mut renamed_value = None;
     while let Some(name) = next_form(form, &mut at)? {
         let value_offset = at;
         let Some(field) = next_form(form, &mut at)? else {
@@ -191,6 +203,11 @@ fn parse_fields<'a>(form: &'a str, mapping: &Mapping) -> Result<Fields<'a>, Even
         let renamed = mapping.field(&original);
         let index = EVENT_FIELDS.iter().position(|known| *known == renamed);
         match (index, renamed) {
+            (_, "value") if original != "value" => {
+                if renamed_value.replace(field).is_some() {
+                    return Err(syntax("a map has the same key twice", name.offset));
+                }
+            }
             (Some(index), _) => {
                 if renamed == "time" && original != "time" {
                     fields.time_unit = names::unit(&original);
@@ -201,10 +218,17 @@ fn parse_fields<'a>(form: &'a str, mapping: &Mapping) -> Result<Fields<'a>, Even
             }
             (None, "final?" | "final") => fields.is_final = field.text == "true",
             (None, "independent?") => fields.independent = field.text.parse().ok(),
-            (None, REDELIVERED) => fields.is_redelivered = field.text == "true",
+            (None, REDELIVERED) => {
+                fields.is_redelivered =
+                    is_redelivered(field.text).map_err(|problem| EventError::Invalid(problem.to_owned()))?;
+            }
             (None, "none") => {}
             (None, _) => fields.others.push((original, field)),
         }
+    }
+    match &mut fields.known[VALUE] {
+        Some(_) => fields.second_value = renamed_value,
+        missing => *missing = renamed_value,
     }
     match bytes.get(at) {
         Some(b'}') if at + 1 == bytes.len() => Ok(fields),

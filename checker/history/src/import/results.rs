@@ -1,0 +1,189 @@
+//! The meaning of the results of updates in files of other programs.
+//!
+//! Models expect that the `ok` of an update only acknowledges it. `--map FUNCTION.result=MEANING`
+//! rewrites other results into operations that a model checks:
+//!
+//! | meaning | rewrite |
+//! |---|---|
+//! | `none` | the result becomes null |
+//! | `applied` | false and 0 turn the `ok` into `fail` |
+//! | `previous` | `write` becomes `cas`; a `cas` that found another value becomes `read`; `put` and `append` become `get-and-put` and `get-and-append` |
+//!
+//! `--map FUNCTION.argument=none` removes an argument.
+
+use crate::read::{Mapping, printable};
+use crate::{History, Operation, Outcome, ReadError, Value};
+use serde_json::Value as Json;
+
+/// Words that report success, as results and as names of boolean fields.
+const SUCCESS_WORDS: [&str; 13] = [
+    "ok",
+    "ack",
+    "acknowledged",
+    "acquired",
+    "applied",
+    "committed",
+    "done",
+    "queued",
+    "released",
+    "stored",
+    "succeeded",
+    "success",
+    "swapped",
+];
+
+/// Whether a word reports success, in any case: `OK`, `applied?`, `[applied]`, `write_ok`.
+pub(crate) fn is_success_word(word: &str) -> bool {
+    let word = word.trim_matches(['+', '?', '[', ']']).to_ascii_lowercase();
+    SUCCESS_WORDS.contains(&word.as_str()) || word.ends_with("_ok")
+}
+
+/// Whether an update was applied, if its result says that and nothing else: `true`, `"OK"`,
+/// `{"applied": false}`. `None` for all other results.
+pub fn is_applied(result: &Json) -> Option<bool> {
+    let of_scalar = |scalar: &Json| match scalar {
+        Json::Bool(flag) => Some(*flag),
+        Json::String(word) => is_success_word(word).then_some(true),
+        _ => None,
+    };
+    let Json::Object(fields) = result else {
+        return of_scalar(result);
+    };
+    fields.iter().try_fold(true, |all, (name, value)| {
+        // `{"failed": true}` reports no success.
+        let is_known = !value.is_boolean() || is_success_word(name);
+        Some(of_scalar(value).filter(|_| is_known)? && all)
+    })
+}
+
+/// Rewrites the operations of all functions whose result or argument has a meaning in `mapping`.
+///
+/// # Errors
+/// When a result does not have that meaning.
+pub(super) fn apply(history: &mut History, mapping: &Mapping) -> Result<(), ReadError> {
+    if mapping.is_empty() {
+        return Ok(());
+    }
+    let meanings = |f: &String| (mapping.meaning(f, "argument"), mapping.meaning(f, "result"));
+    let meanings: Vec<_> = history.functions.iter().map(meanings).collect();
+    for index in 0..history.operations.len() {
+        let mut operation = history.operations[index];
+        let (argument, result) = meanings[usize::from(operation.f)];
+        if argument == Some("none") {
+            remove_argument(history, &mut operation);
+        }
+        if let (Some(meaning), Outcome::Ok) = (result, operation.outcome) {
+            let rewritten = match meaning {
+                "none" => Ok(acknowledged(operation)),
+                "applied" => by_flag(history, operation),
+                "previous" => with_previous(history, operation),
+                _ => Err("the meanings of a result are none, applied and previous".to_owned()),
+            };
+            operation = rewritten.map_err(|problem| {
+                let (f, meaning) = (printable(history.function_name(&operation)), printable(meaning));
+                let problem = format!("cannot apply --map {f}.result={meaning}: {problem}");
+                ReadError::at(operation.complete as usize + 1, problem)
+            })?;
+        }
+        history.operations[index] = operation;
+    }
+    Ok(())
+}
+
+fn remove_argument(history: &History, operation: &mut Operation) {
+    match (history.function_name(operation), operation.outcome) {
+        // The result has the steps, too.
+        ("txn", Outcome::Ok) => operation.input = operation.output,
+        ("txn", _) => {}
+        ("read" | "get" | "dequeue" | "pop" | "delete-min", _) => operation.input = Value::NULL,
+        _ if operation.output == operation.input => {
+            (operation.input, operation.output) = (Value::NULL, Value::NULL);
+        }
+        _ => operation.input = Value::NULL,
+    }
+}
+
+fn acknowledged(operation: Operation) -> Operation {
+    Operation {
+        output: Value::NULL,
+        ..operation
+    }
+}
+
+fn by_flag(history: &History, operation: Operation) -> Result<Operation, String> {
+    let is_applied = match operation.output.as_integer() {
+        Some(number @ (0 | 1)) => Some(number == 1),
+        _ => is_applied(&history.values.to_json(operation.output)),
+    };
+    let outcome = match is_applied {
+        Some(true) => Outcome::Ok,
+        Some(false) => Outcome::Fail,
+        None => {
+            let result = printable(&history.values.json(operation.output));
+            return Err(format!(
+                "the result {result} is not true, false, 1, 0 or an object with such a flag; record `info` if the \
+                 outcome is unknown"
+            ));
+        }
+    };
+    Ok(Operation {
+        outcome,
+        ..acknowledged(operation)
+    })
+}
+
+fn with_previous(history: &mut History, operation: Operation) -> Result<Operation, String> {
+    let Operation { input, output, .. } = operation;
+    let (f, input, output) = match history.function_name(&operation) {
+        "write" => {
+            let pair = format!("[{},{}]", history.values.json(output), history.values.json(input));
+            let pair = history.values.parse(&pair).map_err(|error| error.to_string())?;
+            ("cas", pair, pair)
+        }
+        "cas" => match history.values.elements(input).as_deref() {
+            Some([old, _]) if *old == output => ("cas", input, input),
+            Some([_, _]) => ("read", Value::NULL, output),
+            _ => return Err("the argument of a cas must be [old, new]".to_owned()),
+        },
+        "put" => ("get-and-put", input, output),
+        "append" => ("get-and-append", input, output),
+        _ => return Err("only write, cas, put and append can return the previous value".to_owned()),
+    };
+    let f = match history.function(f) {
+        Some(index) => index,
+        None => {
+            let index = u8::try_from(history.functions.len()).map_err(|_| "there are too many functions")?;
+            history.functions.push(f.to_owned());
+            index
+        }
+    };
+    Ok(Operation {
+        f,
+        input,
+        output,
+        ..operation
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_a_result_that_says_nothing_else_tells_whether_an_update_was_applied() {
+        for (result, expected) in [
+            (json!(true), Some(true)),
+            (json!("OK"), Some(true)),
+            (json!({"type": "write_ok"}), Some(true)),
+            (json!({"[applied]": false}), Some(false)),
+            (json!({"status": "ok", "swapped": false}), Some(false)),
+            (json!({"failed": true}), None),
+            (json!({"applied": true, "previous": 4}), None),
+            (json!("timeout"), None),
+            (json!(""), None),
+        ] {
+            assert_eq!(is_applied(&result), expected, "{result}");
+        }
+    }
+}
