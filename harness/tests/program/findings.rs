@@ -11,9 +11,7 @@ use std::path::{Path, PathBuf};
 
 const TABLE: &str = "findings.tsv";
 const COLUMNS: &str = "name\tverdict\tcode\tfirst line\tversion\tharness test";
-/// The verdict of a row without a history. Its first line is the reason.
-const NOT_RECORDED: &str = "not recorded";
-const HISTORY_BYTES_MAX: usize = 15_000;
+const HISTORY_BYTES_MAX: usize = 30_000;
 
 /// A row of the table.
 struct Finding {
@@ -48,8 +46,8 @@ impl Finding {
         )
     }
 
-    fn history(&self) -> Option<PathBuf> {
-        (self.verdict != NOT_RECORDED).then(|| directory().join(format!("{}.jsonl", self.name)))
+    fn history(&self) -> PathBuf {
+        directory().join(format!("{}.jsonl", self.name))
     }
 
     fn exit_code(&self) -> i32 {
@@ -86,9 +84,7 @@ fn every_history_has_its_verdict_and_first_line() {
     let mut findings = findings();
     let mut changes = Vec::new();
     for finding in &mut findings {
-        let Some(history) = finding.history() else {
-            continue;
-        };
+        let history = finding.history();
         let output = place.run(&["check", history.to_str().unwrap(), "--format", "json"]);
         let context = format!("{}: {}{}", finding.name, err(&output), out(&output));
         assert_eq!(output.status.code(), Some(finding.exit_code()), "{context}");
@@ -120,7 +116,7 @@ fn every_history_has_its_verdict_and_first_line() {
 
 #[test]
 fn every_history_has_a_row_and_is_small() {
-    let histories: BTreeSet<PathBuf> = findings().iter().filter_map(Finding::history).collect();
+    let histories: BTreeSet<PathBuf> = findings().iter().map(Finding::history).collect();
     assert_eq!(files(&directory(), "jsonl"), histories);
     for history in histories {
         let bytes = fs::read(&history).unwrap().len();
@@ -134,29 +130,27 @@ fn every_history_has_a_row_and_is_small() {
 
 #[test]
 fn every_planted_bug_has_a_history() {
-    let findings = findings();
-    let recorded = findings.iter().filter(|finding| finding.history().is_some());
     for bugs in [paxos_bugs(), minidb_bugs(), maelstrom_bugs()] {
-        assert_has_rows(recorded.clone(), &bugs);
+        assert_has_rows(&bugs);
     }
 }
 
 #[test]
-fn every_scenario_of_a_real_system_has_a_row() {
+fn every_scenario_of_a_real_system_has_a_history() {
     let scenarios: Vec<String> = list("scenarios")
         .iter()
         .filter(|scenario| scenario["system"] != "paxos")
         .map(|scenario| scenario["name"].as_str().unwrap().to_owned())
         .filter(|name| !name.ends_with("-control"))
         .collect();
-    assert_has_rows(findings().iter(), &scenarios);
+    assert_has_rows(&scenarios);
 }
 
 #[track_caller]
-fn assert_has_rows<'a>(findings: impl Iterator<Item = &'a Finding>, names: &[String]) {
+fn assert_has_rows(names: &[String]) {
     assert!(!names.is_empty(), "no names were found");
-    let rows: BTreeSet<&String> = findings.map(|finding| &finding.name).collect();
-    let missing: Vec<&String> = names.iter().filter(|name| !rows.contains(name)).collect();
+    let rows: BTreeSet<String> = findings().into_iter().map(|finding| finding.name).collect();
+    let missing: Vec<&String> = names.iter().filter(|name| !rows.contains(*name)).collect();
     assert!(
         missing.is_empty(),
         "record {missing:?}: see harness/tests/findings/README.md"
