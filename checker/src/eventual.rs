@@ -31,8 +31,8 @@ use history::{History, Operation, Outcome, Phase, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 
-/// Whether a final read is possible with these updates of its object.
-type IsPossible = fn(&mut History, u32, &[u32]) -> bool;
+/// Finds the first of some final reads that is impossible with these updates of its object.
+type FirstImpossible = fn(&mut History, &[u32], &[u32]) -> Option<u32>;
 
 pub(crate) fn check(
     history: &History,
@@ -67,9 +67,9 @@ pub(crate) fn check(
 
 /// Returns the history to check instead, and its linearizable model; unchanged for other models.
 pub(crate) fn reduced(history: &History, model: Model) -> (Cow<'_, History>, Model) {
-    let (linearizable, is_possible): (Model, IsPossible) = match model {
-        Model::EventualSet => (Model::Set, set_is_possible),
-        Model::EventualCounter => (Model::Counter, counter_is_possible),
+    let (linearizable, first_impossible): (Model, FirstImpossible) = match model {
+        Model::EventualSet => (Model::Set, first_impossible_set),
+        Model::EventualCounter => (Model::Counter, first_impossible_sum),
         _ => return (Cow::Borrowed(history), model),
     };
     let mut reduced = with_set_functions(history).into_owned();
@@ -78,16 +78,17 @@ pub(crate) fn reduced(history: &History, model: Model) -> (Cow<'_, History>, Mod
         let (reads, updates): (Vec<u32>, Vec<u32>) = numbers
             .into_iter()
             .partition(|number| is_read(history, &history.operations[*number as usize]));
-        let mut is_valid = true;
-        for read in reads {
-            // One impossible read is enough, and no other explains it.
-            if is_valid && finals.contains(&read) && !is_possible(&mut reduced, read, &updates) {
-                is_valid = false;
-            } else {
-                remove(&mut reduced, read);
-            }
+        let final_reads: Vec<u32> = reads
+            .iter()
+            .copied()
+            .filter(|read| finals.contains(read))
+            .collect();
+        // One impossible read is enough, and no other explains it.
+        let impossible = first_impossible(&mut reduced, &final_reads, &updates);
+        for read in reads.into_iter().filter(|read| Some(*read) != impossible) {
+            remove(&mut reduced, read);
         }
-        if is_valid {
+        if impossible.is_none() {
             // Without reads, there is nothing to check.
             updates.iter().for_each(|update| remove(&mut reduced, *update));
         }
@@ -151,25 +152,26 @@ fn remove(history: &mut History, number: u32) {
     (operation.outcome, operation.output) = (Outcome::Fail, Value::NULL);
 }
 
-fn set_is_possible(history: &mut History, read: u32, updates: &[u32]) -> bool {
-    let output = history.operations[read as usize].output;
-    let Some(output) = history.values.elements(output) else {
-        return false;
-    };
-    let elements: FxHashSet<Value> = output.iter().copied().collect();
+fn first_impossible_set(history: &mut History, reads: &[u32], updates: &[u32]) -> Option<u32> {
     let added = |outcomes: &[Outcome]| -> FxHashSet<Value> {
         let updates = updates.iter().map(|update| &history.operations[*update as usize]);
         let updates = updates.filter(|update| outcomes.contains(&update.outcome));
         updates.map(|update| update.input).collect()
     };
-    let has_duplicates = elements.len() < output.len();
-    !has_duplicates
-        && added(&[Outcome::Ok]).is_subset(&elements)
-        && elements.is_subset(&added(&[Outcome::Ok, Outcome::Info]))
+    let (certain, possible) = (added(&[Outcome::Ok]), added(&[Outcome::Ok, Outcome::Info]));
+    reads.iter().copied().find(|read| {
+        let output = history.operations[*read as usize].output;
+        history.values.elements(output).is_none_or(|output| {
+            let elements: FxHashSet<Value> = output.iter().copied().collect();
+            let has_duplicates = elements.len() < output.len();
+            has_duplicates || !certain.is_subset(&elements) || !elements.is_subset(&possible)
+        })
+    })
 }
 
-fn counter_is_possible(history: &mut History, read: u32, updates: &[u32]) -> bool {
-    SumBounds::new(history, updates).allow(history, read)
+fn first_impossible_sum(history: &mut History, reads: &[u32], updates: &[u32]) -> Option<u32> {
+    let bounds = SumBounds::new(history, updates);
+    reads.iter().copied().find(|read| !bounds.allow(history, *read))
 }
 
 /// Bounds of the final value of a counter.

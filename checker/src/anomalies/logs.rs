@@ -122,26 +122,21 @@ fn divergent(history: &History, logs: &Logs) -> Vec<Anomaly> {
 fn duplicated(logs: &Logs) -> Vec<Anomaly> {
     let mut duplicated = Vec::new();
     for log in &logs.logs {
-        for (number, message) in log.messages.iter().zip(logs.messages_of(log)) {
-            if message.first == message.last {
+        for message in logs.messages_of(log) {
+            let [Some(first), Some(second)] = message.offsets else {
                 continue;
-            }
-            let positions = log.offsets.iter().filter_map(|(offset, shown)| {
-                let (_, operation) = shown.iter().find(|(message, _)| message == number)?;
-                Some((*offset, *operation))
-            });
-            let positions: Vec<(u64, u32)> = positions.take(2).collect();
+            };
             duplicated.push(Anomaly {
                 code: "kafka.duplicate",
                 sentence: format!(
                     "Message {} of log {} was sent once and is at offset {} and at offset {}.",
                     marked(&message.text),
                     plain(&log.name),
-                    positions[0].0,
-                    positions[1].0,
+                    first.0,
+                    second.0,
                 ),
                 rule: "A message that was sent once is in its log once.",
-                operations: positions.iter().map(|(_, operation)| *operation).collect(),
+                operations: vec![first.1, second.1],
             });
         }
     }

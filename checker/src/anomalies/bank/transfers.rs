@@ -40,15 +40,14 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
     let first = bank.first_balances()?;
     let expected = expected(bank, first)?;
     let settled_ns = settled_ns(bank.history, bank.transfers.iter().copied(), CATCH_UP_NS)?;
-    let is_last = |read: &&Read<'_>| {
-        let mut transfers = bank.transfers.iter();
-        // One without an answer may still take effect, but its client has given up.
-        let is_over = |transfer: &&Operation| match transfer.outcome {
-            Outcome::Ok => transfer.precedes(read.operation),
-            _ => transfer.invoke < read.operation.invoke,
-        };
-        read.operation.start_ns >= settled_ns && transfers.all(is_over)
-    };
+    // One without an answer may still take effect, but its client has given up.
+    let ends = bank.transfers.iter().map(|transfer| match transfer.outcome {
+        Outcome::Ok => transfer.complete,
+        _ => transfer.invoke,
+    });
+    let last_end = ends.max();
+    let is_last =
+        |read: &&Read<'_>| read.operation.start_ns >= settled_ns && last_end < Some(read.operation.invoke);
     let last_reads = || bank.reads.iter().filter(is_last);
     let wrong_account = |read: &Read<'_>| {
         let accounts = read.balances.iter();

@@ -5,12 +5,13 @@ use super::read::{Log, Logs, Position};
 use crate::proof::format::plain;
 use history::History;
 use rustc_hash::{FxHashMap, FxHashSet};
+use std::collections::BTreeMap;
 
 /// Returns polls that skipped messages, went back, or repeated a message.
 pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let process = |operation: u32| history.operations[operation as usize].process;
     // By process and log, the last polled message and the poll that returned it.
-    let mut last: FxHashMap<(u32, u32), (u32, u32)> = FxHashMap::default();
+    let mut last: FxHashMap<u32, BTreeMap<u32, (u32, u32)>> = FxHashMap::default();
     // Processes whose logs the system assigns.
     let mut subscribed: FxHashSet<u32> = FxHashSet::default();
     let mut assigns = logs.assigns.iter().peekable();
@@ -19,14 +20,15 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
         while let Some(assign) = assigns.next_if(|assign| assign.operation < poll.operation) {
             let client = process(assign.operation);
             let is_kept = |log: &u32| assign.position == Position::Kept && assign.logs.contains(log);
-            last.retain(|(other, log), _| *other != client || is_kept(log));
+            last.entry(client).or_default().retain(|log, _| is_kept(log));
             match assign.position {
                 Position::OfSystem => _ = subscribed.insert(client),
                 Position::Kept | Position::Given => _ = subscribed.remove(&client),
             }
         }
+        let last = last.entry(process(poll.operation)).or_default();
         for (log, messages) in &poll.messages {
-            let mut before = last.get(&(process(poll.operation), *log)).copied();
+            let mut before = last.get(log).copied();
             for message in messages {
                 let next = (*message, poll.operation);
                 if let Some(step) = before.and_then(|previous| Step::new(history, logs, *log, previous, next))
@@ -37,7 +39,7 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
                 before = Some(next);
             }
             if !subscribed.contains(&process(poll.operation)) {
-                last.extend(before.map(|last| ((process(poll.operation), *log), last)));
+                last.extend(before.map(|last| (*log, last)));
             }
         }
     }
@@ -92,7 +94,7 @@ impl<'a> Step<'a> {
         if self.after <= self.before + 1 {
             return None;
         }
-        let (_, skipped) = self.log.offsets.iter().nth(self.before + 1)?;
+        let skipped = self.log.offsets.get(self.log.offset_at.get(self.before + 1)?)?;
         let message = &logs.messages[skipped.first()?.0 as usize];
         let skipped = marked(&message.text);
         Some(Anomaly {

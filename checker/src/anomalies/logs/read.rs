@@ -53,6 +53,8 @@ pub struct Log {
     pub name: String,
     /// By offset, the messages that were returned with it, each with an operation that returned it.
     pub offsets: BTreeMap<u64, Vec<(u32, u32)>>,
+    /// The keys of `offsets`, by position.
+    pub offset_at: Vec<u64>,
     /// Indices of its messages in [`Logs::messages`].
     pub messages: Vec<u32>,
 }
@@ -65,6 +67,8 @@ pub struct Message {
     pub sender: Option<u32>,
     pub acknowledged: Option<u32>,
     pub reader: Option<u32>,
+    /// Its first two offsets, each with an operation that returned it.
+    pub offsets: [Option<(u64, u32)>; 2],
     pub first: Option<usize>,
     pub last: Option<usize>,
 }
@@ -108,7 +112,7 @@ pub enum Position {
 
 impl Log {
     pub fn offset(&self, position: Option<usize>) -> String {
-        let offset = position.and_then(|position| self.offsets.keys().nth(position));
+        let offset = position.and_then(|position| self.offset_at.get(position));
         offset.map_or_else(|| "?".to_owned(), u64::to_string)
     }
 }
@@ -310,10 +314,13 @@ impl Logs {
 
     /// Sets the positions of all messages, once all offsets are known.
     fn locate_messages(&mut self) {
-        for log in &self.logs {
-            for (position, messages) in log.offsets.values().enumerate() {
-                for (message, _) in messages {
+        for log in &mut self.logs {
+            log.offset_at = log.offsets.keys().copied().collect();
+            for (position, (offset, messages)) in log.offsets.iter().enumerate() {
+                for (message, operation) in messages {
                     let message = &mut self.messages[*message as usize];
+                    message.offsets[usize::from(message.first.is_some())]
+                        .get_or_insert((*offset, *operation));
                     message.first.get_or_insert(position);
                     message.last = Some(position);
                 }
@@ -324,16 +331,17 @@ impl Logs {
     /// Pairs of consecutive sends of one client to one log, unless an assign separates them.
     pub fn successive_sends(&self, history: &History) -> Vec<(Send, Send)> {
         let process = |operation: u32| history.operations[operation as usize].process;
-        let mut last: FxHashMap<(u32, u32), Send> = FxHashMap::default();
+        // By process and log.
+        let mut last: FxHashMap<u32, BTreeMap<u32, Send>> = FxHashMap::default();
         let mut assigns = self.assigns.iter().peekable();
         let mut pairs = Vec::new();
         for send in &self.sends {
             while let Some(assign) = assigns.next_if(|assign| assign.operation < send.operation) {
-                let client = process(assign.operation);
-                last.retain(|(other, log), _| *other != client || assign.logs.contains(log));
+                let last = last.entry(process(assign.operation)).or_default();
+                last.retain(|log, _| assign.logs.contains(log));
             }
-            let key = (process(send.operation), send.log);
-            if let Some(previous) = last.insert(key, *send) {
+            let last = last.entry(process(send.operation)).or_default();
+            if let Some(previous) = last.insert(send.log, *send) {
                 pairs.push((previous, *send));
             }
         }
