@@ -85,6 +85,12 @@ impl Analysis {
     /// Number of violations for which weaker consistency models are checked.
     pub const WEAKER_MAX: usize = 5;
 
+    /// Whether the check lasted until its time limit. Only then, or if shrinking ended with
+    /// [`ShrinkEnd::Time`], can the analysis depend on the speed of the machine.
+    pub fn reached_time_limit(&self) -> bool {
+        self.limits.time.is_some_and(|time| self.stats.took >= time)
+    }
+
     /// An analysis with these counts, and without violations so far.
     pub(crate) fn new(model: Model, keys: KeyCounts, stats: Stats, limits: Limits) -> Analysis {
         Analysis {
@@ -143,7 +149,7 @@ pub struct Stats {
     pub algorithm: String,
     /// Number of operations of the largest object.
     pub largest_key_ops: usize,
-    /// Peak memory of all searches together, in bytes; 0 if no search was needed.
+    /// Peak memory of the largest search, in bytes; 0 if no search was needed.
     pub peak_bytes: usize,
     /// Number of configurations that the searches visited; 0 if no search was needed.
     pub states: usize,
@@ -369,7 +375,7 @@ pub enum ShrinkEnd {
     /// The memory limit was reached.
     Memory,
     /// The step limit was reached. This happens if values repeat thousands of times, since then
-    /// hardly any operation can be relaxed.
+    /// hardly any operation can be relaxed, or if a relaxed history is hard to decide.
     Steps,
 }
 

@@ -4,7 +4,7 @@
 //! Histories from files become [`Call`]s in `history_model`.
 
 use crate::proof::{self, format::Subject};
-use crate::{Budget, Limits, SearchResult, SequentialSpec, Violation};
+use crate::{Budget, Limit, Limits, SearchResult, SequentialSpec, Violation};
 
 #[doc(inline)]
 pub use linearizable_core::call::*;
@@ -22,6 +22,23 @@ pub(crate) fn unanswered<I: Clone, O: Clone>(call: &Call<I, O>) -> Call<I, O> {
     Call {
         invoke: call.invoke,
         ..call.clone().relaxed()
+    }
+}
+
+/// Runs one of many searches that share a budget.
+///
+/// A search reports its steps and checks the limits only now and then, and a short one never does. So this
+/// charges for reading the calls, and checks the limits first.
+pub(crate) fn metered_search<S: SequentialSpec + ?Sized>(
+    spec: &S,
+    calls: &[CallOf<S>],
+    budget: &Budget,
+) -> SearchResult {
+    const STEPS_PER_CALL: usize = 2;
+    budget.add_steps(calls.len() * STEPS_PER_CALL);
+    match budget.is_late() {
+        true => SearchResult::not_begun(Limit::Time, calls),
+        false => spec.search(calls, budget),
     }
 }
 

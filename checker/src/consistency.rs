@@ -21,7 +21,7 @@
 //! * **Δ-atomicity** (Golab and others, 2011): the history is linearizable if the invocation of
 //!   every read is moved back by t. The result is the smallest such t, in nanoseconds.
 //!
-//! Each check is bounded in steps and time; beyond that its result is [`Answer::Unknown`], never a
+//! Each check is bounded in steps; beyond that its result is [`Answer::Unknown`], never a
 //! guess. In a long history, only the calls around the contradiction are checked, and the result
 //! says how many.
 //!
@@ -47,7 +47,6 @@ use crate::{Budget, CallOf, SequentialSpec};
 use history::History;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
-use std::time::Duration;
 
 /// Whether a consistency model holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -150,8 +149,8 @@ pub struct RemainingGuarantees {
 const PART_SIZES: [usize; 3] = [0, 30, 200];
 /// Parts are checked only if the whole history has more than this many times their calls.
 const PART_SHARE: usize = 4;
-/// Time for k-atomicity of a part of the history, which is rarely decided with many clients.
-const VERSIONS_OF_A_PART: Duration = Duration::from_millis(20);
+/// Steps for k-atomicity of a part of the history, which is rarely decided with many clients.
+const VERSIONS_OF_A_PART: u64 = 200_000;
 
 /// Checks which consistency models still hold for one object whose calls have no legal order.
 ///
@@ -185,7 +184,7 @@ pub fn remaining_guarantees<S: SequentialSpec + ?Sized>(
         findings.check_versions(&part, budget);
     }
     match of {
-        Some(_) => findings.check_versions(&whole, &budget.at_most(VERSIONS_OF_A_PART)),
+        Some(_) => findings.check_versions(&whole, &budget.at_most_steps(VERSIONS_OF_A_PART)),
         None => findings.check_versions(&whole, budget),
     }
     RemainingGuarantees {

@@ -1,5 +1,6 @@
 //! The check of one history against one model, with the type of its object erased.
 
+use crate::call::metered_search;
 use crate::damage::{self, Damage};
 use crate::earliest;
 use crate::elements::ElementSummary;
@@ -69,6 +70,7 @@ pub(crate) enum KeyVerdict {
 }
 
 /// A key whose operations have no legal order.
+#[derive(Clone)]
 pub(crate) struct Contradiction {
     /// Index in [`History::keys`].
     pub key: u32,
@@ -320,7 +322,7 @@ pub(crate) fn assess(
     budget: &Budget,
 ) -> Contradiction {
     let (spec, calls) = (erased.spec(), erased.calls());
-    let search = |part: &[ErasedCall]| spec.search(part, budget);
+    let search = |part: &[ErasedCall]| metered_search(spec, part, budget);
     let (damage, suspects) = damage::assess(spec, calls, &found.suspects, client_at_end, &search);
     if found.suspects.is_empty() {
         // Some algorithms leave the contradiction to the explanation.
@@ -337,7 +339,7 @@ pub(crate) fn earliest(erased: &ErasedCalls<'_>, found: Contradiction, budget: &
     let (indices, part): (Vec<u32>, Vec<ErasedCall>) = part.map(|(index, call)| (index, *call)).unzip();
     let ends = found.suspects.iter().map(|index| calls[*index as usize].complete);
     let last = ends.filter(|end| *end != NEVER).max().unwrap_or(0);
-    let search = |part: &[ErasedCall]| spec.search(part, budget);
+    let search = |part: &[ErasedCall]| metered_search(spec, part, budget);
     // An explanation that finds the contradiction itself needs all calls.
     let earlier = earliest::find(spec, &part, last, search);
     let Some((until, suspects)) = earlier.filter(|(_, suspects)| !suspects.is_empty()) else {

@@ -6,10 +6,9 @@
 use crate::groups::Groups;
 use crate::history_check::{HistoryCheck, KeyVerdict};
 use crate::sentence;
-use crate::{Algorithm, Budget, Limits, Model, Violation};
+use crate::{Algorithm, Budget, Model, Violation};
 use history::History;
 use std::str::FromStr;
-use std::time::Duration;
 
 /// Initial value of every register, as in Jepsen's `(cas-register 0)`.
 ///
@@ -99,15 +98,16 @@ fn as_argument(json: &str) -> Option<String> {
 
 /// Suggests an initial value if the only problem is a value that was read but never written.
 ///
-/// The whole history is checked with that value first, for at most as long as a usual check takes.
+/// The whole history is checked with that value first, within the steps of a usual check.
 pub(crate) fn suggest<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
     history: &History,
     by_key: &Groups,
     violations: &mut [Violation],
-    limits: &Limits,
+    budget: &Budget,
 ) {
-    const TIME: Duration = Duration::from_secs(1);
+    const STEPS: u64 = 10_000_000;
+    const STEPS_PER_OPERATION: u64 = 100;
     if history.values.initial().is_some() {
         return;
     }
@@ -121,10 +121,7 @@ pub(crate) fn suggest<'h>(
     let Some(argument) = as_argument(&json) else {
         return;
     };
-    let budget = Budget::new(&Limits {
-        time: Some(limits.time.map_or(TIME, |time| time.min(TIME))),
-        ..*limits
-    });
+    let budget = budget.at_most_steps(STEPS + STEPS_PER_OPERATION * history.operations.len() as u64);
     // Keys that are invalid now are the most likely to stay so.
     let invalid = violations.iter().map(|violation| violation.key);
     let is_valid = |key: u32| {

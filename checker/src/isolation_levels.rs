@@ -7,7 +7,7 @@ use crate::analysis::{KeyCounts, Reason, Stats, Violation};
 use crate::anomalies::{self, others_sentence};
 use crate::proof::format::{gap, list, plain, plain_beside};
 use crate::proof::parts;
-use crate::{Analysis, CheckError, Label, Model, ReasonKind, Settings, sentence, severity};
+use crate::{Analysis, Budget, CheckError, Label, Model, ReasonKind, Settings, sentence, severity};
 use history::{History, Operation};
 use isolation::{Anomaly, DataType, Edge, EdgeKind, Level, Loss, Part, ReadError, Report, Sentence, Verdict};
 use std::collections::BTreeMap;
@@ -80,7 +80,9 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
         Model::RwRegister => DataType::Registers,
         _ => DataType::Lists,
     };
-    let report = isolation::check(history, data, options.isolation).map_err(|error| match error {
+    let budget = Budget::new(&options.limits);
+    let report = isolation::check_until(history, data, options.isolation, &|| budget.is_late());
+    let report = report.map_err(|error| match error {
         ReadError::UnknownFunction(f) => CheckError::unknown_function(model.name(), &f, &["txn"]),
         other => CheckError::Transactions(other),
     })?;
@@ -263,6 +265,15 @@ mod tests {
         let analysis = check(&history, Model::ListAppend).unwrap();
         assert_eq!(analysis.violations.len(), 2);
         assert_eq!(analysis.isolation.unwrap().anomalies["G1a"], 2);
+    }
+
+    #[test]
+    fn the_check_ends_at_the_time_limit() {
+        let history = history::read_bytes(STALE.as_bytes()).unwrap();
+        let mut settings = Settings::default();
+        settings.limits.time = Some(std::time::Duration::ZERO);
+        let analysis = settings.check(&history, Model::ListAppend).unwrap();
+        assert!(analysis.verdict == Verdict::Unknown && analysis.reached_time_limit());
     }
 
     #[test]

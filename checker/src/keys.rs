@@ -5,12 +5,12 @@
 use crate::algorithms::AlgorithmCounts;
 use crate::groups::Groups;
 use crate::history_check::{HistoryCheck, KeyVerdict};
-use crate::severity;
-use crate::violations::{self, Elapsed};
-use crate::{Analysis, Budget, CheckError, KeyCounts, Model, Settings, Stats, Watch};
+use crate::{
+    Analysis, Budget, CheckError, KeyCounts, Model, Settings, Stats, Watch, parallel, severity, violations,
+};
 use history::History;
-use rayon::prelude::*;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 use std::time::Instant;
 
 /// Minimum number of operations that a worker thread takes at a time, from one object or several.
@@ -29,34 +29,34 @@ pub(crate) fn check_all<'h>(
     watch.begin(history.keys.len(), history.operations.len(), &options.limits);
     let by_key = Groups::by_key(history);
     let algorithms = AlgorithmCounts::default();
-    let verdicts: Vec<KeyVerdict> = (0..history.keys.len() as u32)
-        .into_par_iter()
-        .with_min_len(keys_per_task(history))
-        .map(|key| {
-            let operations = by_key.get(key);
-            let check_key = || {
-                let (algorithm, verdict) = check.check_key(key, operations, options.algorithm, &budget)?;
-                algorithms.count(algorithm);
-                Ok(verdict)
-            };
-            watch.during(|| history.key_name(key), operations.len(), check_key)
+    // The error of the first key is returned, so later keys need no check.
+    let first_error = AtomicUsize::new(usize::MAX);
+    let check_key = |index: usize, budget: &Budget| {
+        let (key, operations) = (index as u32, by_key.get(index as u32));
+        (index <= first_error.load(Relaxed)).then(|| {
+            let check_key = || check.check_key(key, operations, options.algorithm, budget);
+            let result = watch.during(|| history.key_name(key), operations.len(), check_key);
+            result.inspect_err(|_| _ = first_error.fetch_min(index, Relaxed))
         })
-        .filter(|verdict| !matches!(verdict, Ok(KeyVerdict::Valid)))
-        .collect::<Result<_, CheckError>>()?;
-    let elapsed = Elapsed {
-        began,
-        until_verdict: began.elapsed(),
     };
+    let unless_valid = |result: Option<Result<(&'static str, KeyVerdict), CheckError>>| {
+        let verdict = result?.map(|(algorithm, verdict)| {
+            algorithms.count(algorithm);
+            verdict
+        });
+        (!matches!(verdict, Ok(KeyVerdict::Valid))).then_some(verdict)
+    };
+    let (total, per_task) = (history.keys.len(), keys_per_task(history));
+    let verdicts = parallel::search_each(total, per_task, &budget, |_| None, check_key, unless_valid);
     let (mut contradictions, mut undecided) = (Vec::new(), Vec::new());
     for verdict in verdicts {
-        match verdict {
+        match verdict? {
             KeyVerdict::Valid => {}
             KeyVerdict::Unknown(key) => undecided.push(key),
             KeyVerdict::Invalid(contradiction) => contradictions.push(contradiction),
         }
     }
-    let explained = violations::explain(check, history, model, &by_key, contradictions, options, &elapsed)?;
-    let total = history.keys.len();
+    let explained = violations::explain(check, history, model, &by_key, contradictions, options, &budget)?;
     let keys = KeyCounts::new(total, explained.keys.len(), undecided.len());
     let key_sizes = (0..total as u32).map(|key| by_key.get(key).len());
     Ok(Analysis {

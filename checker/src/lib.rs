@@ -61,6 +61,7 @@ mod label;
 mod model;
 mod objects;
 pub mod online;
+mod parallel;
 pub mod proof;
 #[cfg(test)]
 mod random;

@@ -5,6 +5,7 @@ use crate::{
     history_check, keys, unchecked,
 };
 use history::{History, Promises};
+use std::time::Instant;
 
 /// All settings of a check: the [`Options`], and the rules that the system under test follows.
 ///
@@ -85,6 +86,13 @@ impl Settings {
         model: Model,
         watch: &Watch,
     ) -> Result<Analysis, CheckError> {
+        let began = Instant::now();
+        let mut analysis = self.analyse(history, model, watch)?;
+        analysis.stats.took = began.elapsed();
+        Ok(analysis)
+    }
+
+    fn analyse(&self, history: &History, model: Model, watch: &Watch) -> Result<Analysis, CheckError> {
         let (model, settings) = anomalies::resolve(model, self);
         let settings = &settings;
         unchecked::validate(history, model, settings)?;

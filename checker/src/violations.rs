@@ -1,4 +1,4 @@
-//! Selects the contradictions that are explained, and shares the remaining time among them.
+//! Selects the contradictions that are explained, and gives each a budget of steps.
 //!
 //! A history can have a hundred thousand invalid objects, but nobody reads that many
 //! counterexamples. The explained ones are those with the worst damage, and of these the ones that
@@ -12,27 +12,18 @@ use crate::erased::{ErasedCall, ErasedCalls};
 use crate::groups::Groups;
 use crate::history_check::{self, ConsistencyBudget, Contradiction, HistoryCheck};
 use crate::{
-    Analysis, Budget, CheckError, Limits, Model, ReasonKind, Settings, Severity, Violation, initial,
+    Analysis, Budget, CheckError, Limits, Model, ReasonKind, Settings, Severity, Violation, initial, parallel,
 };
 use history::{History, NEVER};
-use rayon::prelude::*;
 use rustc_hash::FxHashMap;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// Minimum time for the first explanation, even if the verdict took all of the limit.
-const TIME_MIN: Duration = Duration::from_secs(1);
+/// Maximum time that the first explanation gets if the verdict took all of the limit. With a short limit it gets
+/// a tenth of that.
+const GRACE_PERIOD_MAX: Duration = Duration::from_secs(1);
 
-pub(crate) struct Elapsed {
-    pub began: Instant,
-    pub until_verdict: Duration,
-}
-
-impl Elapsed {
-    /// Time that is left of the limit, if there is one.
-    fn remaining(&self, limits: &Limits) -> Option<Duration> {
-        limits.time.map(|time| time.saturating_sub(self.began.elapsed()))
-    }
-}
+/// Steps of all explanations after which no further one begins, unless shrinking has a time limit instead.
+const EXPLANATION_STEPS_MAX: u64 = 200_000_000;
 
 /// The violations of a history, in the order in which they are reported.
 pub(crate) struct Explained {
@@ -42,7 +33,7 @@ pub(crate) struct Explained {
     pub lasting: FxHashMap<u32, Damage>,
 }
 
-/// Explains the worst contradictions, and lists all.
+/// Explains the worst contradictions, and lists all. `whole` is the budget of the whole check.
 pub(crate) fn explain<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
     history: &'h History,
@@ -50,11 +41,10 @@ pub(crate) fn explain<'h>(
     by_key: &Groups,
     contradictions: Vec<Contradiction>,
     options: &Settings,
-    elapsed: &Elapsed,
+    whole: &Budget,
 ) -> Result<Explained, CheckError> {
-    let objects = contradictions.len();
-    let damage_budget = side_budget(options, elapsed, objects);
-    let mut contradictions = assess(check, history, by_key, contradictions, &damage_budget);
+    let explained_objects = contradictions.len().min(Analysis::VIOLATIONS_MAX);
+    let mut contradictions = assess(check, history, by_key, &contradictions, &whole.for_object());
     let lasting = contradictions
         .iter()
         .map(|(found, _)| found)
@@ -68,32 +58,33 @@ pub(crate) fn explain<'h>(
             contradiction.last_invoke,
         )
     });
+    let grace_period = options.limits.time.map(|time| (time / 10).min(GRACE_PERIOD_MAX));
     let limits = Limits {
-        time: elapsed.remaining(&options.limits).map(|time| time.max(TIME_MIN)),
+        time: whole.time_left().max(grace_period),
         ..options.limits
     };
     let budget = Budget::new(&limits).with_shrink_deadline(options.shrink.start());
-    let story_budget = side_budget(options, elapsed, objects);
+    // The steps are only counted, so that no explanation is cut off halfway.
+    let budget = budget.with_step_limit(u64::MAX);
     let mut violations: Vec<Violation> = Vec::new();
     let mut contradictions = contradictions.into_iter();
     while violations.len() < Analysis::VIOLATIONS_MAX
-        && (violations.is_empty() || !budget.is_late())
+        && (violations.is_empty() || !whole.is_late())
+        && (budget.has_shrink_deadline() || budget.steps_taken() < EXPLANATION_STEPS_MAX)
         && let Some((mut contradiction, mut erased)) = contradictions.next()
     {
-        let consistency_budget = |calls: usize| {
-            let limits = consistency_limits(&options.limits, calls, history.operations.len(), elapsed);
-            Budget::new(&limits)
-        };
+        let consistency_budget = |calls: usize| consistency_budget(&budget, calls, history.operations.len());
         // Eventual models promise less than any of the weaker consistency models.
         let is_checked = !model.is_eventual() && violations.len() < Analysis::WEAKER_MAX;
         let consistency_budget = is_checked.then_some(&consistency_budget as ConsistencyBudget<'_>);
         let operations = by_key.get(contradiction.key);
         // Only the last reads show that something is gone for good.
         let may_be_earlier = !contradiction.suspects.is_empty() && !contradiction.damage.is_lasting();
-        if may_be_earlier && !story_budget.is_late() {
+        if may_be_earlier && !whole.is_late() {
             erased = erased.or_else(|| check.erased(operations));
             if let Some(erased) = &erased {
-                contradiction = history_check::earliest(erased, contradiction, &story_budget);
+                let steps = side_steps(operations.len(), explained_objects);
+                contradiction = history_check::earliest(erased, contradiction, &whole.at_most_steps(steps));
             }
         }
         let violation = check.explain(&contradiction, operations, erased, &budget, consistency_budget);
@@ -110,7 +101,7 @@ pub(crate) fn explain<'h>(
             last_event(history, violation),
         )
     });
-    initial::suggest(check, history, by_key, &mut violations, &limits);
+    initial::suggest(check, history, by_key, &mut violations, whole);
     let explained = violations.iter().map(|violation| violation.key);
     let keys = explained.chain(contradictions.map(|(contradiction, _)| contradiction.key));
     Ok(Explained {
@@ -120,22 +111,14 @@ pub(crate) fn explain<'h>(
     })
 }
 
-/// Time for finding better contradictions: about as much as the verdict took, and some for each
-/// invalid object. Objects that get none would be counted under another kind of violation.
-fn side_time(until_verdict: Duration, objects: usize) -> Duration {
-    const PER_OBJECT: Duration = Duration::from_millis(200);
-    const TIME_MAX: Duration = Duration::from_secs(2);
-    let for_objects = PER_OBJECT.saturating_mul(u32::try_from(objects).unwrap_or(u32::MAX));
-    until_verdict.max(for_objects).min(TIME_MAX)
-}
-
-fn side_budget(options: &Settings, elapsed: &Elapsed, objects: usize) -> Budget {
-    let time = side_time(elapsed.until_verdict, objects);
-    let remaining = elapsed.remaining(&options.limits);
-    Budget::new(&Limits {
-        time: Some(remaining.map_or(time, |remaining| remaining.min(time))),
-        ..options.limits
-    })
+/// Steps for finding a better contradiction in one of `objects` invalid objects: enough for some searches in
+/// linear time, and a share of a fixed amount for harder ones. An object that runs out of steps may be counted
+/// under another kind of violation.
+fn side_steps(operations: usize, objects: usize) -> u64 {
+    const PER_OPERATION: u64 = 200;
+    const PER_OBJECT_MAX: u64 = 2_000_000;
+    const SHARED: u64 = 20_000_000;
+    PER_OPERATION * operations as u64 + (SHARED / objects.max(1) as u64).min(PER_OBJECT_MAX)
 }
 
 /// Looks for the worst damage behind each contradiction. If all will be explained, it keeps their calls
@@ -144,7 +127,7 @@ fn assess<'c, 'h>(
     check: &'c (dyn HistoryCheck<'h> + 'h),
     history: &History,
     by_key: &Groups,
-    contradictions: Vec<Contradiction>,
+    contradictions: &[Contradiction],
     budget: &Budget,
 ) -> Vec<(Contradiction, Option<ErasedCalls<'c>>)> {
     let are_few = contradictions.len() <= Analysis::VIOLATIONS_MAX;
@@ -153,7 +136,10 @@ fn assess<'c, 'h>(
         let operation = &history.operations[call.number as usize];
         (operation.start_ns >= end_ns?).then(|| history.client(operation))
     };
-    let assess = |found: Contradiction| {
+    let objects = contradictions.len();
+    let steps = |index: usize| Some(side_steps(by_key.get(contradictions[index].key).len(), objects));
+    let assess = |index: usize, budget: &Budget| {
+        let found = contradictions[index].clone();
         if !budget.is_late()
             && let Some(erased) = check.erased(by_key.get(found.key))
         {
@@ -162,7 +148,7 @@ fn assess<'c, 'h>(
         }
         (found, None)
     };
-    contradictions.into_par_iter().map(assess).collect()
+    parallel::search_each(objects, 1, budget, steps, assess, Some)
 }
 
 fn contradicts_real_time(violation: &Violation) -> bool {
@@ -170,29 +156,25 @@ fn contradicts_real_time(violation: &Violation) -> bool {
     reasons.any(|reason| matches!(reason.kind, ReasonKind::RealTime { .. }))
 }
 
-/// Limits for the weaker consistency models of an object with `calls` calls.
+/// The budget for the weaker consistency models of an object with `calls` calls.
 ///
-/// These checks are optional, so they are short. The memory limit usually ends them, because it
-/// does not depend on the load of the machine. For long histories they take about as long as the
-/// verdict did, but at least as long as most checks need for an object of this size.
-fn consistency_limits(limits: &Limits, calls: usize, operations: usize, elapsed: &Elapsed) -> Limits {
-    const TIME_MAX: Duration = Duration::from_secs(2);
-    const WHOLE_OBJECT_MIN: Duration = Duration::from_millis(200);
-    const CONTEXT_MIN: Duration = Duration::from_millis(50);
+/// These checks are optional, so they are short. For long histories they take about as long as the verdict
+/// did, but at least as long as most checks need for an object of this size.
+fn consistency_budget(budget: &Budget, calls: usize, operations: usize) -> Budget {
+    const STEPS_MAX: u64 = 10_000_000;
+    const WHOLE_OBJECT_MIN: u64 = 2_000_000;
+    const CONTEXT_MIN: u64 = 500_000;
+    const STEPS_PER_OPERATION: u64 = 5;
     const MEMORY_BYTES: usize = 32 << 20;
-    let time = if calls > WHOLE_MAX {
-        elapsed.until_verdict.clamp(CONTEXT_MIN, TIME_MAX)
+    let steps_min = if calls > WHOLE_MAX {
+        CONTEXT_MIN
     } else if operations > WHOLE_MAX {
-        elapsed.until_verdict.clamp(WHOLE_OBJECT_MIN, TIME_MAX)
+        WHOLE_OBJECT_MIN
     } else {
-        TIME_MAX
+        STEPS_MAX
     };
-    let remaining = elapsed.remaining(limits).map(|time| time.max(CONTEXT_MIN));
-    let memory = limits.memory_bytes.unwrap_or(MEMORY_BYTES);
-    Limits {
-        time: Some(remaining.map_or(time, |remaining| remaining.min(time))),
-        memory_bytes: Some(memory.min(MEMORY_BYTES)),
-    }
+    let steps = (STEPS_PER_OPERATION * operations as u64).clamp(steps_min, STEPS_MAX);
+    budget.at_most_bytes(MEMORY_BYTES).with_step_limit(steps)
 }
 
 /// The last event of the core, at which the contradiction was complete.
@@ -212,19 +194,6 @@ mod tests {
     use super::*;
     use crate::check;
 
-    #[test]
-    fn a_quick_verdict_leaves_time_for_each_invalid_object() {
-        let side_ms = |verdict_ms, objects| side_time(Duration::from_millis(verdict_ms), objects).as_millis();
-        assert_eq!(
-            [1, 5, 26, usize::MAX].map(|objects| side_ms(3, objects)),
-            [200, 1000, 2000, 2000]
-        );
-        assert_eq!(
-            [700, 60_000].map(|verdict_ms| side_ms(verdict_ms, 1)),
-            [700, 2000]
-        );
-    }
-
     /// Registers that were written twice and then returned the first value.
     fn stale_registers(count: usize) -> history::History {
         let mut lines = String::new();
@@ -241,6 +210,13 @@ mod tests {
             event(key, "ok", "read", "1");
         }
         history::read_bytes(lines.as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn every_invalid_key_is_classified_however_many_there_are() {
+        let analysis = check(&stale_registers(2_000), Model::CasRegister).unwrap();
+        let counts: Vec<usize> = analysis.findings.iter().map(|finding| finding.objects).collect();
+        assert_eq!(counts, [2_000]);
     }
 
     #[test]

@@ -52,11 +52,13 @@ impl Watch {
         let limit = self.memory_max.load(Relaxed);
         let running = self.running();
         let hardest = running.iter().min_by_key(|(_, since)| *since);
+        let (objects, operations) = (self.objects.load(Relaxed), self.operations.load(Relaxed));
         Progress {
-            objects: self.objects.load(Relaxed),
-            operations: self.operations.load(Relaxed),
-            objects_done: self.objects_done.load(Relaxed),
-            operations_done: self.operations_done.load(Relaxed),
+            objects,
+            operations,
+            // An object that competed for memory is searched twice.
+            objects_done: self.objects_done.load(Relaxed).min(objects),
+            operations_done: self.operations_done.load(Relaxed).min(operations),
             held_bytes: self.held.load(Relaxed),
             memory_max_bytes: (limit > 0).then_some(limit),
             hardest: hardest.map(|(name, since)| (name.clone(), since.elapsed())),

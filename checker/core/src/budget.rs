@@ -1,11 +1,15 @@
-//! Hard limits on time and memory, enforced inside the search.
+//! Hard limits on time, memory and steps, enforced inside the search.
 //!
 //! [`Limits`] are what a user sets. A [`Budget`] is shared by the searches of all keys; each search
 //! reports to it through an [`Account`].
+//!
+//! Only the user's limits use the clock. Optional work, such as a first attempt or a better explanation, is
+//! limited in steps ([`Budget::at_most_steps`]), so that its result does not depend on the speed or the load of
+//! the machine. A step is roughly 100 ns of work in an optimised build.
 
 use crate::profile::{Sample, SearchProfile};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
 /// Limits on a check. By default there are none, and it runs until it has a verdict.
@@ -25,7 +29,7 @@ pub struct Limits {
     serde(rename_all = "lowercase")
 )]
 pub enum Limit {
-    /// The time limit.
+    /// The time limit, or the step limit that [`Budget::at_most_steps`] added.
     Time,
     /// The memory limit.
     Memory,
@@ -34,10 +38,10 @@ pub enum Limit {
 /// Time to spend on shrinking counterexamples.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum ShrinkBudget {
-    /// As much as the limits of the check allow.
+    /// A fixed number of steps, within the limits of the check. The result is the same on every machine.
     #[default]
     Limits,
-    /// At most this long for all violations of a history together.
+    /// At most this long for all violations of a history together, instead of the fixed number of steps.
     Time(Duration),
     /// None: counterexamples stay as the algorithm found them.
     Nothing,
@@ -73,10 +77,23 @@ pub struct Budget {
     began: Instant,
     deadline: Option<Instant>,
     shrink: ShrinkDeadline,
+    steps: Option<Arc<StepLimit>>,
     memory_max: usize,
-    used: Arc<AtomicUsize>,
+    /// Bytes that the searches of this budget hold.
+    used: AtomicUsize,
+    /// Bytes that they hold together with the searches of other objects.
+    used_by_all: Option<Arc<AtomicUsize>>,
+    was_crowded: AtomicBool,
     peak: AtomicUsize,
     states: AtomicUsize,
+}
+
+/// A limit on steps. They also count towards all outer limits.
+#[derive(Debug)]
+struct StepLimit {
+    taken: AtomicU64,
+    max: u64,
+    outer: Option<Arc<StepLimit>>,
 }
 
 impl Budget {
@@ -92,16 +109,63 @@ impl Budget {
             began,
             deadline: limits.time.and_then(|time| began.checked_add(time)),
             shrink: ShrinkDeadline::Limits,
+            steps: None,
             memory_max: limits.memory_bytes.unwrap_or(usize::MAX),
-            used,
+            used: AtomicUsize::new(0),
+            used_by_all: Some(used),
+            was_crowded: AtomicBool::new(false),
             peak: AtomicUsize::new(0),
             states: AtomicUsize::new(0),
         }
     }
 
-    /// The same limits, but with at most `time` left.
+    /// The same limits, but with at most `time` left. The result of a search then depends on the load of the
+    /// machine; [`Budget::at_most_steps`] avoids that.
     pub fn at_most(&self, time: Duration) -> Budget {
         self.with_deadline(Instant::now().checked_add(time))
+    }
+
+    /// The same limits, but with at most `steps` left. A search that exceeds them ends with [`Limit::Time`].
+    pub fn at_most_steps(&self, steps: u64) -> Budget {
+        self.with_deadline(None).with_step_limit(steps)
+    }
+
+    /// The same budget with at most `steps` left. Unlike [`Budget::at_most_steps`], it keeps sharing its memory.
+    pub fn with_step_limit(mut self, steps: u64) -> Budget {
+        self.steps = Some(Arc::new(StepLimit {
+            taken: AtomicU64::new(0),
+            max: steps,
+            outer: self.steps.take(),
+        }));
+        self
+    }
+
+    /// The same limits, but with at most `bytes` of memory.
+    pub fn at_most_bytes(&self, bytes: usize) -> Budget {
+        Budget {
+            memory_max: self.memory_max.min(bytes),
+            ..self.with_deadline(None)
+        }
+    }
+
+    /// A budget for one of several objects that are searched in parallel. They share the memory limit, and
+    /// each has separate statistics.
+    pub fn for_object(&self) -> Budget {
+        Budget {
+            used_by_all: self.used_by_all.clone(),
+            ..self.with_deadline(None)
+        }
+    }
+
+    /// Whether a search reached the memory limit only because those of other objects held memory too.
+    pub fn was_crowded(&self) -> bool {
+        self.was_crowded.load(Relaxed)
+    }
+
+    /// Adds the statistics of a budget from [`Budget::for_object`].
+    pub fn add_statistics(&self, object: &Budget) {
+        self.peak.fetch_max(object.peak_bytes(), Relaxed);
+        self.states.fetch_add(object.states(), Relaxed);
     }
 
     fn with_deadline(&self, deadline: Option<Instant>) -> Budget {
@@ -109,8 +173,11 @@ impl Budget {
             began: self.began,
             deadline: self.deadline.min(deadline).or(self.deadline).or(deadline),
             shrink: self.shrink,
+            steps: self.steps.clone(),
             memory_max: self.memory_max,
-            used: Arc::default(),
+            used: AtomicUsize::new(0),
+            used_by_all: None,
+            was_crowded: AtomicBool::new(false),
             peak: AtomicUsize::new(0),
             states: AtomicUsize::new(0),
         }
@@ -129,6 +196,11 @@ impl Budget {
             ShrinkDeadline::At(deadline) => Some(self.with_deadline(Some(deadline))),
             ShrinkDeadline::Nothing => None,
         }
+    }
+
+    /// Whether shrinking has a time limit of its own, which replaces its step limits.
+    pub fn has_shrink_deadline(&self) -> bool {
+        matches!(self.shrink, ShrinkDeadline::At(_))
     }
 
     /// Opens the account of one search.
@@ -152,9 +224,42 @@ impl Budget {
         self.states.load(Relaxed)
     }
 
-    /// Whether the time limit was reached.
+    /// Whether the time limit or a step limit was reached.
+    ///
+    /// Each call counts as a step, so that a step limit also ends a search that reports no steps.
     pub fn is_late(&self) -> bool {
-        self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+        self.add_steps(1);
+        self.is_out_of_steps() || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
+    }
+
+    /// Time until the time limit; `None` if there is none.
+    pub fn time_left(&self) -> Option<Duration> {
+        self.deadline
+            .map(|deadline| deadline.saturating_duration_since(Instant::now()))
+    }
+
+    /// Counts work towards the step limits.
+    #[inline]
+    pub fn add_steps(&self, steps: usize) {
+        for limit in self.step_limits() {
+            limit.taken.fetch_add(steps as u64, Relaxed);
+        }
+    }
+
+    /// Number of steps that count towards the innermost step limit; 0 without one.
+    pub fn steps_taken(&self) -> u64 {
+        self.steps.as_ref().map_or(0, |limit| limit.taken.load(Relaxed))
+    }
+
+    /// Whether a step limit was exceeded.
+    pub fn is_out_of_steps(&self) -> bool {
+        self.step_limits()
+            .any(|limit| limit.taken.load(Relaxed) > limit.max)
+    }
+
+    #[inline]
+    fn step_limits(&self) -> impl Iterator<Item = &StepLimit> {
+        std::iter::successors(self.steps.as_deref(), |limit| limit.outer.as_deref())
     }
 }
 
@@ -175,6 +280,12 @@ impl Account<'_> {
         self.states += states;
     }
 
+    /// Counts work towards the step limits. [`Account::set_held_bytes`] checks them.
+    #[inline]
+    pub fn add_steps(&mut self, steps: usize) {
+        self.budget.add_steps(steps);
+    }
+
     /// Reports how many calls the search has placed.
     #[inline]
     pub fn set_placed(&mut self, calls: usize) {
@@ -191,19 +302,15 @@ impl Account<'_> {
     /// # Errors
     /// The limit that was reached.
     pub fn set_held_bytes(&mut self, bytes: usize) -> Result<(), Limit> {
-        let total = if bytes >= self.used {
-            let more = bytes - self.used;
-            self.budget.used.fetch_add(more, Relaxed) + more
-        } else {
-            let less = self.used - bytes;
-            self.budget.used.fetch_sub(less, Relaxed) - less
-        };
-        self.used = bytes;
-        self.budget.peak.fetch_max(total, Relaxed);
+        let budget = self.budget;
+        let (used, used_by_all) = self.hold(bytes);
+        budget.peak.fetch_max(used, Relaxed);
+        budget.add_steps(1);
         let now = Instant::now();
-        let reached = if total > self.budget.memory_max {
+        let reached = if used_by_all > budget.memory_max {
+            budget.was_crowded.fetch_or(used <= budget.memory_max, Relaxed);
             Err(Limit::Memory)
-        } else if self.budget.deadline.is_some_and(|deadline| now >= deadline) {
+        } else if budget.is_out_of_steps() || budget.deadline.is_some_and(|deadline| now >= deadline) {
             Err(Limit::Time)
         } else {
             Ok(())
@@ -212,16 +319,25 @@ impl Account<'_> {
             at: now.duration_since(self.budget.began),
             placed: self.placed,
             states: self.states,
-            held_bytes: total,
+            held_bytes: used,
         };
         self.profile.record(sample, reached.is_err());
         reached
+    }
+
+    /// Updates the counters of memory. Returns the bytes in use by this budget, and by all that share its limit.
+    fn hold(&mut self, bytes: usize) -> (usize, usize) {
+        // Atomic additions wrap around, so this also subtracts.
+        let more = bytes.wrapping_sub(std::mem::replace(&mut self.used, bytes));
+        let add = |counter: &AtomicUsize| counter.fetch_add(more, Relaxed).wrapping_add(more);
+        let used = add(&self.budget.used);
+        (used, self.budget.used_by_all.as_deref().map_or(used, add))
     }
 }
 
 impl Drop for Account<'_> {
     fn drop(&mut self) {
-        self.budget.used.fetch_sub(self.used, Relaxed);
+        self.hold(0);
         self.budget.states.fetch_add(self.states, Relaxed);
     }
 }
@@ -275,6 +391,38 @@ mod tests {
             memory_bytes: None,
         });
         assert!(expired.at_most(hour).is_late());
+    }
+
+    #[test]
+    fn steps_count_towards_all_outer_limits() {
+        let outer = Budget::new(&Limits::default()).at_most_steps(100);
+        let inner = outer.at_most_steps(60);
+        let mut account = inner.account();
+        account.add_steps(50);
+        assert_eq!(account.set_held_bytes(0), Ok(()));
+        account.add_steps(10);
+        assert_eq!(account.set_held_bytes(0), Err(Limit::Time));
+        assert!(inner.is_late() && !outer.is_late());
+        let next = outer.at_most_steps(60).for_shrinking().unwrap();
+        next.add_steps(40);
+        assert!(next.is_out_of_steps() && outer.is_out_of_steps());
+    }
+
+    #[test]
+    fn an_object_is_crowded_only_if_it_would_fit_alone() {
+        let budget = Budget::new(&Limits {
+            time: None,
+            memory_bytes: Some(100),
+        });
+        let [first, small, large] = [(); 3].map(|()| budget.for_object());
+        let mut held = first.account();
+        assert_eq!(held.set_held_bytes(60), Ok(()));
+        assert_eq!(small.account().set_held_bytes(60), Err(Limit::Memory));
+        assert_eq!(large.account().set_held_bytes(101), Err(Limit::Memory));
+        assert_eq!(
+            [&first, &small, &large].map(Budget::was_crowded),
+            [false, true, false]
+        );
     }
 
     #[test]

@@ -23,7 +23,7 @@ pub struct Sample {
     pub placed: usize,
     /// Number of configurations that it had visited.
     pub states: usize,
-    /// Memory of all running searches together, in bytes.
+    /// Memory of the searches of this object, in bytes.
     pub held_bytes: usize,
 }
 

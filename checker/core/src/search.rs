@@ -14,6 +14,14 @@ use crate::{Budget, Call, CallOf, Limit, Sample, SequentialSpec};
 /// With at most this many calls, tracking all configurations is as fast as finding one order.
 const FEW_CALLS: usize = 32;
 
+/// Copying, hashing or comparing this many bytes of a state counts as one step of a [`Budget`].
+const BYTES_PER_STEP: usize = 128;
+
+/// The steps of a [`Budget`] that it takes to try a call `tries` times on states of this size.
+pub fn steps_of(tries: usize, state_bytes: usize) -> usize {
+    tries.saturating_mul(1 + state_bytes / BYTES_PER_STEP)
+}
+
 /// Searches for a legal order of the calls, which are given in the order of their invocations.
 pub fn search<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>], budget: &Budget) -> SearchResult {
     decide(spec, calls, budget).1

@@ -7,8 +7,11 @@ use crate::level::{Base, Order};
 use crate::link::Link;
 use crate::record::{Record, RecordStep};
 use crate::transactions::{NONE, Transactions};
-use crate::{DataType, EdgeKind, Level};
+use crate::{DataType, EdgeKind, IsLate, Level};
 use rustc_hash::FxHashMap;
+
+/// An argument about at most this many transactions is quick, so it is finished even after the time limit.
+const QUICK_MAX: usize = 16;
 
 /// Two writes to one key whose order reads do not show: the member and the value of both.
 #[derive(Clone, Copy)]
@@ -51,10 +54,16 @@ pub(crate) struct Argument<'t, 'h> {
     edges: Vec<Edge<'h>>,
     known: FxHashMap<(usize, usize, EdgeKind, &'h str), usize>,
     open: Vec<OpenPair<'h>>,
+    is_late: IsLate<'t>,
 }
 
 impl<'t, 'h> Argument<'t, 'h> {
-    pub fn new(transactions: &'t Transactions<'h>, level: Level, core: &[u32]) -> Option<Argument<'t, 'h>> {
+    pub fn new(
+        transactions: &'t Transactions<'h>,
+        level: Level,
+        core: &[u32],
+        is_late: IsLate<'t>,
+    ) -> Option<Argument<'t, 'h>> {
         let members = core.iter().map(|number| Record::new(transactions, *number));
         let mut argument = Argument {
             transactions,
@@ -64,9 +73,13 @@ impl<'t, 'h> Argument<'t, 'h> {
             edges: Vec::new(),
             known: FxHashMap::default(),
             open: Vec::new(),
+            is_late,
         };
         argument.read_lists()?;
         for one in 0..core.len() {
+            if argument.must_stop() {
+                return None;
+            }
             for other in (0..core.len()).filter(|other| *other != one) {
                 argument.compare_times(one, other);
                 argument.compare_reads(one, other);
@@ -76,7 +89,8 @@ impl<'t, 'h> Argument<'t, 'h> {
         Some(argument)
     }
 
-    /// The links of a forbidden cycle: the one that is easiest to follow. `None` if there is none.
+    /// The links of a forbidden cycle: the one that is easiest to follow. `None` if there is none, or if
+    /// the time limit was reached first.
     pub fn cycle(mut self) -> Option<Vec<Link<'h>>> {
         loop {
             if let Some(cycle) = self.cheapest_cycle() {
@@ -90,6 +104,10 @@ impl<'t, 'h> Argument<'t, 'h> {
                 self.conclude(pair, link);
             }
         }
+    }
+
+    fn must_stop(&self) -> bool {
+        self.members.len() > QUICK_MAX && (self.is_late)()
     }
 
     /// Finds the longest list of each key that the members appended to.
@@ -253,6 +271,7 @@ impl<'t, 'h> Argument<'t, 'h> {
             self.known.contains_key(&key)
         };
         let open = self.open.iter().filter(|pair| !is_known(pair));
+        let open = open.take_while(|_| !self.must_stop());
         let conclusions = open.filter_map(|pair| Some((*pair, self.conclusion(pair)?)));
         conclusions.collect()
     }
@@ -358,7 +377,7 @@ impl<'t, 'h> Argument<'t, 'h> {
 
     fn cheapest_cycle(&self) -> Option<Vec<Link<'h>>> {
         let mut best: Option<(u32, Vec<Link<'h>>)> = None;
-        for source in 0..2 * self.members.len() {
+        for source in (0..2 * self.members.len()).take_while(|_| !self.must_stop()) {
             let mut closing = self.edges.iter().filter(|edge| edge.head == source).peekable();
             if closing.peek().is_none() {
                 continue;

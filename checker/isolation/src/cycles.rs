@@ -8,7 +8,7 @@ use crate::candidate::Candidate;
 use crate::components::{Components, Edges};
 use crate::graph::{Graph, Writes};
 use crate::transactions::NONE;
-use crate::{Level, minimise};
+use crate::{IsLate, Level, minimise};
 
 /// Number of nodes of a component from which to search.
 const STARTS: usize = 8;
@@ -57,6 +57,7 @@ pub(crate) fn short_cycles(
     candidate: &Candidate,
     level: Level,
     members: &[u32],
+    is_late: IsLate<'_>,
 ) -> Cycles {
     let graph = |members: &[u32]| Graph::new(accesses, candidate, level, members.to_vec(), Writes::Ordered);
     let whole = graph(members);
@@ -69,7 +70,7 @@ pub(crate) fn short_cycles(
     let mut search = Search::new(&whole.edges, &components);
     let cores = groups.iter().take(CORES_MAX).map(|nodes| {
         let cycle = search.shortest(nodes);
-        minimise::minimise(transactions(&whole, &cycle), &is_cyclic)
+        minimise::minimise(transactions(&whole, &cycle), &is_cyclic, is_late)
     });
     Cycles {
         cores: cores.collect(),

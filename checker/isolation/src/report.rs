@@ -7,7 +7,7 @@ use crate::direct::{Direct, Kind};
 use crate::losses::losses;
 use crate::solver::{Decision, Solver};
 use crate::transactions::Transactions;
-use crate::{Anomaly, DataType, Level, Loss, ReadError, explain, explain_reads, strongest, weakest};
+use crate::{Anomaly, DataType, IsLate, Level, Loss, ReadError, explain, explain_reads, strongest, weakest};
 use history::History;
 use rustc_hash::FxHashSet;
 
@@ -62,13 +62,28 @@ impl Report {
 /// # Errors
 /// If an operation is no transaction, or reads are ambiguous.
 pub fn check(history: &History, data: DataType, level: Level) -> Result<Report, ReadError> {
+    check_until(history, data, level, &|| false)
+}
+
+/// Like [`check`], but stops searching once `is_late` returns true, which it has to keep doing. Levels that are
+/// not decided by then are neither broken nor held.
+///
+/// # Errors
+/// As [`check`].
+pub fn check_until(
+    history: &History,
+    data: DataType,
+    level: Level,
+    is_late: &dyn Fn() -> bool,
+) -> Result<Report, ReadError> {
     let transactions = Transactions::new(history, data)?;
     let direct = Direct::new(&transactions);
     let accesses = Accesses::new(&transactions, &direct);
     let mut check = Check {
         transactions: &transactions,
         direct: &direct,
-        solver: Solver::new(&accesses),
+        solver: Solver::new(&accesses, is_late),
+        is_late,
         anomalies: Vec::new(),
         broken_by_reads: Vec::new(),
         broken_by_cycles: Vec::new(),
@@ -86,6 +101,7 @@ struct Check<'a, 'h> {
     transactions: &'a Transactions<'h>,
     direct: &'a Direct,
     solver: Solver<'a, 'h>,
+    is_late: IsLate<'a>,
     anomalies: Vec<Anomaly>,
     /// The weakest levels that single reads break.
     broken_by_reads: Vec<Level>,
@@ -166,6 +182,9 @@ impl Check<'_, '_> {
     /// Looks for cycles that have nothing to do with those of weaker levels.
     fn find_others(&mut self, level: Level) {
         self.broken_by_cycles.push(level);
+        if (self.is_late)() {
+            return;
+        }
         let mut suspects = self.solver.cyclic(level);
         suspects.retain(|number| !self.explained.contains(number));
         if !suspects.is_empty() {
@@ -178,7 +197,7 @@ impl Check<'_, '_> {
     fn explain(&mut self, level: Level, cycles: &Cycles) -> bool {
         let explained = self.anomalies.len();
         for core in &cycles.cores {
-            let argument = Argument::new(self.transactions, level, core);
+            let argument = Argument::new(self.transactions, level, core, self.is_late);
             if let Some(cycle) = argument.and_then(Argument::cycle) {
                 let seen = &self.direct.seen;
                 let anomaly = explain::anomaly(self.transactions, seen, level, &cycle);

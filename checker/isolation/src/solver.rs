@@ -7,7 +7,6 @@
 //!
 //! Read next: [`crate::graph`] for the test, [`crate::region`] for the closer look.
 
-use crate::Level;
 use crate::accesses::Accesses;
 use crate::candidate::Candidate;
 use crate::components::Components;
@@ -18,6 +17,7 @@ use crate::minimise::minimise;
 use crate::region::Region;
 use crate::replay::{self, Event};
 use crate::transactions::{NONE, Transactions};
+use crate::{IsLate, Level};
 
 /// Number of transactions that are examined at a time, at first. Shorter histories are examined as
 /// a whole, which finds every contradiction that the rules can prove.
@@ -47,15 +47,17 @@ pub(crate) struct Solver<'a, 'h> {
     suspects: Option<Vec<u32>>,
     /// A run without cycles at the strictest level, if the candidate order gives one.
     run: Option<Vec<Event>>,
+    is_late: IsLate<'a>,
 }
 
 impl<'a, 'h> Solver<'a, 'h> {
-    pub fn new(accesses: &'a Accesses<'h>) -> Solver<'a, 'h> {
+    pub fn new(accesses: &'a Accesses<'h>, is_late: IsLate<'a>) -> Solver<'a, 'h> {
         Solver {
             accesses,
             candidate: Candidate::new(accesses),
             suspects: None,
             run: None,
+            is_late,
         }
     }
 
@@ -63,6 +65,9 @@ impl<'a, 'h> Solver<'a, 'h> {
     pub fn decide(&mut self, level: Level) -> Decision {
         let mut window = WINDOW_MIN;
         for _ in 0..ROUNDS_MAX {
+            if (self.is_late)() {
+                break;
+            }
             let suspects = self.cyclic(level);
             if suspects.is_empty() {
                 return Decision::Holds;
@@ -94,7 +99,7 @@ impl<'a, 'h> Solver<'a, 'h> {
 
     /// Finds cycles among writes of known order. Each is a violation of the level.
     pub fn real_cycles(&self, level: Level, suspects: &[u32]) -> Cycles {
-        cycles::short_cycles(self.accesses, &self.candidate, level, suspects)
+        cycles::short_cycles(self.accesses, &self.candidate, level, suspects, self.is_late)
     }
 
     /// The transactions on cycles of the level, given the candidate order.
@@ -133,7 +138,7 @@ impl<'a, 'h> Solver<'a, 'h> {
         let parts = self.candidate.around(suspects, margin);
         let ranks: Vec<usize> = parts.into_iter().flatten().collect();
         let mut start = 0;
-        while cores.len() < CORES_MAX {
+        while cores.len() < CORES_MAX && !(self.is_late)() {
             let end = ranks.len().min(start + window);
             self.arrange(level, &ranks[start..end], &mut cores);
             if end == ranks.len() {
@@ -152,14 +157,15 @@ impl<'a, 'h> Solver<'a, 'h> {
     fn arrange(&mut self, level: Level, ranks: &[usize], cores: &mut Vec<Vec<u32>>) {
         let order = self.candidate.order();
         let mut members: Vec<u32> = ranks.iter().map(|rank| order[*rank]).collect();
-        while cores.len() < CORES_MAX {
+        while cores.len() < CORES_MAX && !(self.is_late)() {
             let region_of = |members: &[u32]| Region::new(self.accesses, &self.candidate, level, members);
             let mut region = region_of(&members);
             if !region.contradicts() {
-                self.candidate.rearrange(&region.order());
+                self.candidate.rearrange(&region.order(self.is_late));
                 return;
             }
-            let mut core = minimise(members.clone(), &|members| region_of(members).contradicts());
+            let contradicts = |members: &[u32]| region_of(members).contradicts();
+            let mut core = minimise(members.clone(), &contradicts, self.is_late);
             members.retain(|member| !core.contains(member));
             core.sort_unstable();
             cores.push(core);

@@ -12,10 +12,9 @@
 use linearizable_core::search::frontier::{Contradiction, contradiction};
 use linearizable_core::{Budget, CallOf, SequentialSpec, minimise};
 use std::collections::{BTreeSet, HashSet};
-use std::time::Duration;
 
-/// Time to spend on removing calls.
-const TIME_MAX: Duration = Duration::from_millis(500);
+/// Steps to spend on removing calls. Tests usually run without optimisation, where a step takes about 1 µs.
+const STEPS_MAX: u64 = 1_000_000;
 
 /// Calls without a legal order, and where they contradict each other.
 pub(crate) struct Core<S: SequentialSpec> {
@@ -71,7 +70,7 @@ pub(crate) fn find_core<S: SequentialSpec>(
 ) -> Option<Core<S>> {
     let suspected = Core::new(spec, with_dependent(spec, calls, suspects), budget);
     let core = suspected.or_else(|| Core::new(spec, calls.to_vec(), budget))?;
-    let budget = budget.at_most(TIME_MAX);
+    let budget = budget.at_most_steps(STEPS_MAX);
     let core = without_elements(spec, &core, &budget).unwrap_or(core);
     Some(without_pure_calls(spec, &core, &budget).unwrap_or(core))
 }
@@ -113,6 +112,7 @@ fn smaller<S: SequentialSpec>(
     let mut smallest = None;
     // The last rest that is enough is the smallest.
     minimise(candidates, |kept| {
+        budget.add_steps(core.calls.len());
         if budget.is_late() {
             return None;
         }

@@ -4,6 +4,7 @@
 //! earlier by t. A larger t only makes the history more legal, so t is found by binary search.
 
 use super::{Bound, is_read};
+use crate::call::metered_search;
 use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 
 /// Returns the smallest t in nanoseconds. It is known to be at least `min_ns`. `times` are the
@@ -17,12 +18,12 @@ pub fn age<S: SequentialSpec + ?Sized>(
 ) -> Bound<u64> {
     let starts = times.iter().map(|(start, _)| *start);
     let max_ns = starts.max().unwrap_or(0);
-    let is_legal = |age_ns: u64| match spec.search(&with_earlier_reads(spec, calls, times, age_ns), budget) {
-        _ if budget.is_late() => None,
-        SearchResult::Legal { .. } => Some(true),
-        SearchResult::Illegal { .. } => Some(false),
-        SearchResult::Unknown(_) => None,
-    };
+    let is_legal =
+        |age_ns: u64| match metered_search(spec, &with_earlier_reads(spec, calls, times, age_ns), budget) {
+            SearchResult::Legal { .. } => Some(true),
+            SearchResult::Illegal { .. } => Some(false),
+            SearchResult::Unknown(_) => None,
+        };
     if min_ns > 0 && is_legal(min_ns) == Some(true) {
         return Bound::AtMost(min_ns);
     }

@@ -3,6 +3,7 @@
 //! Of equal reads between the same updates, only one is checked.
 
 use super::{Answer, is_read};
+use crate::call::metered_search;
 use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 
 /// Maximum number of calls in all searches together.
@@ -22,13 +23,11 @@ pub fn regular<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>], budget
         let mut calls = updates.clone();
         let index = calls.partition_point(|call| call.invoke < read.invoke);
         calls.insert(index, read.clone());
-        match spec.search(&calls, budget) {
+        match metered_search(spec, &calls, budget) {
             SearchResult::Legal { .. } => {}
             SearchResult::Illegal { .. } => return Answer::Broken,
+            SearchResult::Unknown(_) if budget.is_late() => return Answer::Unknown,
             SearchResult::Unknown(_) => undecided = true,
-        }
-        if budget.is_late() {
-            return Answer::Unknown;
         }
     }
     match undecided {

@@ -116,6 +116,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             if self.is_complete(configuration) {
                 return Answer::Holds;
             }
+            account.add_steps(crate::search::steps_of(counters, bytes));
             if visited.len() >= max || account.set_held_bytes(visited.len() * bytes).is_err() {
                 return Answer::Unknown;
             }

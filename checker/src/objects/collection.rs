@@ -38,10 +38,6 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use std::fmt::Debug;
 use std::hash::Hash;
 use std::marker::PhantomData;
-use std::time::Duration;
-
-/// Time limit for minimising a counterexample.
-const EXPLAIN_TIME: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Op {
@@ -295,16 +291,14 @@ impl<'h, D: Discipline> HistoryModel<'h> for Collection<'h, D> {
         }
     }
 
-    /// With repeated elements there may be no small counterexample, so the time is limited.
     fn explain(
         &self,
         part: &KeyHistory<'_, Self>,
         suspects: &[u32],
         budget: &Budget,
     ) -> Result<Violation, String> {
-        let (setting, budget) = (self.subject(part), budget.at_most(EXPLAIN_TIME));
-        let typeless = part.erased();
-        proof::explain::explain(typeless.spec(), &setting, typeless.calls(), suspects, &budget)
+        let (setting, typeless) = (self.subject(part), part.erased());
+        proof::explain::explain(typeless.spec(), &setting, typeless.calls(), suspects, budget)
     }
 
     fn element_summary(&self) -> Option<ElementSummary> {

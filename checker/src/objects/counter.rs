@@ -239,7 +239,14 @@ impl<'h> HistoryModel<'h> for Counter<'h> {
                 minimal: true,
                 ended_early: None,
             };
-            return proof::explain::explain_core(typeless.spec(), &setting, typeless.calls(), core, began);
+            return proof::explain::explain_core(
+                typeless.spec(),
+                &setting,
+                typeless.calls(),
+                core,
+                began,
+                budget,
+            );
         }
         proof::explain::explain(typeless.spec(), &setting, typeless.calls(), suspects, budget)
     }

@@ -34,7 +34,6 @@ use history::{History, Operation, Outcome, Value, Values};
 use op_table::OpTable;
 use rustc_hash::FxHashMap;
 use std::borrow::Cow;
-use std::time::Duration;
 
 const CAS_ARGUMENT: &str = "the argument of a cas must be [old, new]";
 
@@ -225,7 +224,7 @@ impl<'h> HistoryModel<'h> for Register<'h> {
         let Some(table) = OpTable::new(calls, self.initial) else {
             return search::decide(self, calls, budget);
         };
-        let recent = |begun, time: Duration| self.recent(calls, begun, &budget.at_most(time));
+        let recent = |begun, steps| self.recent(calls, begun, &budget.at_most_steps(steps));
         judge(&table, budget, &recent).unwrap_or_else(|| search::decide(self, calls, budget))
     }
 }

@@ -9,7 +9,7 @@ mod reasons;
 
 use super::format::Subject;
 use super::free_updates::{FreeUpdates, ReachedState};
-use super::shrink::{Core, free, relaxation, shrink};
+use super::shrink::{Core, free, relaxation, shrink, shrink_within};
 use super::{local, parts, verify};
 use crate::call::{select, unanswered};
 use crate::sentence::{expectation, response};
@@ -30,9 +30,9 @@ const PERMUTED_MAX: usize = 3;
 /// Maximum number of operations that are described in a sentence each.
 const DESCRIBED_MAX: usize = 12;
 const ORDERS_MAX: usize = 24;
-/// Time to shrink a core before a local counterexample is looked for, and time to find that.
-const FIRST_ATTEMPT_TIME: Duration = Duration::from_millis(300);
-const LOCAL_TIME: Duration = Duration::from_millis(500);
+/// Steps to shrink a core before a local counterexample is looked for, and more for each call of the object.
+const FIRST_ATTEMPT_STEPS: u64 = 1_000_000;
+const FIRST_ATTEMPT_STEPS_PER_CALL: u64 = 20;
 /// Orders are not reported if the updates around the core lead to more states.
 const STATES_MAX: usize = 2_000;
 
@@ -51,19 +51,21 @@ pub fn explain<S: SequentialSpec + ?Sized>(
     // Short histories shrink in no time, and without shrinking the core stays as it was found.
     if calls.len() <= verify::CORE_MAX || budget.for_shrinking().is_none() {
         let core = shrink(spec, calls, suspects, budget);
-        return explain_core(spec, subject, calls, core, began);
+        return explain_core(spec, subject, calls, core, began, budget);
     }
-    let mut core = shrink(spec, calls, suspects, &budget.at_most(FIRST_ATTEMPT_TIME));
+    let steps = FIRST_ATTEMPT_STEPS + FIRST_ATTEMPT_STEPS_PER_CALL * calls.len() as u64;
+    let mut core = shrink_within(spec, calls, suspects, budget, steps);
     // A larger core has no reasons that a reader could follow.
     if core.members.len() > REASONED_MAX
-        && let Some(proof) = local::find(spec, calls, suspects, &budget.at_most(LOCAL_TIME))
+        && !budget.is_late()
+        && let Some(proof) = local::find(spec, calls, suspects, budget)
     {
         return Ok(local::explain(spec, subject, calls, proof, began.elapsed()));
     }
-    if core.ended_early == Some(ShrinkEnd::Time) {
+    if core.ended_early == Some(ShrinkEnd::Steps) {
         core = shrink(spec, calls, suspects, budget);
     }
-    explain_core(spec, subject, calls, core, began)
+    explain_core(spec, subject, calls, core, began, budget)
 }
 
 /// Explains a core that is already shrunk. `began` is when shrinking started.
@@ -73,13 +75,18 @@ pub(crate) fn explain_core<S: SequentialSpec + ?Sized>(
     calls: &[CallOf<S>],
     core: Core,
     began: Instant,
+    budget: &Budget,
 ) -> Result<Violation, String> {
-    let counterexample = Counterexample::new(spec, subject, calls, core);
+    let counterexample = Counterexample::new(spec, subject, calls, core, budget);
     // The independent checker gives up on large cores, which then stay unverified.
-    let verified = match verify::no_order_works(spec, &counterexample.kept, &counterexample.free) {
-        Ok(false) => return Err("some order of the counterexample is legal".to_owned()),
-        result => result.is_ok(),
-    };
+    let (kept, free) = (&counterexample.kept, &counterexample.free);
+    let before = |first, second| counterexample.precedes(first, second);
+    let remaining = Cell::new(verify::CONFIGURATIONS_MAX);
+    let verified =
+        match verify::some_order_within(spec, kept, free, &before, &remaining, &|| budget.is_late()) {
+            Ok(Some(_)) => return Err("some order of the counterexample is legal".to_owned()),
+            result => result.is_ok(),
+        };
     Ok(counterexample.violation(verified, began.elapsed()))
 }
 
@@ -95,10 +102,17 @@ struct Counterexample<'a, S: SequentialSpec + ?Sized> {
     free: Vec<CallOf<S>>,
     /// Number of configurations that may still be tried to find reasons.
     remaining: Cell<usize>,
+    budget: &'a Budget,
 }
 
 impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
-    fn new(spec: &'a S, subject: &'a Subject, calls: &'a [CallOf<S>], core: Core) -> Self {
+    fn new(
+        spec: &'a S,
+        subject: &'a Subject,
+        calls: &'a [CallOf<S>],
+        core: Core,
+        budget: &'a Budget,
+    ) -> Self {
         let mut kept = select(calls, &core.members);
         for (call, answer_counts) in kept.iter_mut().zip(&core.answer_counts) {
             if !answer_counts {
@@ -114,7 +128,13 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
             calls,
             core,
             remaining: Cell::new(verify::CONFIGURATIONS_MAX),
+            budget,
         }
+    }
+
+    /// Whether there is no time left to try the updates around the core. Without any, all orders are quick.
+    fn is_late(&self) -> bool {
+        !self.free.is_empty() && self.budget.is_late()
     }
 
     fn violation(&self, verified: bool, took: Duration) -> Violation {
@@ -177,6 +197,9 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
         let updates = FreeUpdates::new(&self.free);
         for order in permutations(size) {
+            if self.is_late() {
+                return Vec::new();
+            }
             let violates_real_time = order.iter().enumerate().find_map(|(position, early)| {
                 let mut later = order[position + 1..].iter();
                 let late = later.find(|late| self.precedes(**late, *early))?;

@@ -5,19 +5,22 @@
 //! So if the kept calls have no legal order, the history has none. The core is minimal when no
 //! further call can be relaxed.
 
-use crate::call::{select, unanswered};
+use crate::call::{metered_search, select, unanswered};
 use crate::spec::is_pure;
-use crate::{Budget, Call, CallOf, Limit, Relaxation, SearchResult, SequentialSpec, ShrinkEnd};
+use crate::{Budget, Call, CallOf, Relaxation, SearchResult, SequentialSpec, ShrinkEnd};
 use history::NEVER;
-use std::time::Duration;
 
 /// Maximum number of calls in all relaxed histories together. If values repeat thousands of times,
 /// hardly any call can be relaxed, since any other could replace it; then the core stays large.
 const CALLS_MAX: usize = 2_000_000;
-/// Time to confirm suspects that are not shrunk, and the same for each call of the object. A verdict
+/// Steps for shrinking one counterexample, and more for each call of the object. A relaxed history can be much
+/// harder to decide than the original one.
+const STEPS_MAX: u64 = 50_000_000;
+const STEPS_PER_CALL: u64 = 1_000;
+/// Steps to confirm suspects that are not shrunk, and the same for each call of the object. A verdict
 /// should not wait for a search that only leaves out some of its operations.
-const CONFIRM_TIME: Duration = Duration::from_millis(50);
-const CONFIRM_TIME_PER_CALL: Duration = Duration::from_micros(100);
+const CONFIRM_STEPS: u64 = 500_000;
+const CONFIRM_STEPS_PER_CALL: u64 = 1_000;
 
 /// Calls that contradict each other.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -47,6 +50,22 @@ pub fn shrink<S: SequentialSpec + ?Sized>(
     suspects: &[u32],
     budget: &Budget,
 ) -> Core {
+    let steps = match budget.has_shrink_deadline() {
+        true => u64::MAX,
+        false => STEPS_MAX + STEPS_PER_CALL * calls.len() as u64,
+    };
+    shrink_within(spec, calls, suspects, budget, steps)
+}
+
+/// Like [`shrink`], with at most `steps_max` steps for shrinking. Confirming suspects that could not be shrunk
+/// does not count.
+pub(crate) fn shrink_within<S: SequentialSpec + ?Sized>(
+    spec: &S,
+    calls: &[CallOf<S>],
+    suspects: &[u32],
+    budget: &Budget,
+    steps_max: u64,
+) -> Core {
     let mut suspected = suspects.to_vec();
     suspected.sort_unstable();
     suspected.dedup();
@@ -55,6 +74,7 @@ pub fn shrink<S: SequentialSpec + ?Sized>(
         let whole = Shrinker::new(spec, calls, budget, &mut effort);
         return whole.unshrunk(suspected, ShrinkEnd::NotWanted);
     };
+    let shrink_budget = shrink_budget.with_step_limit(steps_max);
     let mut kept = Vec::new();
     let mut steps = vec![calls.len()];
     let all = (0..calls.len() as u32).collect();
@@ -64,9 +84,9 @@ pub fn shrink<S: SequentialSpec + ?Sized>(
         match Shrinker::new(spec, calls, &shrink_budget, &mut effort).keep_last(&mut kept) {
             Ok(true) => break,
             Ok(false) => {}
-            Err(limit) => {
+            Err(end) => {
                 let whole = Shrinker::new(spec, calls, budget, &mut effort);
-                return whole.unshrunk(suspected, limit.into());
+                return whole.unshrunk(suspected, end);
             }
         }
     }
@@ -204,8 +224,9 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
     /// not known, returns all calls, which have no legal order according to the verdict.
     fn unshrunk(self, suspects: Vec<u32>, reason: ShrinkEnd) -> Core {
         let all = self.calls.len();
-        let time = CONFIRM_TIME_PER_CALL.saturating_mul(all as u32) + CONFIRM_TIME;
-        let budget = self.budget.at_most(time);
+        let budget = self
+            .budget
+            .at_most_steps(CONFIRM_STEPS + CONFIRM_STEPS_PER_CALL * all as u64);
         let mut confirmation = Shrinker::new(self.spec, self.calls, &budget, &mut *self.effort);
         let members = match confirmation.is_illegal(&suspects) {
             Ok(true) => suspects,
@@ -222,7 +243,7 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
     }
 
     /// Keeps the last few calls that have no legal order together; `false` if there are none.
-    fn keep_last(&mut self, kept: &mut Vec<u32>) -> Result<bool, Limit> {
+    fn keep_last(&mut self, kept: &mut Vec<u32>) -> Result<bool, ShrinkEnd> {
         let mut count = FIRST_ATTEMPT;
         loop {
             let first = kept.len().saturating_sub(count);
@@ -237,20 +258,22 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
         }
     }
 
-    fn is_illegal(&mut self, kept: &[u32]) -> Result<bool, Limit> {
+    fn is_illegal(&mut self, kept: &[u32]) -> Result<bool, ShrinkEnd> {
         self.is_illegal_with(select(self.calls, kept), kept)
     }
 
-    fn is_illegal_with(&mut self, core: Vec<CallOf<S>>, kept: &[u32]) -> Result<bool, Limit> {
+    fn is_illegal_with(&mut self, core: Vec<CallOf<S>>, kept: &[u32]) -> Result<bool, ShrinkEnd> {
         let mut relaxed = free(self.spec, self.calls, kept);
         relaxed.extend(core);
         self.effort.checks += 1;
         self.effort.calls_searched += relaxed.len();
         relaxed.sort_by_key(|call| call.invoke);
-        match self.spec.search(&relaxed, self.budget) {
+        self.budget.add_steps(self.calls.len());
+        match metered_search(self.spec, &relaxed, self.budget) {
             SearchResult::Illegal { .. } => Ok(true),
             SearchResult::Legal { .. } => Ok(false),
-            SearchResult::Unknown(search) => Err(search.limit),
+            SearchResult::Unknown(_) if self.budget.is_out_of_steps() => Err(ShrinkEnd::Steps),
+            SearchResult::Unknown(search) => Err(search.limit.into()),
         }
     }
 
@@ -303,7 +326,7 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
             match self.is_illegal_with(core.clone(), kept) {
                 Ok(true) => counts[index] = false,
                 Ok(false) => core[index] = original,
-                Err(limit) => return (counts, Err(limit.into())),
+                Err(end) => return (counts, Err(end)),
             }
         }
         (counts, Ok(()))

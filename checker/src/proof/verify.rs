@@ -18,6 +18,8 @@ pub(crate) const CONFIGURATIONS_MAX: usize = 500_000;
 const GROUPS_MAX: usize = 256;
 /// Maximum number of calls in a core for which every order is tried.
 pub const CORE_MAX: usize = 12;
+/// Number of configurations between two checks of the time limit.
+const CONFIGURATIONS_PER_CHECK: usize = 64;
 
 /// Verifies that `order`, which holds indices of `calls`, is a legal order.
 ///
@@ -92,16 +94,20 @@ pub fn some_order<S: SequentialSpec + ?Sized>(
     free: &[CallOf<S>],
     before: &dyn Fn(usize, usize) -> bool,
 ) -> Result<Option<Vec<usize>>, String> {
-    some_order_within(spec, core, free, before, &Cell::new(CONFIGURATIONS_MAX))
+    some_order_within(spec, core, free, before, &Cell::new(CONFIGURATIONS_MAX), &|| {
+        false
+    })
 }
 
-/// Like [`some_order`], with a limit that the tried configurations are subtracted from.
+/// Like [`some_order`], with a limit that the tried configurations are subtracted from. A long
+/// search also ends when `is_late` returns true.
 pub(crate) fn some_order_within<S: SequentialSpec + ?Sized>(
     spec: &S,
     core: &[CallOf<S>],
     free: &[CallOf<S>],
     before: &dyn Fn(usize, usize) -> bool,
     remaining: &Cell<usize>,
+    is_late: &dyn Fn() -> bool,
 ) -> Result<Option<Vec<usize>>, String> {
     if core.len() > CORE_MAX {
         return Err(format!(
@@ -129,6 +135,7 @@ pub(crate) fn some_order_within<S: SequentialSpec + ?Sized>(
             before,
             seen: FxHashSet::default(),
             remaining,
+            is_late,
             order: Vec::new(),
         };
         let used = vec![0; if is_counted { updates.all.len() } else { 0 }];
@@ -152,6 +159,7 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     seen: FxHashSet<(u32, Vec<u32>, S::State)>,
     /// Number of configurations that may still be tried.
     remaining: &'a Cell<usize>,
+    is_late: &'a dyn Fn() -> bool,
     order: Vec<usize>,
 }
 
@@ -178,6 +186,9 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
                 return Err("there are too many orders of the core to try".to_owned());
             };
             self.remaining.set(remaining);
+            if self.seen.len().is_multiple_of(CONFIGURATIONS_PER_CHECK) && (self.is_late)() {
+                return Err("the time limit was reached".to_owned());
+            }
             for (group, (input, times)) in self.free.iter().enumerate() {
                 if used.get(group).is_some_and(|used| used == times) {
                     continue;

@@ -235,8 +235,8 @@ fn combination(config: &RunConfig, plan: &Plan) -> Combination {
         config.time_limit,
         config.recovery_time,
         config.checker_timeout,
-        config.shrink.shrink_budget,
         plan.final_ops_delay_max(),
+        config.shrink.shrink_budget.unwrap_or_default(),
         EXTRA_TIME,
     ];
     Combination {

@@ -128,7 +128,7 @@ impl CheckSettings {
         let memory = memory.and_then(|bytes| usize::try_from(bytes).ok());
         settings.checker_timeout = duration("checker_timeout_s").unwrap_or(settings.checker_timeout);
         settings.checker_memory = memory.unwrap_or(settings.checker_memory);
-        settings.shrink.shrink_budget = duration("shrink_budget_s").unwrap_or(settings.shrink.shrink_budget);
+        settings.shrink.shrink_budget = duration("shrink_budget_s");
         settings.shrink.no_shrink = options.get("no_shrink").and_then(Value::as_bool) == Some(true);
         settings
     }

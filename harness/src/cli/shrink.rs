@@ -12,9 +12,10 @@ pub struct ShrinkOptions {
     #[arg(long, conflicts_with = "shrink_budget", help_heading = "Checking")]
     pub no_shrink: bool,
 
-    /// Total time for minimising the counterexamples of a run; they may stay larger than necessary
-    #[arg(long, value_name = "DUR", default_value = "30s", value_parser = parse_duration, help_heading = "Checking")]
-    pub shrink_budget: Duration,
+    /// Total time for minimising the counterexamples of a run. Without it, a fixed number of steps gives the same
+    /// counterexamples on every machine
+    #[arg(long, value_name = "DUR", value_parser = parse_duration, help_heading = "Checking")]
+    pub shrink_budget: Option<Duration>,
 }
 
 impl ShrinkOptions {
@@ -22,7 +23,9 @@ impl ShrinkOptions {
     pub fn budget(self) -> ShrinkBudget {
         match self.no_shrink {
             true => ShrinkBudget::Nothing,
-            false => ShrinkBudget::Time(self.shrink_budget),
+            false => self
+                .shrink_budget
+                .map_or(ShrinkBudget::Limits, ShrinkBudget::Time),
         }
     }
 }

@@ -75,7 +75,7 @@ impl Source {
                     checker_memory: usize::MAX,
                     ..CheckSettings::default()
                 };
-                settings.shrink.shrink_budget = UNLIMITED;
+                settings.shrink.shrink_budget = Some(UNLIMITED);
                 analysis::check_file(path, import, &settings, &Watch::default())
             }
         }

@@ -199,7 +199,12 @@ fn check(
     }
     let analysis = analysis.map_err(|error| explain_check_error(&history, error))?;
     remarks.extend(odd_responses::unchecked(&history, model));
-    refuse_ambiguous_order(&history, model, &analysis, settings.clone())?;
+    remarks.extend(refuse_ambiguous_order(
+        &history,
+        model,
+        &analysis,
+        settings.clone(),
+    )?);
     let coverage = Coverage::new(&history);
     let strictness = match (question.evidence, &info, &history.header) {
         (Some(evidence), ..) => evidence.strictness(),
@@ -278,23 +283,32 @@ fn explain_check_error(history: &History, error: CheckError) -> anyhow::Error {
 }
 
 /// Refuses a foreign history whose lines are not in the order of their times, if the verdict
-/// depends on which of the two is right.
+/// depends on which of the two is right. Returns a remark if the time limit left that open.
 fn refuse_ambiguous_order(
     history: &History,
     model: Model,
     analysis: &Analysis,
     mut settings: checker::Settings,
-) -> Result<()> {
+) -> Result<Option<String>> {
     let (Some(first), None) = (history.backwards.first(), &history.header) else {
-        return Ok(());
+        return Ok(None);
     };
     let sorted = history::import::sorted_by_time(history).context("cannot sort the events by time")?;
     settings.shrink = ShrinkBudget::Nothing;
-    let by_time = settings.check(&sorted, model)?.verdict;
-    let (line_verdict, time_verdict) = match (analysis.verdict, by_time) {
+    settings.limits.time = settings
+        .limits
+        .time
+        .map(|time| time.saturating_sub(analysis.stats.took));
+    let by_time = settings.check(&sorted, model)?;
+    let (line_verdict, time_verdict) = match (analysis.verdict, by_time.verdict) {
         (Verdict::Valid, Verdict::Invalid) => ("valid", "invalid"),
         (Verdict::Invalid, Verdict::Valid) => ("invalid", "valid"),
-        _ => return Ok(()),
+        (Verdict::Valid | Verdict::Invalid, Verdict::Unknown) if by_time.reached_time_limit() => {
+            let remark = "The lines are not in the order of their times, and --checker-timeout ended the check of that \
+                          order; choose one with --order lines or --order time.";
+            return Ok(Some(remark.to_owned()));
+        }
+        _ => return Ok(None),
     };
     bail!(
         "ambiguous order of events: line {} is {:?} earlier than the line before it. The history is {line_verdict} in \

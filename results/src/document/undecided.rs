@@ -25,7 +25,7 @@ pub struct UnknownRow {
     pub limit: String,
     /// Duration of the whole check.
     pub took_s: f64,
-    /// Peak memory of all searches together.
+    /// Peak memory of the largest search.
     pub peak_bytes: usize,
     /// Number of undecided objects.
     pub undecided: usize,
@@ -69,7 +69,7 @@ pub struct SampleRow {
     pub placed: usize,
     /// Number of configurations visited so far.
     pub states: usize,
-    /// Memory of all searches in progress.
+    /// Memory of the search.
     pub held_bytes: usize,
 }
 

@@ -166,6 +166,8 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             if self.steps >= STEPS_PER_CHECK {
                 self.steps_without_progress += self.steps;
                 self.total_steps += self.steps;
+                let state_bytes = self.spec.state_bytes(&self.state);
+                self.account.add_steps(super::steps_of(self.steps, state_bytes));
                 self.steps = 0;
                 let held = self.bytes();
                 self.account.set_held_bytes(held)?;

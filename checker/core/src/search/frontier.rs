@@ -205,7 +205,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
                 }
                 self.trail.release(reached.path);
                 if self.steps >= STEPS_PER_CHECK {
-                    self.steps = 0;
+                    self.report_steps(self.spec.state_bytes(&reached.configuration.state));
                     self.frontier = done;
                     let held = self.bytes(seen.len() + pending.len());
                     self.account.set_held_bytes(held)?;
@@ -227,9 +227,16 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         if self.steps < STEPS_PER_CHECK {
             return Ok(());
         }
-        self.steps = 0;
+        let first = self.frontier.first();
+        self.report_steps(first.map_or(0, |first| self.spec.state_bytes(&first.configuration.state)));
         let held = self.bytes(0);
         self.account.set_held_bytes(held)
+    }
+
+    /// Moves the steps since the last check to the budget, given the size of a typical state.
+    fn report_steps(&mut self, state_bytes: usize) {
+        let tries = std::mem::take(&mut self.steps);
+        self.account.add_steps(super::steps_of(tries, state_bytes));
     }
 
     /// All configurations after one more call has taken effect: the one that is `ending`, another

@@ -2,6 +2,7 @@
 
 use super::sequence::Sequence;
 use super::{Conclusion, Region};
+use crate::IsLate;
 
 /// Maximum number of times that writes of unknown order are put in a plausible one.
 const TRIES_MAX: usize = 100;
@@ -17,10 +18,10 @@ impl Region {
     /// writes is theirs, unless none was found in time.
     ///
     /// Call it after [`Region::contradicts`], and only if that returned false.
-    pub fn order(&mut self) -> Vec<u32> {
+    pub fn order(&mut self, is_late: IsLate<'_>) -> Vec<u32> {
         for _ in 0..TRIES_MAX {
             let guesses = self.guesses();
-            if guesses.is_empty() || !self.decide(&guesses) {
+            if guesses.is_empty() || is_late() || !self.decide(&guesses) {
                 break;
             }
         }

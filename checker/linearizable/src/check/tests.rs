@@ -134,7 +134,7 @@ fn explain<S: SequentialSpec>(
         let calls = calls.as_slice();
 
         let began = Instant::now();
-        let core = find_contradiction(spec, calls, Duration::from_secs(10)).unwrap();
+        let core = find_contradiction(spec, calls, Duration::MAX).unwrap();
         let explained = core.map(|core| {
             let violation = Violation::new(spec, &core, calls, &clients);
             (violation.to_string(), violation, core)

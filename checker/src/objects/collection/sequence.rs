@@ -29,6 +29,8 @@ use smallvec::SmallVec;
 const WIDTHS: [usize; 3] = [8, 512, usize::MAX];
 /// The number of configurations between two looks at the budget.
 const STEPS_PER_LOOK: usize = 256;
+/// The steps of a budget that it takes to build or extend a configuration.
+const STEPS_PER_CONFIGURATION: usize = 4;
 
 /// The calls of one kind that are placed: all before `next`, and those in `ahead`.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash)]
@@ -180,7 +182,9 @@ impl<'a> Search<'a> {
                     let order = self.order(&trail.calls(reached.by), &reached.configuration);
                     return Ok(Some(SearchResult::Legal { order }));
                 }
+                account.add_steps(STEPS_PER_CONFIGURATION);
                 for (add, remove, configuration) in self.pairs(&reached.configuration) {
+                    account.add_steps(STEPS_PER_CONFIGURATION);
                     if next.len() >= width {
                         is_exhaustive = false;
                         break;

@@ -45,7 +45,6 @@ use crate::search::{Inconclusive, SearchResult};
 use configuration::Repeatable;
 use std::cell::LazyCell;
 use std::collections::BTreeSet;
-use std::time::Duration;
 use sweep::Beam;
 
 /// The number of configurations that are kept, one attempt after another.
@@ -116,12 +115,12 @@ impl Attempt {
 }
 
 /// Given a number of calls that have begun: returns the latest of them if these have no order,
-/// whatever the other calls did. The second argument limits its time.
-pub type Recent<'a> = &'a dyn Fn(u32, Duration) -> Option<Vec<u32>>;
+/// whatever the other calls did. The second argument limits its steps.
+pub type Recent<'a> = &'a dyn Fn(u32, u64) -> Option<Vec<u32>>;
 
-/// The time limit of [`Recent`] during the quick attempts. Each slow attempt multiplies it.
-const RECENT_TIME: Duration = Duration::from_millis(20);
-const RECENT_TIME_FACTOR: u32 = 5;
+/// The step limit of [`Recent`] during the quick attempts. Each slow attempt multiplies it.
+const RECENT_STEPS: u64 = 200_000;
+const RECENT_STEPS_FACTOR: u64 = 5;
 
 /// Judges a register, and names the algorithm that decided. `None` if too many calls are pending at
 /// one time. If a narrow search cannot pass an event, `recent` judges the calls that had begun by
@@ -145,19 +144,19 @@ pub fn judge(table: &OpTable, budget: &Budget, recent: Recent<'_>) -> Option<(&'
     attempts.extend([("frontier", wide), ("frontier", all)]);
     // Relaxed searches are about the whole history, so one result is enough.
     let relaxed = LazyCell::new(|| search_relaxed(table, has_unknown, budget));
-    let mut recent_time = RECENT_TIME;
+    let mut recent_steps = RECENT_STEPS;
     for (name, effort) in attempts {
         if !effort.backtracks {
             if let Some(result) = &*relaxed {
                 return Some((RELAXED, result.clone()));
             }
-            recent_time *= RECENT_TIME_FACTOR;
+            recent_steps *= RECENT_STEPS_FACTOR;
         }
         let (mut last_asked, mut by_relaxed) = (0, false);
         let ask = |begun: u32| {
             let is_new = begun > last_asked;
             last_asked = begun.max(last_asked);
-            let latest = is_new.then(|| recent(begun, recent_time)).flatten();
+            let latest = is_new.then(|| recent(begun, recent_steps)).flatten();
             latest.or_else(|| match &*relaxed {
                 Some(SearchResult::Illegal { suspects }) => {
                     by_relaxed = true;

@@ -211,7 +211,7 @@ impl<'a, 'h> Scan<'a, 'h> {
         if self.steps < STEPS_PER_LOOK {
             return Ok(());
         }
-        self.steps = 0;
+        self.account.add_steps(std::mem::take(&mut self.steps));
         let held = self.bytes();
         self.account.set_held_bytes(held)
     }

@@ -289,7 +289,7 @@ fn the_memory_limit_holds_while_many_pending_calls_are_tried() {
     const MEMORY_BYTES: usize = 8 << 20;
     let options = Options {
         limits: Limits {
-            time: Some(std::time::Duration::from_secs(3)),
+            time: None,
             memory_bytes: Some(MEMORY_BYTES),
         },
         ..Options::default()

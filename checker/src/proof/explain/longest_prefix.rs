@@ -85,7 +85,7 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
                 let mut reached = FxHashSet::from_iter([prefix.state.clone()]);
                 updates.spread(self.spec, &mut reached, STATES_MAX)?;
                 total_states += reached.len();
-                if total_states > TOTAL_STATES_MAX {
+                if total_states > TOTAL_STATES_MAX || self.is_late() {
                     return None;
                 }
                 for index in (0..self.kept.len()).filter(|index| !prefix.order.contains(index)) {
@@ -118,11 +118,10 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
 #[cfg(test)]
 mod tests {
     use super::super::explain_core;
-    use crate::Calls;
-    use crate::Violation;
     use crate::proof::format::Subject;
     use crate::proof::shrink::Core;
     use crate::test_register::TestRegister;
+    use crate::{Budget, Calls, Limits, Violation};
     use std::time::Instant;
 
     /// Explains calls on a register, all of which are the core.
@@ -144,6 +143,7 @@ mod tests {
             calls.as_slice(),
             core,
             Instant::now(),
+            &Budget::new(&Limits::default()),
         )
         .unwrap()
     }

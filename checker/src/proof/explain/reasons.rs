@@ -23,9 +23,16 @@ const CLAIM_CONFIGURATIONS_MAX: usize = 100_000;
 impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
     /// Whether the core has a legal order if `before` replaces real time; `None` if unclear.
     fn has_order(&self, before: &dyn Fn(usize, usize) -> bool) -> Option<bool> {
-        let order =
-            verify::some_order_within(self.spec, &self.kept, &self.free, before, &self.remaining).ok()?;
-        Some(order.is_some())
+        let is_late = || self.budget.is_late();
+        let order = verify::some_order_within(
+            self.spec,
+            &self.kept,
+            &self.free,
+            before,
+            &self.remaining,
+            &is_late,
+        );
+        Some(order.ok()?.is_some())
     }
 
     /// The shortest cycle of "must come before" edges, or one general reason if none was found.
@@ -128,7 +135,8 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
             (first, second) == (to, from) || self.precedes(first, second)
         };
         let remaining = Cell::new(CLAIM_CONFIGURATIONS_MAX);
-        let order = verify::some_order_within(self.spec, &core, &free, &before, &remaining);
+        let is_late = || self.budget.is_late();
+        let order = verify::some_order_within(self.spec, &core, &free, &before, &remaining, &is_late);
         matches!(order, Ok(None))
     }
 

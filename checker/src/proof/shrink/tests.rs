@@ -5,7 +5,7 @@ use super::*;
 use crate::proof::verify::no_order_works;
 use crate::search::{Inconclusive, frontier};
 use crate::test_register::BYTE_REGISTER;
-use crate::{Call, Limits, ShrinkBudget};
+use crate::{Call, Limit, Limits, ShrinkBudget};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
@@ -16,7 +16,7 @@ struct CountingRegister {
     calls_searched: AtomicUsize,
     /// Number of searches that have a verdict. Later ones reach the memory limit.
     searches_max: usize,
-    /// Whether later searches use up their time instead.
+    /// Whether later searches use up their steps instead.
     is_slow: bool,
 }
 
@@ -53,9 +53,7 @@ impl SequentialSpec for CountingRegister {
         match self.searches.fetch_add(1, Relaxed) < self.searches_max {
             true => frontier::search(self, calls, budget),
             false if self.is_slow => {
-                while !budget.is_late() {
-                    std::thread::yield_now();
-                }
+                while !budget.is_late() {}
                 SearchResult::Unknown(Inconclusive::at_start(Limit::Time, calls))
             }
             false => SearchResult::Unknown(Inconclusive::at_start(Limit::Memory, calls)),

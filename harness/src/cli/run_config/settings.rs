@@ -87,7 +87,7 @@ impl RunConfig {
             setting("recovery-time", seconds(&self.recovery_time), "recovery_time_s", self.recovery_time.as_secs_f64()),
             setting("checker-timeout", seconds(&self.checker_timeout), "checker_timeout_s", self.checker_timeout.as_secs_f64()),
             setting("checker-memory", self.checker_memory.to_string(), "checker_memory_bytes", self.checker_memory),
-            setting("shrink-budget", is_shrunk.then(|| seconds(&shrink_budget)), "shrink_budget_s", shrink_budget.as_secs_f64()),
+            setting("shrink-budget", shrink_budget.as_ref().filter(|_| is_shrunk).map(seconds), "shrink_budget_s", shrink_budget.map(|budget| budget.as_secs_f64())),
             setting("evidence", self.evidence.strictness().name().to_owned(), "evidence", self.evidence.strictness().name()),
             setting("name", self.name.clone(), "name", self.name.clone()),
             setting("bug", self.bug.clone(), "bug", self.bug.clone()),

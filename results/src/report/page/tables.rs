@@ -179,7 +179,7 @@ pub fn checker_note(analysis: &Analysis) -> String {
             binary(analysis.stats.peak_bytes)
         ),
     };
-    let limit = match analysis.undecided.is_empty() {
+    let limit = match analysis.undecided.is_empty() && !analysis.reached_time_limit() {
         true => "no limit was reached",
         false => "a limit was reached",
     };

@@ -147,10 +147,7 @@ fn many_concurrent_reads_cost_no_more_each() {
     let mut calls = Calls::new();
     let open: Vec<_> = (0..READS).map(|_| calls.invoke(None)).collect();
     open.into_iter().for_each(|read| calls.ok(read, 0));
-    let limits = Limits {
-        time: Some(Duration::from_secs(10)),
-        memory_bytes: None,
-    };
-    let found = search(&BYTE_REGISTER, calls.as_slice(), &Budget::new(&limits));
+    let budget = Budget::new(&Limits::default()).at_most_steps(10 * READS as u64);
+    let found = search(&BYTE_REGISTER, calls.as_slice(), &budget);
     assert!(matches!(found, Some(SearchResult::Legal { .. })), "{found:?}");
 }

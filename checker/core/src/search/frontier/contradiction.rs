@@ -56,7 +56,7 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
             }
             next += 1;
             if self.steps >= STEPS_PER_CHECK {
-                self.steps = 0;
+                self.report_steps(self.spec.state_bytes(&reached[next - 1].configuration.state));
                 let held = self.bytes(known.len());
                 self.account.set_held_bytes(held)?;
             }

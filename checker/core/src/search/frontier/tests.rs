@@ -138,14 +138,7 @@ fn many_concurrent_reads_cost_no_more_each() {
     for read in open {
         calls.ok(read, 0);
     }
-    let limits = Limits {
-        time: Some(Duration::from_secs(10)),
-        memory_bytes: None,
-    };
-    let result = search(
-        &TestRegister::<u32>::default(),
-        calls.as_slice(),
-        &Budget::new(&limits),
-    );
+    let budget = Budget::new(&Limits::default()).at_most_steps(10 * READS as u64);
+    let result = search(&TestRegister::<u32>::default(), calls.as_slice(), &budget);
     assert!(result.is_legal(), "{result:?}");
 }

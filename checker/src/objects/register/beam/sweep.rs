@@ -348,7 +348,7 @@ impl<'a> Beam<'a> {
     }
 
     fn look(&mut self) -> Result<(), Limit> {
-        self.steps = 0;
+        self.account.add_steps(std::mem::take(&mut self.steps));
         let each = size_of::<Configuration>();
         let held = [&self.frontier, &self.passed, &self.waiting]
             .map(|configurations| configurations.len() * each * 3 / 2);
