@@ -104,6 +104,7 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
     }
     let began = Instant::now();
     let mut summary = None;
+    let mut is_complete = true;
     let mut streams = Vec::new();
     let mut unlisted: BTreeMap<&str, usize> = BTreeMap::new();
     let anomalies = match model {
@@ -117,7 +118,9 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
         }
         Model::ReadUncommitted | Model::ReadCommitted => transactions::anomalies(history, model)?,
         Model::Watch => {
-            let found = watches::anomalies(history, options)?;
+            let checked = watches::check(history, options)?;
+            let found = checked.anomalies;
+            is_complete = checked.is_complete;
             unlisted.extend(found.iter().map(|it| (it.anomaly.code, it.unlisted)));
             let (anomalies, shown) = found.into_iter().map(|it| (it.anomaly, it.stream)).unzip();
             streams = shown;
@@ -144,7 +147,8 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
             violations.push(violation);
         }
     }
-    let keys = KeyCounts::new(history.keys.len(), invalid_keys.len(), 0);
+    let (total, invalid) = (history.keys.len(), invalid_keys.len());
+    let keys = KeyCounts::new(total, invalid, if is_complete { 0 } else { total - invalid });
     let stats = Stats::without_search("anomalies, one by one", history.operations.len(), began);
     Ok(Analysis {
         findings: severity::by_violation(&violations),

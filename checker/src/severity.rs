@@ -65,6 +65,7 @@ const KINDS: [(Severity, &str, &[&str]); 29] = [
             "different-events",
             "other-key",
             "other-previous",
+            "progress-went-back",
             "repeated-event",
             "unwritten",
         ],

@@ -4,7 +4,7 @@
 //! What was written, and what clients received, gives a list of all [`changes`], ordered by their
 //! revisions. Each subscription is then compared with its part of that list ([`delivery`]), and the list
 //! itself with the reads and with real time ([`order`]). Both take one pass: the time is linear in the
-//! number of events, as long as few are wrong.
+//! number of events. Missing events are counted without visiting each.
 //!
 //! [`EventPromise`] has what a system may promise. Whatever it promises, an event must be about a change
 //! that a client made, and two clients must not be told different things about one revision.
@@ -18,8 +18,9 @@ mod tests;
 mod writes;
 
 use super::{Anomaly, marked, require_functions};
+use crate::groups::Groups;
 use crate::proof::format::plain;
-use crate::{CheckError, Settings, Stream};
+use crate::{Budget, CheckError, Settings, Stream};
 use changes::{Change, Changes};
 use history::{EventPromise, History, Subscription, Value};
 use std::collections::BTreeMap;
@@ -55,6 +56,11 @@ impl Promised {
         self.0.contains(&promise)
     }
 
+    /// Whether a write takes effect at most once. Otherwise a retry may give it a second revision.
+    fn applies_writes_once(&self) -> bool {
+        self.has(EventPromise::Unique) || self.has(EventPromise::Linearizable)
+    }
+
     /// Whether each key has revisions of its own.
     fn counts_by_key(&self) -> bool {
         self.has(EventPromise::OrderedByKey) && !self.has(EventPromise::Ordered)
@@ -87,14 +93,19 @@ impl Found {
     /// Adds an anomaly, which is only put into words if it is kept.
     fn add(&mut self, code: &'static str, anomaly: impl FnOnce() -> (Anomaly, Option<Place>)) {
         match self.is_full(code) {
-            true => *self.others.entry(code).or_default() += 1,
+            true => self.count(code, 1),
             false => self.by_code.entry(code).or_default().push(anomaly()),
         }
+    }
+
+    /// Counts anomalies that are not kept.
+    fn count(&mut self, code: &'static str, anomalies: usize) {
+        *self.others.entry(code).or_default() += anomalies;
     }
 }
 
 /// The kinds of anomaly, the worst first.
-const CODES: [&str; 14] = [
+const CODES: [&str; 15] = [
     delivery::MISSING,
     delivery::RESUME_GAP,
     delivery::UNDELIVERED,
@@ -104,6 +115,7 @@ const CODES: [&str; 14] = [
     delivery::OUT_OF_ORDER,
     delivery::REPEATED,
     delivery::SPLIT,
+    delivery::PROGRESS_BACK,
     delivery::OTHER_PREVIOUS,
     delivery::BEFORE_START,
     delivery::OTHER_KEY,
@@ -119,8 +131,17 @@ pub(super) struct WatchAnomaly {
     pub unlisted: usize,
 }
 
-/// Finds the broken promises of a history, the worst kinds first.
-pub(super) fn anomalies(history: &History, settings: &Settings) -> Result<Vec<WatchAnomaly>, CheckError> {
+/// The result of checking the subscriptions of a history.
+pub(super) struct Checked {
+    /// The broken promises, the worst kinds first.
+    pub anomalies: Vec<WatchAnomaly>,
+    /// Whether all subscriptions were checked within the time limit.
+    pub is_complete: bool,
+}
+
+/// Finds the broken promises of a history.
+pub(super) fn check(history: &History, settings: &Settings) -> Result<Checked, CheckError> {
+    let budget = Budget::new(&settings.limits);
     require_functions(history, "watch", &["write", "delete", "txn", "read", "compact"])?;
     if history.operations.is_empty() {
         return Err(CheckError::Malformed {
@@ -132,8 +153,11 @@ pub(super) fn anomalies(history: &History, settings: &Settings) -> Result<Vec<Wa
     let mut found = Found::default();
     let writes = Writes::new(history);
     let changes = Changes::new(history, &writes, promised.counts_by_key(), &mut found);
-    writes::check(history, &writes, &changes, &mut found);
-    delivery::check(history, &changes, &promised, &mut found);
+    writes::check(history, &writes, &changes, &promised, &mut found);
+    let events = Groups::by_subscription(history);
+    let is_complete = delivery::check(
+        history, &events, &writes, &changes, &promised, &budget, &mut found,
+    );
     if promised.has(EventPromise::Linearizable) && !promised.counts_by_key() {
         order::check(history, &writes, &changes, &mut found);
     }
@@ -147,13 +171,16 @@ pub(super) fn anomalies(history: &History, settings: &Settings) -> Result<Vec<Wa
                 anomaly,
                 stream: place
                     .filter(|_| is_explained)
-                    .map(|place| excerpt::around(history, &changes, place)),
+                    .map(|place| excerpt::around(history, &events, &changes, place)),
                 unlisted,
             });
         }
     }
     debug_assert!(found.by_code.is_empty(), "every kind is in CODES");
-    Ok(anomalies)
+    Ok(Checked {
+        anomalies,
+        is_complete,
+    })
 }
 
 /// An anomaly about a change, which a subscription shows at an event of the history.

@@ -8,7 +8,7 @@ use history::{History, Outcome, Value};
 use rustc_hash::FxHashMap;
 use std::collections::hash_map::Entry;
 
-/// One revision of one key, about which there are two stories.
+/// Two changes with one revision of a key, or one write with two revisions.
 pub const DIFFERENT: &str = "watch.different-events";
 
 const RULE: &str = "All clients are told the same about a revision.";
@@ -22,6 +22,8 @@ pub struct Change {
     pub value: Value,
     /// The operation that made it, if that is known.
     pub writer: Option<u32>,
+    /// Whether the response to its write named this revision.
+    pub is_acknowledged: bool,
     /// The first event about it, as an index in `History::watch_events`.
     pub first_event: Option<u32>,
     /// The time at which the first client knew of it: by an event, or by the answer to its write.
@@ -31,6 +33,9 @@ pub struct Change {
 pub struct Changes {
     /// In the order of revisions, and by key among those of one transaction.
     pub all: Vec<Change>,
+    /// The revision that each operation created, according to its response or else its events; 0 if
+    /// none is known.
+    pub created: Vec<u64>,
     every: Vec<u32>,
     by_key: FxHashMap<Value, Vec<u32>>,
 }
@@ -38,6 +43,7 @@ pub struct Changes {
 impl Changes {
     pub fn new(history: &History, writes: &Writes, counts_by_key: bool, found: &mut Found) -> Changes {
         let mut all: Vec<Change> = Vec::new();
+        let mut created = vec![0; history.operations.len()];
         let mut known: FxHashMap<(u64, Value), u32> = FxHashMap::default();
         for (number, operation) in (0u32..).zip(&history.operations) {
             let Some(revision) = history.revisions.get(&number) else {
@@ -47,6 +53,10 @@ impl Changes {
                 continue;
             }
             for (key, value) in writes::changed(history, operation) {
+                // A deletion of nothing may return the revision of the previous change.
+                if !value.is_null() || !known.contains_key(&(*revision, key)) {
+                    created[number as usize] = *revision;
+                }
                 if let Entry::Vacant(entry) = known.entry((*revision, key)) {
                     entry.insert(all.len() as u32);
                     all.push(Change {
@@ -54,6 +64,7 @@ impl Changes {
                         key,
                         value,
                         writer: Some(number),
+                        is_acknowledged: true,
                         first_event: None,
                         known_ns: operation.end_ns,
                     });
@@ -71,11 +82,15 @@ impl Changes {
                         Some(Writer::Only(number)) => Some(number),
                         _ => None,
                     };
+                    if let Some(writer) = writer.filter(|writer| created[*writer as usize] == 0) {
+                        created[writer as usize] = event.revision;
+                    }
                     all.push(Change {
                         revision: event.revision,
                         key: event.key,
                         value: event.value,
                         writer,
+                        is_acknowledged: false,
                         first_event: Some(index),
                         known_ns: event.time_ns,
                     });
@@ -104,6 +119,7 @@ impl Changes {
                 false => (0..all.len() as u32).collect(),
             },
             all,
+            created,
             by_key,
         }
     }

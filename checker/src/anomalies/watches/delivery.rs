@@ -6,16 +6,22 @@
 mod sentences;
 
 use super::changes::{Change, Changes, DIFFERENT};
-use super::{Found, Promised, about_change};
+use super::writes::{Writer, Writes};
+use super::{Found, Promised, about_change, operation_near};
+use crate::Budget;
+use crate::anomalies::Anomaly;
 use crate::groups::Groups;
 use history::{EventPromise, History, Note, Outcome, Phase, Subscription, Value, WatchEvent, WatchEventKind};
 use rustc_hash::{FxHashMap, FxHashSet};
 use sentences::Sentences;
+use std::collections::BTreeSet;
+use std::ops::Range;
 
 pub const MISSING: &str = "watch.missing-event";
 pub const RESUME_GAP: &str = "watch.resume-gap";
 pub const UNDELIVERED: &str = "watch.undelivered";
 pub const EARLY_PROGRESS: &str = "watch.early-progress";
+pub const PROGRESS_BACK: &str = "watch.progress-went-back";
 pub const OUT_OF_ORDER: &str = "watch.event-order";
 pub const REPEATED: &str = "watch.repeated-event";
 pub const SPLIT: &str = "watch.split-transaction";
@@ -27,15 +33,28 @@ pub const OTHER_KEY: &str = "watch.other-key";
 /// length of the longest fault: a connection that was cut off may wait as long again before it resends.
 const DELIVERED_WITHIN_NS: u64 = 5_000_000_000;
 
-pub fn check(history: &History, changes: &Changes, promised: &Promised, found: &mut Found) {
-    let events = Groups::by_subscription(history);
-    let due_ns = due_ns(history);
+/// Checks each subscription, given the indices of its events. Returns false if the time limit was reached
+/// before the last one.
+pub fn check(
+    history: &History,
+    events: &Groups,
+    writes: &Writes,
+    changes: &Changes,
+    promised: &Promised,
+    budget: &Budget,
+    found: &mut Found,
+) -> bool {
+    let due_ns = due_ns(history).filter(|_| promised.has(EventPromise::Delivered));
     for (number, subscription) in (0u32..).zip(&history.subscriptions) {
+        if budget.is_late() {
+            return false;
+        }
         let events = events.get(number);
         let mut check = |key: Option<Value>, from: Option<u64>, events: &[u32]| {
             let numbers = changes.of(key);
             let pass = Pass {
                 history,
+                writes,
                 changes,
                 promised,
                 found: &mut *found,
@@ -51,7 +70,7 @@ pub fn check(history: &History, changes: &Changes, promised: &Promised, found: &
                 progress: 0,
                 seen: None,
                 gaps: Vec::new(),
-                late: FxHashSet::default(),
+                late: BTreeSet::new(),
                 values: FxHashMap::default(),
             };
             pass.run(events, due_ns);
@@ -74,6 +93,7 @@ pub fn check(history: &History, changes: &Changes, promised: &Promised, found: &
             check(Some(key), from, &events);
         }
     }
+    true
 }
 
 /// When every change that had been acknowledged by the end of the faults must have arrived. `None` if it
@@ -100,9 +120,10 @@ struct Due {
     within_ns: u64,
 }
 
-/// A change that did not come before an event that should have followed it.
+/// Consecutive changes that did not come before an event that should have followed them.
 struct Gap {
-    change: u32,
+    /// Indices in [`Pass::numbers`]; never empty.
+    changes: Range<usize>,
     /// The event, as an index in `History::watch_events`.
     event: u32,
     /// The change that came in its place: another operation's, with the same revision.
@@ -112,6 +133,7 @@ struct Gap {
 /// The pass over the events of one subscription.
 struct Pass<'a> {
     history: &'a History,
+    writes: &'a Writes,
     changes: &'a Changes,
     promised: &'a Promised,
     found: &'a mut Found,
@@ -138,7 +160,7 @@ struct Pass<'a> {
     seen: Option<FxHashSet<(u64, Value)>>,
     gaps: Vec<Gap>,
     /// Changes that came after an event that should have followed them.
-    late: FxHashSet<(u64, Value)>,
+    late: BTreeSet<(u64, Value)>,
     /// The last value of each key, if events name the value before.
     values: FxHashMap<Value, Value>,
 }
@@ -156,6 +178,7 @@ impl Pass<'_> {
                 }
                 WatchEventKind::Subscribed => {}
                 WatchEventKind::Progress => {
+                    self.check_progress(event);
                     self.reach(event.revision.saturating_add(1), *index);
                     self.progress = self.progress.max(event.revision);
                 }
@@ -224,40 +247,84 @@ impl Pass<'_> {
     /// All changes before this revision should have come by now. `event` shows that.
     fn reach(&mut self, revision: u64, event: u32) {
         let (changes, numbers) = (self.changes, self.numbers);
-        let Some(next) = &mut self.next else {
+        let Some(mut next) = self.next else {
             self.next = Some(changes.since(numbers, revision));
             return;
         };
-        let (last, together) = (self.last, &self.together);
-        while let Some(number) = numbers.get(*next)
-            && changes.get(*number).revision < revision
-        {
-            let change = changes.get(*number);
-            let has_come = change.revision == last && together.contains(&change.key);
-            if !has_come {
-                if self.found.is_full(MISSING) {
-                    *next += changes.since(&numbers[*next..], revision);
-                    return;
-                }
-                let is_other = |other: &&u32| {
-                    let other = changes.get(**other);
-                    together.contains(&other.key) && other.writer.is_some() && other.writer != change.writer
-                };
-                let same = changes.since(numbers, last)..;
-                let same = numbers[same]
+        let is_due = |index: usize| {
+            numbers
+                .get(index)
+                .is_some_and(|it| changes.get(*it).revision < revision)
+        };
+        // Only changes of the last revision can have come. They are the first ones that are due.
+        let mut received = None;
+        while is_due(next) && changes.get(numbers[next]).revision == self.last {
+            let change = changes.get(numbers[next]);
+            if !self.together.contains(&change.key) {
+                let received = received.get_or_insert_with(|| self.received_by_writer());
+                let mut others = received
                     .iter()
-                    .take_while(|it| changes.get(**it).revision == last);
-                let instead = || same.clone().find(is_other).copied();
+                    .filter(|it| changes.get(**it).writer != change.writer);
                 self.gaps.push(Gap {
-                    change: *number,
+                    changes: next..next + 1,
                     event,
-                    instead: (change.revision == last && change.writer.is_some())
-                        .then(instead)
-                        .flatten(),
+                    instead: others.next().copied().filter(|_| change.writer.is_some()),
                 });
             }
-            *next += 1;
+            next += 1;
         }
+        if is_due(next) {
+            let end = changes.since(numbers, revision);
+            self.gaps.push(Gap {
+                changes: next..end,
+                event,
+                instead: None,
+            });
+            next = end;
+        }
+        self.next = Some(next);
+    }
+
+    /// The changes that came with the last revision and have a known writer, without further ones of the
+    /// same writer in a row.
+    fn received_by_writer(&self) -> Vec<u32> {
+        let change = |number: &u32| self.changes.get(*number);
+        let since_last = self.numbers[self.changes.since(self.numbers, self.last)..].iter();
+        let mut received: Vec<u32> = since_last
+            .take_while(|it| change(it).revision == self.last)
+            .filter(|it| change(it).writer.is_some() && self.together.contains(&change(it).key))
+            .copied()
+            .collect();
+        received.dedup_by_key(|it| change(it).writer);
+        received
+    }
+
+    /// Checks that a progress note does not go back. A client that resumed from it would get events twice.
+    fn check_progress(&mut self, note: &WatchEvent) {
+        let has = |promise| self.promised.has(promise);
+        // Where events may repeat or overtake each other, a note is only a lower bound and may lag behind them.
+        let follows_events =
+            has(EventPromise::Unique) && (has(EventPromise::Ordered) || has(EventPromise::OrderedByKey));
+        let (earlier, revision) = match note.revision {
+            _ if !has(EventPromise::Bookmarkable) => return,
+            revision if follows_events && revision < self.last => ("an event", self.last),
+            revision if revision < self.progress => ("a note", self.progress),
+            _ => return,
+        };
+        let (history, subscription) = (self.history, self.subscription);
+        self.found.add(PROGRESS_BACK, || {
+            let sentences = Sentences {
+                history,
+                subscription,
+            };
+            let anomaly = Anomaly {
+                code: PROGRESS_BACK,
+                sentence: sentences.progress_back(note, earlier, revision),
+                rule: sentences::PROGRESS_GROWS,
+                operations: vec![operation_near(history, note.event)],
+            };
+            (anomaly, None)
+        });
     }
 
     /// Two changes of one revision are those of a transaction.
@@ -268,49 +335,102 @@ impl Pass<'_> {
         }
     }
 
-    /// Compares the value before the change, if the event names it, with the last one that came.
+    /// Compares the value before the change, if the event names it, with the last one that came. For the first
+    /// event of a key, it compares the value with the writes.
     fn check_previous(&mut self, event: &WatchEvent) {
         let known = self.values.insert(event.key, event.value);
-        let Some(known) = known.filter(|known| !event.previous.is_null() && *known != event.previous) else {
+        if event.previous.is_null() || known == Some(event.previous) {
             return;
-        };
-        // If the change to that value is known, its event is missing.
+        }
+        // If the change to that value is known, its event is missing or precedes the subscription.
         let of_key = self.changes.of(Some(event.key));
         let index = self.changes.since(of_key, event.revision);
         let before = index.checked_sub(1).map(|index| self.changes.get(of_key[index]));
         if before.is_some_and(|before| before.value == event.previous) {
             return;
         }
-        self.add_with(OTHER_PREVIOUS, Some(EventPromise::Reliable), event, |sentences| {
-            sentences.other_previous(event, known)
-        });
+        if let Some(known) = known {
+            self.add_with(OTHER_PREVIOUS, Some(EventPromise::Reliable), event, |sentences| {
+                sentences.other_previous(event, known)
+            });
+        } else if self.is_impossible_previous(event, before) {
+            self.add_with(
+                OTHER_PREVIOUS,
+                Some(EventPromise::Linearizable),
+                event,
+                |sentences| sentences.impossible_previous(event),
+            );
+        }
+    }
+
+    /// Whether the previous value of an event cannot have been written between the latest known change
+    /// `before` it and the event.
+    fn is_impossible_previous(&self, event: &WatchEvent, before: Option<&Change>) -> bool {
+        match self.writes.of(event.key, event.previous) {
+            // The key may have had a value before the history began.
+            None => before.is_some(),
+            Some(Writer::Several) => false,
+            Some(Writer::Only(writer)) => {
+                let possible = before.map_or(0, |before| before.revision)..=event.revision;
+                let created = self.changes.created[writer as usize];
+                self.history.operations[writer as usize].outcome == Outcome::Fail
+                    || created > 0 && !self.promised.counts_by_key() && !possible.contains(&created)
+                    || event.previous == event.value
+            }
+        }
     }
 
     fn report_gaps(&mut self) {
         let is_ordered =
             self.promised.has(EventPromise::Ordered) || self.promised.has(EventPromise::OrderedByKey);
         for gap in std::mem::take(&mut self.gaps) {
-            let change = self.changes.get(gap.change);
-            if self.late.contains(&(change.revision, change.key)) {
-                continue;
-            }
+            let revision = self.changes.get(self.numbers[gap.changes.start]).revision;
             let event = &self.history.watch_events[gap.event as usize];
             let (code, promise) = match event.kind {
                 WatchEventKind::Progress => (EARLY_PROGRESS, EventPromise::Bookmarkable),
                 // Without an order, it might still have come.
                 _ if !is_ordered => continue,
-                _ if self.from.is_some() && self.first.is_some_and(|first| change.revision < first) => {
+                _ if self.from.is_some() && self.first.is_some_and(|first| revision < first) => {
                     (RESUME_GAP, EventPromise::Resumable)
                 }
                 _ => (MISSING, EventPromise::Reliable),
             };
-            let instead = gap.instead.map(|instead| self.changes.get(instead));
-            let code = if instead.is_some() { DIFFERENT } else { code };
-            let sentence = |sentences: Sentences<'_>| match instead {
-                Some(instead) => sentences.other_change(change, instead),
-                None => sentences.gap(code, change, event),
-            };
-            self.add_change(code, Some(promise), change, event.event, sentence);
+            if self.promised.has(promise) {
+                let code = if gap.instead.is_some() { DIFFERENT } else { code };
+                self.report_gap(&gap, code, promise);
+            }
+        }
+    }
+
+    /// Adds an anomaly for each change of a gap that did not come later either.
+    fn report_gap(&mut self, gap: &Gap, code: &'static str, promise: EventPromise) {
+        let (changes, numbers) = (self.changes, self.numbers);
+        let event = &self.history.watch_events[gap.event as usize];
+        let instead = gap.instead.map(|instead| changes.get(instead));
+        let name = |index: usize| {
+            let change = changes.get(numbers[index]);
+            (change.revision, change.key)
+        };
+        for index in gap.changes.clone() {
+            if self.found.is_full(code) {
+                // Every subscription may miss almost every change, so visiting them would take quadratic time.
+                let late = self.late.range(name(index)..=name(gap.changes.end - 1)).count();
+                return self.found.count(code, gap.changes.end - index - late);
+            }
+            if self.late.contains(&name(index)) {
+                continue;
+            }
+            let change = changes.get(numbers[index]);
+            self.add_change(
+                code,
+                Some(promise),
+                change,
+                event.event,
+                |sentences| match instead {
+                    Some(instead) => sentences.other_change(change, instead),
+                    None => sentences.gap(code, change, event),
+                },
+            );
         }
     }
 

@@ -10,14 +10,13 @@ use history::{History, Value};
 /// Number of changes to show before and after the one that the anomaly is about.
 const BESIDE: usize = 4;
 
-pub fn around(history: &History, changes: &Changes, place: Place) -> Stream {
+pub fn around(history: &History, events: &Groups, changes: &Changes, place: Place) -> Stream {
     let subscription = &history.subscriptions[place.subscription as usize];
     let mut numbers = changes.of(subscription.key);
     if numbers.is_empty() {
         numbers = changes.of(Some(place.key));
     }
-    let received = Groups::by_subscription(history);
-    let received = received.get(place.subscription).iter();
+    let received = events.get(place.subscription).iter();
     let received: Vec<_> = received
         .map(|index| &history.watch_events[*index as usize])
         .collect();

@@ -47,8 +47,8 @@ struct Order<'a> {
     history: &'a History,
     writes: &'a Writes,
     changes: &'a Changes,
-    /// The revision that each operation created; 0 if none is known.
-    created: Vec<u64>,
+    /// See [`Changes::created`].
+    created: &'a [u64],
     /// For each change, whether its key is deleted later.
     next_deletion: Vec<Option<u32>>,
     /// By key, the first invocation of a deletion whose revision is unknown.
@@ -95,12 +95,7 @@ pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut 
 
 impl<'a> Order<'a> {
     fn new(history: &'a History, writes: &'a Writes, changes: &'a Changes) -> Order<'a> {
-        let mut created = vec![0; history.operations.len()];
-        for change in &changes.all {
-            if let Some(writer) = change.writer {
-                created[writer as usize] = change.revision;
-            }
-        }
+        let created = &changes.created;
         let mut next_deletion = vec![None; changes.all.len()];
         let mut following: FxHashMap<Value, u32> = FxHashMap::default();
         for number in (0..changes.all.len() as u32).rev() {
@@ -113,7 +108,7 @@ impl<'a> Order<'a> {
         let mut unplaced_deletions: FxHashMap<Value, u32> = FxHashMap::default();
         for (key, number) in writes.all_deletions() {
             let operation = &history.operations[number as usize];
-            if created[number as usize] == 0 && operation.outcome != Outcome::Fail {
+            if created[number as usize] == 0 {
                 unplaced_deletions.entry(key).or_insert(operation.invoke);
             }
         }

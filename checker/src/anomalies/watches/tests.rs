@@ -4,6 +4,7 @@
 mod definition;
 mod mistakes;
 mod store;
+mod table;
 
 use crate::{Analysis, Model, Settings, Verdict, check};
 use history::History;

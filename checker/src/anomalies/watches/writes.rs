@@ -1,7 +1,7 @@
 //! The operations that change keys. Each value is written once to a key, so an event shows its write.
 
-use super::changes::{Change, Changes};
-use super::{Found, about_change, described, receiver};
+use super::changes::{Change, Changes, DIFFERENT};
+use super::{Found, Promised, about_change, described, receiver};
 use crate::anomalies::json;
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::FxHashMap;
@@ -10,6 +10,7 @@ use rustc_hash::FxHashMap;
 pub const UNWRITTEN: &str = "watch.unwritten";
 
 const RULE: &str = "Every event is about a change that a client made before.";
+const ONE_REVISION: &str = "A write has one revision, the same in its response and in all events.";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writer {
@@ -31,7 +32,9 @@ impl Writes {
         for (number, operation) in (0u32..).zip(&history.operations) {
             for (key, value) in changed(history, operation) {
                 if value.is_null() {
-                    writes.deletions.entry(key).or_default().push(number);
+                    if operation.outcome != Outcome::Fail {
+                        writes.deletions.entry(key).or_default().push(number);
+                    }
                     continue;
                 }
                 let writer = writes
@@ -82,31 +85,81 @@ pub fn changed(history: &History, operation: &Operation) -> Vec<(Value, Value)> 
     }
 }
 
-/// Finds events about changes that no client made, or only later.
-pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut Found) {
+/// Finds events about changes that no client made, or only later, or in another revision.
+pub fn check(history: &History, writes: &Writes, changes: &Changes, promised: &Promised, found: &mut Found) {
+    let mut unplaced = unplaced(history, promised);
+    // By key and value, the first change that only events show.
+    let mut received: FxHashMap<(Value, Value), &Change> = FxHashMap::default();
     for change in &changes.all {
         let Some(index) = change.first_event else { continue };
         let event = &history.watch_events[index as usize];
-        let Some(problem) = problem(history, writes, change, event.event) else {
-            continue;
-        };
-        found.add(UNWRITTEN, || {
+        let anomaly = |kind, problem: &str| {
             let (client, described) = (receiver(history, index), described(history, change));
             let sentence = format!("Client {client} received {described}, but {problem}.");
-            let place = (event.subscription, event.event);
-            about_change(history, (UNWRITTEN, RULE), change, place, sentence)
-        });
+            about_change(history, kind, change, (event.subscription, event.event), sentence)
+        };
+        if let Some(problem) = problem(history, writes, change, event.event) {
+            found.add(UNWRITTEN, || anomaly((UNWRITTEN, RULE), problem));
+            continue;
+        }
+        if change.is_acknowledged || !promised.applies_writes_once() {
+            continue;
+        }
+        // Each change that no response names needs a write whose revision is unknown.
+        let written = (change.key, change.value);
+        let first = *received.entry(written).or_insert(change);
+        match unplaced.get_mut(&written) {
+            Some(left @ 1..) => *left -= 1,
+            _ => found.add(DIFFERENT, || {
+                anomaly((DIFFERENT, ONE_REVISION), &other_revision(history, change, first))
+            }),
+        }
+    }
+}
+
+/// Counts the writes and deletions that may have taken effect in an unknown revision, by key and value.
+fn unplaced(history: &History, promised: &Promised) -> FxHashMap<(Value, Value), usize> {
+    let mut unplaced = FxHashMap::default();
+    for (number, operation) in (0u32..).zip(&history.operations) {
+        let is_placed = match operation.outcome {
+            Outcome::Fail => continue,
+            Outcome::Info => false,
+            // If each key counts its own revisions, one number cannot describe a transaction.
+            Outcome::Ok if promised.counts_by_key() && history.function_name(operation) == "txn" => false,
+            Outcome::Ok => history.revisions.contains_key(&number),
+        };
+        if !is_placed {
+            for written in changed(history, operation) {
+                *unplaced.entry(written).or_default() += 1;
+            }
+        }
+    }
+    unplaced
+}
+
+/// Names the other revision of the write behind a change. `first` is the first change with the same key and
+/// value that only events show.
+fn other_revision(history: &History, change: &Change, first: &Change) -> String {
+    let acknowledged = change.writer.and_then(|writer| history.revisions.get(&writer));
+    match (acknowledged, first.first_event) {
+        (Some(revision), _) if first.revision == change.revision => {
+            format!("that write was acknowledged as revision {revision}")
+        }
+        (_, Some(event)) if change.writer.is_some() => format!(
+            "client {} received that write in revision {}",
+            receiver(history, event),
+            first.revision
+        ),
+        _ if change.value.is_null() => "every deletion of that key has another revision".to_owned(),
+        _ => "every write of that value has another revision".to_owned(),
     }
 }
 
 /// Why no client can have made a change that somebody was told of at an event.
 fn problem(history: &History, writes: &Writes, change: &Change, event: u32) -> Option<&'static str> {
-    let may_have_happened = |number: &u32| {
-        let operation = &history.operations[*number as usize];
-        operation.invoke < event && operation.outcome != Outcome::Fail
-    };
     if change.value.is_null() {
-        let is_possible = writes.deletions(change.key).iter().any(may_have_happened);
+        let first = writes.deletions(change.key).first();
+        let is_possible = first.is_some_and(|number| history.operations[*number as usize].invoke < event);
         return (!is_possible).then_some("no client had deleted it");
     }
     match writes.of(change.key, change.value) {

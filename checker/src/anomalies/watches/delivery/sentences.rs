@@ -9,6 +9,9 @@ use history::{History, Subscription, Value, WatchEvent, WatchEventKind};
 
 /// The rule that no promise has to state.
 pub const OWN_KEYS: &str = "A subscription receives only the events of its own keys.";
+/// The part of `bookmarkable` that makes it safe to resume from a note.
+pub const PROGRESS_GROWS: &str =
+    "The revision of a progress note is at least that of every earlier event and note.";
 
 /// The sentences about one subscription.
 #[derive(Clone, Copy)]
@@ -39,6 +42,7 @@ impl Sentences<'_> {
             key: event.key,
             value: event.value,
             writer: None,
+            is_acknowledged: false,
             first_event: None,
             known_ns: event.time_ns,
         });
@@ -86,6 +90,26 @@ impl Sentences<'_> {
             timestamp(self.subscription.end_ns),
             self.change(change),
             timestamp(change.known_ns)
+        )
+    }
+
+    /// A progress note that came after an `earlier` event or note with a higher `revision`.
+    pub fn progress_back(self, note: &WatchEvent, earlier: &str, revision: u64) -> String {
+        format!(
+            "{} and received a progress note of revision {} after {earlier} of revision {revision}.",
+            self.about(),
+            note.revision
+        )
+    }
+
+    /// The first event of a key, with a previous value that the key cannot have had then.
+    pub fn impossible_previous(self, event: &WatchEvent) -> String {
+        format!(
+            "{} and was told that {} was {} before revision {}, but no write explains that.",
+            self.about(),
+            key_name(self.history, event.key),
+            value(self.history, event.previous),
+            event.revision
         )
     }
 

@@ -133,6 +133,15 @@ fn delivery(events: &[&WatchEvent], from: Option<u64>, known: &Known) -> BTreeSe
             broken.insert("watch.early-progress");
         }
     }
+    for (index, note) in events.iter().enumerate() {
+        if !note.kind.is_change()
+            && events[..index]
+                .iter()
+                .any(|earlier| earlier.revision > note.revision)
+        {
+            broken.insert("watch.progress-went-back");
+        }
+    }
     // Without a first revision, the first event shows where the subscription begins.
     let start = from.or_else(|| {
         events.first().map(|first| match first.kind {
