@@ -30,6 +30,7 @@ mod primary;
 mod short_partitions;
 mod spans;
 mod stream;
+mod time_limit;
 mod undecided;
 mod verdict;
 pub mod versions;
@@ -541,7 +542,7 @@ pub struct StatsRow {
     /// Number of configurations that the searches visited; 0 if no search was needed.
     #[serde(default)]
     pub states: usize,
-    /// Peak memory of all searches together; 0 if no search was needed.
+    /// Peak memory of the largest search; 0 if no search was needed.
     pub peak_memory_bytes: usize,
 }
 

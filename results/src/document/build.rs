@@ -7,9 +7,9 @@ use super::undecided::{least_progress, limit_name};
 use super::verdict::{decide, is_violated, reason};
 use super::violation::violation_row;
 use super::*;
-use super::{availability, efficiency, short_partitions};
+use super::{availability, efficiency, short_partitions, time_limit};
 use crate::text::{self, count, counted};
-use checker::{Analysis, Verdict};
+use checker::{Analysis, Limit, Verdict};
 use evidence::coverage::{Coverage, Tally};
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
@@ -56,7 +56,7 @@ impl Results {
         let base = Results::unchecked(info, history, coverage, main_s, &crashes, (verdict, reason));
         let violations = analysis.violations.iter();
         let elements = analysis.census.as_ref();
-        let mut remarks = Vec::new();
+        let mut remarks = Vec::from_iter(time_limit::remark(analysis));
         if verdict == Outcome::Valid {
             remarks.extend(strictness.remark(&rules));
         }
@@ -327,7 +327,9 @@ fn model_check(analysis: &Analysis) -> Check {
             memory_bytes: analysis.limits.memory_bytes,
             hit: undecided
                 .first()
-                .map(|undecided| limit_name(undecided.limit).to_owned()),
+                .map(|undecided| undecided.limit)
+                .or(analysis.reached_time_limit().then_some(Limit::Time))
+                .map(|limit| limit_name(limit).to_owned()),
         }),
     }
 }

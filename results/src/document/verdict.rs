@@ -65,7 +65,9 @@ pub fn decide(
         let mut detail: Vec<String> = failed.iter().map(|rule| as_sentence(rule)).collect();
         detail.push(format!("No violation was found in {operations}."));
         let (kind, sentence) = unknown_reason(analysis, first);
-        let sentence = isolation::open_sentence(analysis, first).unwrap_or(sentence);
+        let sentence = super::time_limit::unknown_sentence(analysis, first)
+            .or_else(|| isolation::open_sentence(analysis, first))
+            .unwrap_or(sentence);
         return (Outcome::Unknown, reason(kind, &first.rule, sentence, detail));
     }
     let detail = vec![faults_sentence(coverage)];
