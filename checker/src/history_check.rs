@@ -16,7 +16,8 @@ use crate::{
     Algorithm, Budget, Call, CallOf, CheckError, Inconclusive, Model, SearchResult, Settings, Undecided,
     Violation,
 };
-use history::{History, NEVER, Note, Operation, Phase};
+use history::{History, NEVER, Note, Operation, Phase, Value};
+use rustc_hash::FxHashMap;
 use std::cell::OnceCell;
 
 /// Creates the check of a history against a model.
@@ -245,7 +246,7 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
                 (violation, key_history(calls, erased))
             }
         };
-        if let Some(consistency_budget) = consistency_budget {
+        if let Some(consistency_budget) = consistency_budget.filter(|_| !budget.is_late()) {
             let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
             let budget = consistency_budget(whole.calls.len());
             violation.still = self.model.remaining_guarantees(&whole, &core, &budget);
@@ -256,18 +257,20 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
     fn context(&self, violation: &Violation, operations: &[u32]) -> Result<Context, CheckError> {
         let mut calls = self.parse_calls(operations)?;
         // If the response of a member does not matter, it need not have completed.
-        for member in violation.core.iter().filter(|member| !member.answer_counts) {
-            let members = calls.iter_mut().filter(|call| call.number == member.operation);
-            members.for_each(|call| (call.output, call.complete) = (None, NEVER));
+        let members = violation.core.iter();
+        let answer_counts: FxHashMap<u32, bool> = members
+            .map(|member| (member.operation, member.answer_counts))
+            .collect();
+        for call in &mut calls {
+            if answer_counts.get(&call.number) == Some(&false) {
+                (call.output, call.complete) = (None, NEVER);
+            }
         }
         let is_configuration = |number: &u32| {
             self.model
                 .is_configuration(&self.history.operations[*number as usize])
         };
-        let is_member = |call: &CallOf<M>| {
-            let mut core = violation.core.iter();
-            core.any(|member| member.operation == call.number)
-        };
+        let is_member = |call: &CallOf<M>| answer_counts.contains_key(&call.number);
         let members = (0u32..).zip(&calls).filter(|(_, call)| is_member(call));
         let (indices, members): (Vec<u32>, Vec<&CallOf<M>>) = members.unzip();
         let mut context = Context {

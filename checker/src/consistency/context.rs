@@ -7,6 +7,7 @@
 use crate::proof::shrink;
 use crate::{CallOf, SequentialSpec};
 use history::NEVER;
+use rustc_hash::FxHashSet;
 
 /// Longer histories are checked only in part.
 pub const WHOLE_MAX: usize = 4_000;
@@ -40,6 +41,7 @@ pub(super) fn cut<S: SequentialSpec + ?Sized>(
     core: &[u32],
     max: usize,
 ) -> Option<Context<S>> {
+    let core: FxHashSet<u32> = core.iter().copied().collect();
     let mut kept: Vec<u32> = (0..calls.len() as u32)
         .filter(|index| core.contains(&calls[*index as usize].number))
         .collect();

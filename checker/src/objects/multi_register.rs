@@ -107,7 +107,7 @@ impl SequentialSpec for MultiRegister<'_> {
     fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
         // The search is faster for the few calls of a counterexample.
         let by_graph =
-            (calls.len() > FEW_CALLS).then(|| graph::decide(&self.with_known_initials(calls), calls));
+            (calls.len() > FEW_CALLS).then(|| graph::decide(&self.with_known_initials(calls), calls, budget));
         by_graph
             .flatten()
             .unwrap_or_else(|| search::search(self, calls, budget))
@@ -272,7 +272,7 @@ impl<'h> HistoryModel<'h> for MultiRegister<'h> {
                 return ("registers one by one", SearchResult::Illegal { suspects });
             }
         }
-        match graph::decide(&known, calls) {
+        match graph::decide(&known, calls, budget) {
             Some(result) => ("dependency graph", result),
             None => search::decide(&known, calls, budget),
         }

@@ -33,6 +33,8 @@ const ORDERS_MAX: usize = 24;
 /// Steps to shrink a core before a local counterexample is looked for, and more for each call of the object.
 const FIRST_ATTEMPT_STEPS: u64 = 1_000_000;
 const FIRST_ATTEMPT_STEPS_PER_CALL: u64 = 20;
+/// Steps to find a local counterexample.
+const LOCAL_STEPS: u64 = 5_000_000;
 /// Orders are not reported if the updates around the core lead to more states.
 const STATES_MAX: usize = 2_000;
 
@@ -58,7 +60,7 @@ pub fn explain<S: SequentialSpec + ?Sized>(
     // A larger core has no reasons that a reader could follow.
     if core.members.len() > REASONED_MAX
         && !budget.is_late()
-        && let Some(proof) = local::find(spec, calls, suspects, budget)
+        && let Some(proof) = local::find(spec, calls, suspects, &budget.at_most_steps(LOCAL_STEPS))
     {
         return Ok(local::explain(spec, subject, calls, proof, began.elapsed()));
     }

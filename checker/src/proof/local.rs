@@ -67,6 +67,7 @@ pub(super) fn find<S: SequentialSpec + ?Sized>(
         explorer: Explorer::new(spec, calls),
         checks: 0,
     };
+    finder.explorer.budget = Some(budget);
     let last_suspect = *suspects.iter().max()? as usize;
     // Reads may have been left out of the suspects, and begin before the contradiction is complete.
     let mut later = calls[last_suspect + 1..].iter();

@@ -6,16 +6,32 @@
 //! value.
 
 use super::{MultiRegister, Step, reads};
-use crate::{CallOf, SearchResult};
+use crate::{Budget, CallOf, SearchResult};
 use history::{History, NEVER, Operation, Outcome, Value, Values};
 use isolation::{DataType, Level, Verdict};
 use rustc_hash::FxHashMap;
 
-/// Decides whether there is a legal order; `None` if the graph cannot say.
-pub(super) fn decide(object: &MultiRegister, calls: &[CallOf<MultiRegister>]) -> Option<SearchResult> {
+/// Steps of a budget for each transaction: to build the first graph, and for each later pass.
+const FIRST_PASS_STEPS: usize = 20;
+const PASS_STEPS: usize = 4;
+/// Later passes are usually about a window of at most this many transactions.
+const PASS_CALLS_MAX: usize = 2048;
+
+/// Decides whether there is a legal order; `None` if the graph cannot say within the budget.
+pub(super) fn decide(
+    object: &MultiRegister,
+    calls: &[CallOf<MultiRegister>],
+    budget: &Budget,
+) -> Option<SearchResult> {
     let history = to_history(object, calls)?;
     let level = Level::StrictSerializable;
-    let report = isolation::check(&history, DataType::Registers, level).ok()?;
+    budget.add_steps(FIRST_PASS_STEPS * calls.len());
+    // The search asks before each pass over the transactions.
+    let is_late = || {
+        budget.add_steps(PASS_STEPS * calls.len().min(PASS_CALLS_MAX));
+        budget.is_late()
+    };
+    let report = isolation::check_until(&history, DataType::Registers, level, &is_late).ok()?;
     match report.verdict {
         Verdict::Holds => Some(SearchResult::Legal { order: report.order }),
         Verdict::Open => None,

@@ -7,7 +7,7 @@
 //! What is left open here allows only more configurations. If none is left, no order is legal.
 
 use crate::spec::is_pure;
-use crate::{CallOf, SequentialSpec};
+use crate::{Budget, CallOf, SequentialSpec};
 use indexmap::IndexSet;
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use std::cmp::Reverse;
@@ -16,6 +16,8 @@ use std::cmp::Reverse;
 const BYTES_MAX: usize = 64 << 20;
 /// Maximum number of distinct updates from which all states are derived.
 const UPDATES_MAX: usize = 1024;
+/// Number of steps between two checks of the budget.
+const STEPS_PER_CHECK: usize = 1024;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TooMany;
@@ -72,6 +74,9 @@ pub struct Explorer<'a, S: SequentialSpec + ?Sized> {
     /// Number of steps so far, and the number at which it gives up.
     pub steps: usize,
     pub steps_max: usize,
+    /// A budget that also ends an exploration, and the number of steps that were reported to it.
+    pub budget: Option<&'a Budget>,
+    reported_steps: usize,
 }
 
 impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
@@ -85,6 +90,8 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
             transitions: FxHashMap::default(),
             steps: 0,
             steps_max: usize::MAX,
+            budget: None,
+            reported_steps: 0,
         }
     }
 
@@ -286,12 +293,23 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
             for update in &updates {
                 unvisited.extend(self.after(configuration, update));
             }
-            if self.steps > self.steps_max || self.state_bytes > BYTES_MAX {
+            if self.steps > self.steps_max || self.state_bytes > BYTES_MAX || self.is_late() {
                 return Err(TooMany);
             }
         }
         let reads = reads.iter().fold(0, |reads, read| reads | read.bit);
         Ok(without_inferior(reached, reads))
+    }
+
+    /// Checks the budget every [`STEPS_PER_CHECK`] steps.
+    fn is_late(&mut self) -> bool {
+        let steps = self.steps - self.reported_steps;
+        let Some(budget) = self.budget.filter(|_| steps >= STEPS_PER_CHECK) else {
+            return false;
+        };
+        self.reported_steps = self.steps;
+        budget.add_steps(steps);
+        budget.is_late()
     }
 
     /// The configuration after a pending call; `None` if it cannot take effect or changes nothing.
