@@ -123,7 +123,11 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
         let members: Vec<&CallOf<S>> = kept.iter().collect();
         Counterexample {
-            free: spec.around(&members, free(spec, calls, &core.members)),
+            // No order of a larger core is tried.
+            free: match kept.len() <= verify::CORE_MAX {
+                true => spec.around(&members, free(spec, calls, &core.members)),
+                false => Vec::new(),
+            },
             kept,
             spec,
             subject,

@@ -42,6 +42,8 @@ macro_rules! codes {
 }
 pub(super) use codes;
 
+/// Larger cores get a general explanation, because comparing their elements takes quadratic time.
+const CLASSIFIED_MAX: usize = 2_000;
 /// Of more elements than these a sentence gives only the number.
 const NAMED_MAX: usize = 3;
 
@@ -53,6 +55,13 @@ pub(super) fn explain<D: Discipline>(
     name: &str,
     core: &[&CollectionCall],
 ) -> Explanation {
+    let general = || Explanation {
+        rule: D::RULE.to_owned(),
+        ..Explanation::general(name, core.len())
+    };
+    if core.len() > CLASSIFIED_MAX {
+        return general();
+    }
     let elements = distinct(core);
     // Little is certain about elements that are added and removed more than once.
     let is_once = |element: &Value| {
@@ -76,10 +85,7 @@ pub(super) fn explain<D: Discipline>(
     };
     match explained {
         Some((code, sentence, rule)) => Explanation::new(code, sentence, rule),
-        None => Explanation {
-            rule: D::RULE.to_owned(),
-            ..Explanation::general(name, core.len())
-        },
+        None => general(),
     }
 }
 

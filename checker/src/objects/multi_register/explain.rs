@@ -9,14 +9,18 @@ use crate::proof::format::value_beside;
 use crate::{CallOf, Explanation, sentence};
 use history::{NEVER, Operation, Outcome, Value};
 
+/// Larger cores get a general explanation, because each pair of transactions takes a pass over the history.
+const CLASSIFIED_MAX: usize = 12;
+
 type Transaction<'h> = CallOf<MultiRegister<'h>>;
 
 impl MultiRegister<'_> {
     /// Explains a core: the kind of violation, its sentence and the rule that is broken.
     pub(super) fn classify(&self, name: &str, core: &[&Transaction<'_>]) -> Explanation {
-        let pairs = core
+        let compared = if core.len() <= CLASSIFIED_MAX { core } else { &[] };
+        let pairs = compared
             .iter()
-            .flat_map(|first| core.iter().map(move |second| (*first, *second)));
+            .flat_map(|first| compared.iter().map(move |second| (*first, *second)));
         let mut told = pairs
             .filter(|(first, second)| first.precedes(second))
             .find_map(|(first, second)| self.explain_pair(first, second))
