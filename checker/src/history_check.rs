@@ -16,7 +16,7 @@ use crate::{
     Algorithm, Budget, Call, CallOf, CheckError, Inconclusive, Model, SearchResult, Settings, Undecided,
     Violation,
 };
-use history::{History, NEVER, Note, Operation, Phase, Value};
+use history::{History, NEVER, Note, Operation, Phase};
 use rustc_hash::FxHashMap;
 use std::cell::OnceCell;
 

@@ -1,6 +1,8 @@
 //! Results and fields in files of other programs: each is checked, or refused with the option that
 //! gives it a meaning.
 
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
 use checker::{Model, Verdict};
 use history::Import;
 

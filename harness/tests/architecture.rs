@@ -7,18 +7,18 @@ use std::process::Command;
 /// What each crate may depend on among ours, tests and benches included.
 const ALLOWED: [(&str, &[&str]); 14] = [
     ("harness-client", &[]),
-    ("requirements", &[]),
+    ("test-support", &[]),
     ("history", &[]),
     ("isolation", &["history"]),
     ("linearizable-core", &[]),
     ("linearizable", &["linearizable-core"]),
     ("checker", &["history", "isolation", "linearizable-core"]),
     ("evidence", &["history", "checker"]),
-    ("cluster", &["history", "requirements"]),
-    ("images", &["history", "requirements"]),
+    ("cluster", &["history", "test-support"]),
+    ("images", &["history", "test-support"]),
     ("nemesis", &["cluster", "history"]),
     ("paxos", &[]),
-    ("results", &["history", "checker", "evidence", "requirements"]),
+    ("results", &["history", "checker", "evidence", "test-support"]),
     (
         "harness",
         &[
@@ -30,7 +30,7 @@ const ALLOWED: [(&str, &[&str]); 14] = [
             "images",
             "nemesis",
             "paxos",
-            "requirements",
+            "test-support",
             "results",
         ],
     ),

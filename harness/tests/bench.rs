@@ -5,19 +5,19 @@
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use requirements::{ETCD, require};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::{Duration, Instant};
+use test_support::{ETCD, require};
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
 fn bench(store: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(HARNESS);
     command.arg("bench").args(arguments).arg("--store").arg(store);
-    requirements::isolate(&mut command).stdin(Stdio::null());
+    test_support::isolate(&mut command).stdin(Stdio::null());
     command
 }
 

@@ -4,20 +4,20 @@
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use requirements::{FUSE, NAMESPACES, require};
 use serde_json::Value;
 use std::fs;
 use std::io::{BufRead, BufReader};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
+use test_support::{FUSE, NAMESPACES, require};
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
 fn scorecard(store: &Path, arguments: &[&str]) -> Command {
     let mut command = Command::new(HARNESS);
     command.arg("scorecard").args(arguments).arg("--store").arg(store);
-    requirements::isolate(&mut command).stdin(Stdio::null());
+    test_support::isolate(&mut command).stdin(Stdio::null());
     command
 }
 

@@ -33,9 +33,9 @@ mod suite;
 mod visitor;
 
 use cluster::sandbox::{Side, enter};
-use requirements::{FAKETIME, FUSE, NAMESPACES};
 use std::process::ExitCode;
 use suite::Group;
+use test_support::{FAKETIME, FUSE, NAMESPACES};
 
 /// How nodes are connected in the tests of processes, which are those of the proxies as well.
 const BACKEND: cluster::Backend = cluster::Backend::Switch;

@@ -3,9 +3,9 @@
 //! It starts this program once more for each test, and takes the usual flags, such as `--ignored` and `--list`.
 
 use libtest_mimic::{Arguments, Failed, Trial};
-use requirements::{Requirement, isolate, require};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
+use test_support::{Requirement, isolate, require};
 
 /// The first argument of the process of a single test. The second one is the name of the test.
 const RUN_TEST: &str = "run-test";
@@ -31,7 +31,7 @@ macro_rules! tests {
     ($($name:ident $(: [$($requirement:ident),*])?),* $(,)?) => {
         pub const TESTS: &[crate::suite::Test] = &[$(crate::suite::Test {
             path: concat!(module_path!(), "::", stringify!($name)),
-            requirements: &[$($(requirements::$requirement),*)?],
+            requirements: &[$($(test_support::$requirement),*)?],
             function: $name,
         }),*];
     };
@@ -68,7 +68,7 @@ fn trial(name: &'static str, requirements: Vec<Requirement>) -> Trial {
     if requirements.is_empty() {
         return Trial::test(name, move || run_in_new_process(name));
     }
-    let reason = requirements::reason(&requirements);
+    let reason = test_support::reason(&requirements);
     let run = move || {
         require(&requirements);
         run_in_new_process(name)

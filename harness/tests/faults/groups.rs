@@ -2,8 +2,8 @@
 
 use crate::place::{Place, Run};
 use crate::primary::{descriptor, only};
-use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
+use test_support::{NAMESPACES, require};
 
 const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "300", "--seed", "6"];
 

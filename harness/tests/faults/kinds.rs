@@ -2,9 +2,9 @@
 
 use crate::page::is_silent;
 use crate::place::{HARNESS, Place, Run};
-use requirements::{CHROMIUM, FAKETIME, FUSE, NAMESPACES, require};
 use serde_json::{Value, json};
 use std::process::Command;
+use test_support::{CHROMIUM, FAKETIME, FUSE, NAMESPACES, require};
 
 /// Enough for every fault to have an effect, and little enough for two runs at a time.
 const LOAD: [&str; 2] = ["--rate", "300"];

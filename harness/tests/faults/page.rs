@@ -1,10 +1,10 @@
 //! The page of a run in a real browser, and the packets of a run in a file.
 
 use crate::place::{Place, Run};
-use requirements::{CHROMIUM, NAMESPACES, require};
 use serde_json::json;
 use std::fs;
 use std::process::Command;
+use test_support::{CHROMIUM, NAMESPACES, require};
 
 /// The report opens in a browser without a word on the console, and draws every fault that was in force.
 pub fn is_silent(run: &Run) {

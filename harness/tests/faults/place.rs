@@ -66,7 +66,7 @@ impl Place {
     pub fn output(&self, arguments: &[&str]) -> Output {
         let _turn = Turn::wait();
         let mut command = Command::new(HARNESS);
-        requirements::isolate(&mut command)
+        test_support::isolate(&mut command)
             .arg("test")
             .args(arguments)
             .arg("--store")

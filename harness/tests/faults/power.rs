@@ -1,8 +1,8 @@
 //! Power failures: named as such, and the only fault that finds what was answered before it was durable.
 
 use crate::place::{Place, Run};
-use requirements::{FUSE, NAMESPACES, require};
 use serde_json::json;
+use test_support::{FUSE, NAMESPACES, require};
 
 #[test]
 #[ignore = "needs namespaces, FUSE"]

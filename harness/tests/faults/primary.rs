@@ -2,9 +2,9 @@
 //! descriptor does not tell how to ask is refused.
 
 use crate::place::{Place, Run};
-use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use test_support::{NAMESPACES, require};
 
 /// The built-in Paxos, in which no node is more than another, with a question that picks some.
 pub fn descriptor(place: &Place, primary: &str) -> String {

@@ -1,8 +1,8 @@
 //! Faults that cannot be: refused with their place and the way out, before anything is started.
 
 use crate::place::{HARNESS, Place};
-use requirements::{ETCD, FAKETIME, FUSE, NAMESPACES, require};
 use std::process::{Command, Output, Stdio};
+use test_support::{ETCD, FAKETIME, FUSE, NAMESPACES, require};
 
 /// Refused with 254, in these words; nothing was started.
 fn refused(place: &Place, arguments: &[&str], words: &[&str]) {

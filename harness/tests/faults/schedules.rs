@@ -1,8 +1,8 @@
 //! `--schedule`: exactly the faults of a file, at their times, and a run's own file does it again.
 
 use crate::place::{Place, Run};
-use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
+use test_support::{NAMESPACES, require};
 
 /// The faults as they were asked for: number, what, to whom.
 fn requested(run: &Run) -> Vec<(u64, Value)> {

@@ -1,9 +1,9 @@
 //! Faults that wait: for a line of a log, for operations, for a packet; and for what never comes.
 
 use crate::place::{Place, Run};
-use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
+use test_support::{NAMESPACES, require};
 
 fn step<'a>(steps: &'a [Value], id: u64, step: &str) -> &'a Value {
     let found = steps.iter().find(|it| it["id"] == id && it["step"] == step);

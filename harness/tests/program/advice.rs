@@ -1,10 +1,10 @@
 //! The summary names the cause when a gap in the descriptor, or a refused version, makes a run unknown.
 
 use crate::place::{Place, err, out};
-use requirements::{FUSE, NAMESPACES, PYTHON};
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use test_support::{FUSE, NAMESPACES, PYTHON};
 
 const PAXOS: &str = include_str!("../../../cluster/systems/paxos.toml");
 
@@ -113,7 +113,7 @@ fn a_partition_of_the_primary_is_suggested_unless_the_run_had_it() {
 #[test]
 #[ignore = "needs namespaces"]
 fn a_slow_probe_for_the_primary_is_named_with_its_time_limit() {
-    requirements::require(&[NAMESPACES]);
+    test_support::require(&[NAMESPACES]);
     let descriptor = format!("{PAXOS}\n[node.primary]\ncommand = [\"sleep\", \"5\"]\ntimeout_ms = 100\n");
     let summary = unknown_summary(
         &Place::new(),
@@ -127,7 +127,7 @@ fn a_slow_probe_for_the_primary_is_named_with_its_time_limit() {
 #[test]
 #[ignore = "needs FUSE"]
 fn nodes_that_keep_their_data_elsewhere_are_named() {
-    requirements::require(&[NAMESPACES, FUSE]);
+    test_support::require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let fault = json!({"kind": "disk", "nodes": ["n1"], "effect": {"does": "full"}});
     let schedule = json!({"schema": "harness.schedule/v1", "faults": [{"end_ms": 500, "fault": fault}]});
@@ -165,7 +165,7 @@ sys.exit("cluster cannot be downgraded")
 #[test]
 #[ignore = "needs Python"]
 fn a_version_that_exits_after_opening_its_port_is_refused_and_did_not_crash() {
-    requirements::require(&[NAMESPACES, PYTHON]);
+    test_support::require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let program = place.write("old", LISTENS_AND_EXITS);
     fs::set_permissions(&program, fs::Permissions::from_mode(0o755)).unwrap();

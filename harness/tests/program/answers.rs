@@ -2,11 +2,11 @@
 //! `harness init`: redirects, and errors of a gateway.
 
 use crate::place::{GO_CACHE, HARNESS, Place, err, nothing_is_wrong, out};
-use requirements::{CURL, GO, JAVA, NAMESPACES, PYTHON, require};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
+use test_support::{CURL, GO, JAVA, NAMESPACES, PYTHON, require};
 
 /// A server that answers an update with the status in its value. A redirect leads to a read, which
 /// succeeds.

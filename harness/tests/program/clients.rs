@@ -1,10 +1,10 @@
 //! Client programs: those that `harness init` writes, one in Rust, and those that do everything wrong.
 
 use crate::place::{GO_CACHE, Place, ROOT, err, nothing_is_wrong, out};
-use requirements::{CURL, GO, JAVA, NAMESPACES, PYTHON, REDIS, require};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
+use test_support::{CURL, GO, JAVA, NAMESPACES, PYTHON, REDIS, require};
 
 /// The example of `harness init` in a language.
 fn example(place: &Place, language: &str) -> String {

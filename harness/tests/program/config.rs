@@ -1,8 +1,8 @@
 //! The sources of options: the command line, the environment and `harness.toml`.
 
 use crate::place::{HARNESS, Place, err, out};
-use requirements::{NAMESPACES, REDIS, require};
 use std::process::{Command, Output};
+use test_support::{NAMESPACES, REDIS, require};
 
 fn in_folder(place: &Place, arguments: &[&str], variables: &[(&str, &str)]) -> Output {
     Command::new(HARNESS)

@@ -5,10 +5,10 @@
 mod wrong;
 
 use crate::place::{GO_CACHE, Place, err, loners, out, processes_of, two_at_a_time};
-use requirements::{CURL, ETCD, FAKETIME, FUSE, GO, NAMESPACES, PYTHON, REDIS, require};
 use std::fs;
 use std::path::Path;
 use std::process::Output;
+use test_support::{CURL, ETCD, FAKETIME, FUSE, GO, NAMESPACES, PYTHON, REDIS, require};
 
 /// A server with registers in a file, on one node. Its second argument is a bug.
 const SERVER: &str = include_str!("conformance/server.py");

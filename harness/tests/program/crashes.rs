@@ -1,8 +1,8 @@
 //! Nodes that exit by themselves are told first, and are not started again.
 
 use crate::place::{Place, err, out};
-use requirements::{PYTHON, require};
 use std::process::Output;
+use test_support::{PYTHON, require};
 
 /// Issues numbers. n1 ends after the 20th, or when it starts again, in the way that its argument names.
 const NODE: &str = r#"

@@ -5,10 +5,10 @@
 //! these files: every later version has to read them.
 
 use crate::place::{Place, ROOT, err, out};
-use requirements::{NAMESPACES, require};
 use serde_json::{Value, json};
 use std::fs;
 use std::path::{Path, PathBuf};
+use test_support::{NAMESPACES, require};
 
 const INVALID: &str = "20261219T230058Z-7171044";
 const VALID: &str = "20261219T230102Z-5091288";

@@ -5,10 +5,10 @@ use crate::place::{
 };
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use requirements::{NAMESPACES, require};
 use std::fs;
 use std::os::unix::process::ExitStatusExt;
 use std::process::{Child, Command, Output, Stdio};
+use test_support::{NAMESPACES, require};
 
 /// Starts a long run, and waits until clients have recorded operations.
 fn start_run(place: &Place, more: &[&str]) -> Child {

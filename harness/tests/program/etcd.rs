@@ -1,8 +1,8 @@
 //! A real system that is not ours: etcd, by its descriptor, found right and found wrong.
 
 use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
-use requirements::{ETCD, NAMESPACES, require};
 use serde_json::Value;
+use test_support::{ETCD, NAMESPACES, require};
 
 const LOAD: [&str; 8] = [
     "--node-count",

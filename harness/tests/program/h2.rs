@@ -1,7 +1,7 @@
 //! H2, a database that is not built in, by the example in `docs/`: fewer than 30 lines, and no program.
 
 use crate::place::{Place, ROOT, nothing_is_wrong};
-use requirements::{H2, JAVA, NAMESPACES, require};
+use test_support::{H2, JAVA, NAMESPACES, require};
 
 /// It writes to the disk half a second after a commit.
 const KILLS: &str = r#"{"faults": [

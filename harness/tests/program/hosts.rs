@@ -11,13 +11,13 @@ use lab::{Lab, processes};
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
-use requirements::{FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
+use test_support::{FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 
 /// Runs a test on the hosts of a lab until its verdict, and returns its results.
 fn tested(lab: &Lab, arguments: &str) -> Value {

@@ -3,11 +3,11 @@
 
 use crate::place::{HARNESS, Place, err, nothing_is_wrong, out};
 use images::testing::{Layer, TestImage};
-use requirements::{ETCD, FUSE, MARIADB, NAMESPACES, POSTGRES, REDIS, ROOT_USER, UIDMAP, require};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Output};
+use test_support::{ETCD, FUSE, MARIADB, NAMESPACES, POSTGRES, REDIS, ROOT_USER, UIDMAP, require};
 
 /// Programs that scripts in images use.
 const TOOLS: &[&str] = &[

@@ -1,9 +1,9 @@
 //! `harness init`: jobs for CI servers, and descriptors of new systems.
 
 use crate::place::{Place, ROOT, err, out};
-use requirements::{NAMESPACES, PYTHON, require};
 use saphyr::{LoadableYamlNode, Yaml};
 use std::fs;
+use test_support::{NAMESPACES, PYTHON, require};
 
 fn field<'a>(yaml: &'a Yaml<'a>, path: &[&str]) -> &'a Yaml<'a> {
     path.iter().fold(yaml, |yaml, name| {

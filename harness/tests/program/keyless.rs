@@ -1,7 +1,7 @@
 //! Systems whose requests contain no `{key}`: they have one object, in `test` and in `doctor`.
 
 use crate::place::{Place, nothing_is_wrong, out};
-use requirements::{NAMESPACES, PYTHON};
+use test_support::{NAMESPACES, PYTHON};
 
 const WORKLOADS: [(&str, &[&str]); 6] = [
     ("decree", &["propose", "read"]),
@@ -36,7 +36,7 @@ fn descriptor(place: &Place, is_durable: bool) -> String {
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn a_correct_server_without_keys_has_no_violation() {
-    requirements::require(&[NAMESPACES, PYTHON]);
+    test_support::require(&[NAMESPACES, PYTHON]);
     for (workload, functions) in [WORKLOADS[0], WORKLOADS[3]] {
         let place = Place::new();
         let path = descriptor(&place, false);
@@ -52,7 +52,7 @@ fn a_correct_server_without_keys_has_no_violation() {
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn doctor_passes_a_server_without_keys_unless_it_loses_its_object() {
-    requirements::require(&[NAMESPACES, PYTHON]);
+    test_support::require(&[NAMESPACES, PYTHON]);
     for (workload, is_durable) in [("decree", true), ("lock", true), ("cas-register", false)] {
         let place = Place::new();
         let path = descriptor(&place, is_durable);

@@ -1,7 +1,7 @@
 //! Systems in which only the primary serves.
 
 use crate::place::Place;
-use requirements::{NAMESPACES, PYTHON};
+use test_support::{NAMESPACES, PYTHON};
 
 const DESCRIPTOR: &str = r#"
 name = "election"
@@ -17,7 +17,7 @@ client = ["python3", "-S", "{dir}/client.py"]
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn final_reads_outlast_an_election() {
-    requirements::require(&[NAMESPACES, PYTHON]);
+    test_support::require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     place.write("client.py", include_str!("leaders.py"));
     let path = place.write("system.toml", DESCRIPTOR);

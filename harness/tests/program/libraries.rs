@@ -2,7 +2,7 @@
 //! own state.
 
 use crate::place::{Place, nothing_is_wrong, out};
-use requirements::{NAMESPACES, OMNIPAXOS, OPENRAFT, require};
+use test_support::{NAMESPACES, OMNIPAXOS, OPENRAFT, require};
 
 fn is_right_unless_it_reads_locally(system: &str) {
     let place = Place::new();

@@ -1,9 +1,9 @@
 //! Limits of the machine: a full disk, and the number of open files.
 
 use crate::place::{HARNESS, Place, err, out};
-use requirements::NAMESPACES;
 use std::fs::File;
 use std::process::{Command, Output};
+use test_support::NAMESPACES;
 
 /// Runs the harness in the directory of the test, after a shell command that sets a limit.
 fn run_with_limit(place: &Place, limit: &str, arguments: &str) -> Output {
@@ -97,7 +97,7 @@ fn a_low_hard_limit_on_open_files_is_named_before_the_run() {
 #[test]
 #[ignore = "needs namespaces"]
 fn a_low_soft_limit_on_open_files_is_raised() {
-    requirements::require(&[NAMESPACES]);
+    test_support::require(&[NAMESPACES]);
     let place = Place::new();
     let output = run_with_limit(&place, "ulimit -Sn 48", KILLS);
     assert!(

@@ -2,10 +2,10 @@
 //! bug.
 
 use crate::place::{Place, ROOT, err, out, two_at_a_time};
-use requirements::{PYTHON, require};
 use serde_json::Value;
 use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
+use test_support::{PYTHON, require};
 
 /// Runs an example, `file -- arguments of the node`, with these options.
 fn run(place: &Place, node: &str, options: &str) -> Output {

@@ -2,8 +2,8 @@
 //! wait for the cluster. Transactions are checked at the level that MariaDB promises with its settings.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{MARIADB, NAMESPACES, require};
 use serde_json::Value;
+use test_support::{MARIADB, NAMESPACES, require};
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test mariadb --rate 300 --nemesis none --seed 31 --progress none";

@@ -2,9 +2,9 @@
 //! either QoS, and a broker that is killed loses those that it has acknowledged.
 
 use crate::place::{Place, ROOT, nothing_is_wrong};
-use requirements::{MOSQUITTO, NAMESPACES, PYTHON, require};
 use serde_json::{Value, json};
 use std::fs;
+use test_support::{MOSQUITTO, NAMESPACES, PYTHON, require};
 
 /// Runs 150 operations, however long they take.
 fn tested(place: &Place, more: &[&str]) -> (Option<i32>, Value) {

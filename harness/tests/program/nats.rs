@@ -2,9 +2,9 @@
 //! acknowledged when the power fails, because it syncs every two minutes.
 
 use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
-use requirements::{FUSE, NAMESPACES, NATS, PYTHON, require};
 use serde_json::Value;
 use std::process::Command;
+use test_support::{FUSE, NAMESPACES, NATS, PYTHON, require};
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test nats --node-count 3 --rate 400 --seed 31 --progress none";

@@ -1,9 +1,9 @@
 //! Every workload with a server that has all objects, without and with a bug.
 
 use crate::place::{Place, ROOT, err, out, two_at_a_time};
-use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
 use std::process::Output;
+use test_support::{NAMESPACES, PYTHON, require};
 
 /// Each workload with its object on the server, the functions without a result, and those with one.
 const OBJECTS: [(&str, &str, &[&str], &[&str]); 11] = [

@@ -2,8 +2,8 @@
 //! unknown, and the run goes on to its verdict.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, PYTHON, require};
 
 /// Keeps a value for each path over HTTP, with one oddity: `busy` loses elements and answers one read of
 /// a set with a text, `twice` repeats some answers a little later and is slow with the last reads, and

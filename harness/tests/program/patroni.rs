@@ -2,7 +2,7 @@
 //! acknowledged meanwhile, and no process of the servers is left behind.
 
 use crate::place::{Place, processes_of};
-use requirements::{ETCD, NAMESPACES, PATRONI, POSTGRES, require};
+use test_support::{ETCD, NAMESPACES, PATRONI, POSTGRES, require};
 
 /// The leader is alone from the first second on, until after another one was elected.
 const CUT: &str = r#"{"faults": [{"start_ms": 1000, "end_ms": 31000, "fault": {"kind": "partition", "shape": "primary",

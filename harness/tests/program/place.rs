@@ -1,6 +1,5 @@
 //! A directory with a store for each test, and access to the files of its runs.
 
-use requirements::isolate;
 use serde_json::Value;
 use std::ffi::OsString;
 use std::fs;
@@ -8,6 +7,7 @@ use std::path::PathBuf;
 use std::process::{Command, Output, Stdio};
 use std::sync::{LazyLock, Mutex};
 use std::time::{Duration, Instant};
+use test_support::isolate;
 
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 pub const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");

@@ -1,8 +1,8 @@
 //! PostgreSQL as Debian packages it, by its descriptor and in SQL alone: its primary is found right, a hot standby stale.
 
 use crate::place::{Place, err, nothing_is_wrong};
-use requirements::{NAMESPACES, POSTGRES, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, POSTGRES, require};
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments =

@@ -4,8 +4,8 @@ use crate::place::{
     CERTAIN_BUG, HARNESS, LIGHT, Place, err, out, processes_of, wait_for_a_node, wait_for_operations,
     wait_until,
 };
-use requirements::{NAMESPACES, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, require};
 
 use std::os::unix::process::ExitStatusExt;
 use std::path::Path;

@@ -2,8 +2,8 @@
 
 use crate::objects::descriptor;
 use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
-use requirements::{ETCD, NAMESPACES, PYTHON, require};
 use std::process::Output;
+use test_support::{ETCD, NAMESPACES, PYTHON, require};
 
 /// A client's history: each line has a process, a function, its argument and the answer; `!` marks a message as redelivered.
 fn history(script: &str) -> String {

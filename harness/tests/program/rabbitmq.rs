@@ -2,7 +2,7 @@
 //! confirmed, while nothing disturbs them.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{NAMESPACES, RABBITMQ, require};
+use test_support::{NAMESPACES, RABBITMQ, require};
 
 #[test]
 #[ignore = "needs namespaces, RabbitMQ"]

@@ -1,9 +1,9 @@
 //! The commands in the README and on the first pages of the documentation work.
 
 use crate::place::{LIGHT, Place, ROOT, err, out};
-use requirements::{NAMESPACES, require};
 use std::fs;
 use std::path::Path;
+use test_support::{NAMESPACES, require};
 
 #[test]
 #[ignore = "needs namespaces, luck"]

@@ -2,8 +2,8 @@
 //! loses behind a partition.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{FAKETIME, NAMESPACES, REDIS, require};
 use serde_json::Value;
+use test_support::{FAKETIME, NAMESPACES, REDIS, require};
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test redis --node-count 3 --rate 300 --seed 31 --progress none";

@@ -1,8 +1,8 @@
 //! Errors in arguments, descriptors and histories: each names its position and a way out.
 
 use crate::place::{Place, err, loners, out};
-use requirements::{FAKETIME, NAMESPACES, REDIS, require};
 use std::path::Path;
+use test_support::{FAKETIME, NAMESPACES, REDIS, require};
 
 #[test]
 fn typing_errors_are_refused_with_a_suggestion_and_code_254() {

@@ -2,8 +2,8 @@
 //! bugs. Those of other systems are tested with these.
 
 use crate::place::{LIGHT, Place, err, loners, out, two_at_a_time};
-use requirements::{FUSE, NAMESPACES, require};
 use serde_json::Value;
+use test_support::{FUSE, NAMESPACES, require};
 
 fn names(place: &Place) -> Vec<String> {
     let listing = out(&place.run(&["list", "scenarios", "--format", "json"]));

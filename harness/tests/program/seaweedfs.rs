@@ -2,7 +2,7 @@
 //! one succeeds.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{ETCD, NAMESPACES, PYTHON, SEAWEEDFS, require};
+use test_support::{ETCD, NAMESPACES, PYTHON, SEAWEEDFS, require};
 
 /// Objects with content need volumes, for which a new cluster takes 15 seconds more. Several filers disagree
 /// about their locks while they join, so there is one.

@@ -2,10 +2,10 @@
 
 use crate::place::{Place, err, out};
 use crate::stored::{AGREED, TWICE};
-use requirements::{NAMESPACES, require};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
+use test_support::{NAMESPACES, require};
 
 fn json(path: &Path) -> Value {
     serde_json::from_slice(&fs::read(path).unwrap()).unwrap()

@@ -5,7 +5,7 @@ use crate::place::{HARNESS, LIGHT, Place, err, out, processes_of, wait_until};
 use crate::terminal::Terminal;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
-use requirements::{NAMESPACES, require};
+use test_support::{NAMESPACES, isolate, require};
 
 use std::process::{Child, Output, Stdio};
 
@@ -136,7 +136,7 @@ fn start_under(place: &Place, program: &[&str]) -> Child {
     ];
     let run = place.command(&arguments);
     let mut command = std::process::Command::new(program[0]);
-    let child = requirements::isolate(&mut command)
+    let child = isolate(&mut command)
         .args(&program[1..])
         .arg(run.get_program())
         .args(run.get_args())

@@ -2,8 +2,8 @@
 //! reads return values that the master rolls back.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{NAMESPACES, TARANTOOL, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, TARANTOOL, require};
 
 fn tested(more: &str) -> (Option<i32>, Value) {
     let arguments = format!("test tarantool --rate 100 --seed 31 --progress none {more}");

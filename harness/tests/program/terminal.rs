@@ -6,7 +6,6 @@ use nix::libc;
 use nix::pty::{grantpt, posix_openpt, ptsname_r, unlockpt};
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
-use requirements::isolate;
 use std::fs::File;
 use std::io::{Read, Write};
 use std::num::NonZeroU16;
@@ -16,6 +15,7 @@ use std::os::unix::process::CommandExt;
 use std::process::{Child, Command};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
+use test_support::isolate;
 
 /// Tall enough that no output of a test scrolls out of sight.
 const ROWS: NonZeroU16 = NonZeroU16::new(200).unwrap();

@@ -2,8 +2,8 @@
 //! with a bug.
 
 use crate::place::{Place, err, nothing_is_wrong};
-use requirements::{NAMESPACES, PYTHON, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, PYTHON, require};
 
 /// Tests the database for a few seconds.
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {

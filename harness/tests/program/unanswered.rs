@@ -1,10 +1,10 @@
 //! Systems that stop answering: their runs are not valid, and say since when.
 
 use crate::place::Place;
-use requirements::{PYTHON, require};
 use serde_json::Value;
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
+use test_support::{PYTHON, require};
 
 /// What a node does with the other requests: nothing, or it refuses them.
 const IS_SILENT: &str = "continue";

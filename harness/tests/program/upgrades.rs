@@ -1,10 +1,10 @@
 //! Upgrades: nodes change to other versions in the course of a run.
 
 use crate::place::{LIGHT, Place, err, nothing_is_wrong, out, two_at_a_time};
-use requirements::{NAMESPACES, require};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
+use test_support::{NAMESPACES, require};
 
 /// The versions to which each node changed, in order.
 pub fn changes(results: &Value) -> BTreeMap<String, Vec<String>> {

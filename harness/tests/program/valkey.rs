@@ -2,8 +2,8 @@
 //! its keys over. Failure detection is slowed down, so that a busy machine causes no failover.
 
 use crate::place::{Place, nothing_is_wrong};
-use requirements::{NAMESPACES, PYTHON, VALKEY, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, PYTHON, VALKEY, require};
 
 const SENTINEL: &str = "valkey --set down-after-milliseconds=600000";
 const CLUSTER: &str = "valkey-cluster --set cluster-node-timeout=60000";

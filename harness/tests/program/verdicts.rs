@@ -1,10 +1,10 @@
 //! The verdict of a run, its exit code, output and files.
 
 use crate::place::{CERTAIN_BUG, LIGHT, Place, err, loners, nothing_is_wrong, out};
-use requirements::{NAMESPACES, require};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
+use test_support::{NAMESPACES, require};
 
 #[test]
 fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {

@@ -2,8 +2,8 @@
 //! is planted in minidb or in a Redis that publishes its changes.
 
 use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
-use requirements::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, require};
 use serde_json::Value;
+use test_support::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, require};
 
 fn tested(arguments: &str) -> (Place, Option<i32>, Value) {
     let place = Place::new();

@@ -2,8 +2,8 @@
 //! server has are found stale.
 
 use crate::place::{Place, err, nothing_is_wrong};
-use requirements::{NAMESPACES, PYTHON, ZOOKEEPER, require};
 use serde_json::Value;
+use test_support::{NAMESPACES, PYTHON, ZOOKEEPER, require};
 
 fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test zookeeper --node-count 3 --concurrency 2n --rate 300 --seed 31 --progress none";

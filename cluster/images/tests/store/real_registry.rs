@@ -1,12 +1,12 @@
 //! The registry of Debian's package `docker-registry`, on a free port of this machine.
 
-use requirements::{DOCKER_REGISTRY, require};
 use std::fs::{self, File};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
+use test_support::{DOCKER_REGISTRY, require};
 
 use images::Source;
 use images::testing::{Layer, TestImage, descriptor, gzip};

@@ -3,9 +3,9 @@
 
 use super::{SERVER, assert_passes, changed, descriptor, doctor};
 use crate::place::{Place, ROOT, err, out, two_at_a_time};
-use requirements::{NAMESPACES, PYTHON, REDIS, require};
 use std::fs;
 use std::path::Path;
+use test_support::{NAMESPACES, PYTHON, REDIS, require};
 
 /// Checks that `harness doctor` fails with one node, and that its output has these texts in this
 /// order.

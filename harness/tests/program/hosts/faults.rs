@@ -3,10 +3,10 @@
 use super::lab::Lab;
 use super::tested;
 use crate::place::{err, nothing_is_wrong};
-use requirements::{ETCD, FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fs;
+use test_support::{ETCD, FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 
 /// Writes a schedule to the lab, and returns the option for it.
 fn schedule(lab: &Lab, faults: &Value) -> &'static str {

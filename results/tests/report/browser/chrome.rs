@@ -3,7 +3,6 @@
 //! The crates that wrap the whole protocol are tens of thousands of generated lines; the few commands here are JSON.
 
 use base64::Engine;
-use requirements::{CHROMIUM, require};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader};
 use std::net::TcpStream;
@@ -11,6 +10,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+use test_support::{CHROMIUM, require};
 use tungstenite::{Message, WebSocket};
 
 /// A running browser, which is closed on drop.

@@ -4,12 +4,12 @@ use super::chrome::{Chrome, chrome};
 use super::pictures::{failing, passing};
 use crate::script::told;
 use base64::Engine;
-use requirements::{PDFTOTEXT, require};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::net::{TcpListener, TcpStream};
 use std::path::Path;
 use std::process::Command;
+use test_support::{PDFTOTEXT, require};
 
 /// What Jenkins sends with published pages, unless somebody relaxes it.
 const JENKINS: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; style-src 'self';";

@@ -4,10 +4,6 @@
 //! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing. No test
 //! skips itself. `docs/contributing.md` describes both tiers of tests.
 
-mod isolation;
-
-pub use isolation::isolate;
-
 use std::fs::File;
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -1,0 +1,9 @@
+//! Keeps the tests of this workspace independent of the machine.
+//!
+//! [`require`] checks what a live test needs, and [`isolate`] hides the settings of the user's shell from a child process.
+
+mod isolation;
+mod requirements;
+
+pub use isolation::isolate;
+pub use requirements::*;
