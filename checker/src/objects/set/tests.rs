@@ -2,7 +2,9 @@
 //! limits.
 
 use crate::objects::script::{Line, assert_violation, history, is_legal, violation};
-use crate::{CheckError, Limits, Model, Options, Verdict, check, check_with};
+use crate::{
+    Budget, CheckError, Limits, Model, Options, Settings, Verdict, check, check_with, history_check,
+};
 
 const SET: Model = Model::Set;
 
@@ -287,14 +289,16 @@ fn concurrent_history(count: u64) -> history::History {
 #[ignore = "needs a long run"]
 fn the_memory_limit_holds_while_many_pending_calls_are_tried() {
     const MEMORY_BYTES: usize = 8 << 20;
-    let options = Options {
-        limits: Limits {
-            time: None,
-            memory_bytes: Some(MEMORY_BYTES),
-        },
-        ..Options::default()
+    let limits = Limits {
+        time: None,
+        memory_bytes: Some(MEMORY_BYTES),
     };
-    let analysis = check_with(&concurrent_history(100), SET, &options).unwrap();
-    let peak = analysis.stats.peak_bytes;
+    // The search takes exponential time.
+    let budget = Budget::new(&limits).with_step_limit(500_000);
+    let history = concurrent_history(100);
+    let check = history_check::new(&history, SET, &Settings::default()).unwrap();
+    let operations: Vec<u32> = (0..100).collect();
+    assert_eq!(check.legal_order(&operations, &budget), Ok(None));
+    let peak = budget.peak_bytes();
     assert!(peak < MEMORY_BYTES * 5 / 4, "{peak}");
 }
