@@ -43,9 +43,11 @@ impl StreamChangeRow {
             visible(&self.change, 60),
             self.client
                 .map_or("?".to_owned(), |client| format!("client {client}")),
-            match times.is_empty() {
-                true => "never".to_owned(),
-                false => times.join(" and "),
+            match times.len() {
+                0 => "never".to_owned(),
+                // In a history without times, all times are zero.
+                events if self.received_s.iter().all(|time_s| *time_s == 0.0) => text::times(events),
+                _ => times.join(" and "),
             },
         ]
     }
@@ -69,5 +71,27 @@ pub(super) fn stream_row(history: &History, stream: &Stream) -> StreamRow {
     StreamRow {
         about: stream.about.clone(),
         changes: changes.collect(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn events_without_times_are_counted_instead() {
+        let received = |received_s: &[f64]| {
+            let row = StreamChangeRow {
+                revision: 3,
+                change: "x = 9".to_owned(),
+                client: None,
+                received_s: received_s.to_vec(),
+                is_problem: false,
+            };
+            row.cells()[3].clone()
+        };
+        assert_eq!(received(&[]), "never");
+        assert_eq!(received(&[0.0, 0.0]), "twice");
+        assert_eq!(received(&[0.5, 2.0]), "0.500 s and 2.000 s");
     }
 }
