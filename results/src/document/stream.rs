@@ -43,11 +43,10 @@ impl StreamChangeRow {
             visible(&self.change, 60),
             self.client
                 .map_or("?".to_owned(), |client| format!("client {client}")),
-            match times.len() {
-                0 => "never".to_owned(),
-                // In a history without times, all times are zero.
-                events if self.received_s.iter().all(|time_s| *time_s == 0.0) => text::times(events),
-                _ => times.join(" and "),
+            // Without events, and in a history without times, only the number of events is known.
+            match self.received_s.iter().all(|time_s| *time_s == 0.0) {
+                true => text::times(times.len()),
+                false => times.join(" and "),
             },
         ]
     }
@@ -91,7 +90,7 @@ mod tests {
             row.cells()[3].clone()
         };
         assert_eq!(received(&[]), "never");
-        assert_eq!(received(&[0.0, 0.0]), "twice");
+        assert_eq!(received(&[0.0, 0.0]), "2 times");
         assert_eq!(received(&[0.5, 2.0]), "0.500 s and 2.000 s");
     }
 }
