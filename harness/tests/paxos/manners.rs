@@ -1,7 +1,6 @@
 //! How a node treats its clients, the slow ones too, and how it leaves.
 
 use crate::nodes::{Cluster, Connection, STOP_MAX, proposal};
-use nix::sys::resource::{Resource, getrlimit, setrlimit};
 use nix::sys::signal::Signal;
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -111,16 +110,16 @@ fn a_client_that_stalls_is_cut_off_and_its_request_has_failed() {
 
 #[test]
 fn connections_beyond_the_limit_are_closed_and_the_others_served() {
-    // The usual soft limit of 1,024 open files is too low for this test.
-    let (_, hard_limit) = getrlimit(Resource::RLIMIT_NOFILE).unwrap();
-    setrlimit(Resource::RLIMIT_NOFILE, hard_limit, hard_limit).unwrap();
     let cluster = Cluster::of(1, &[]);
-    let _nodes = cluster.start_all();
-    let mut connections: Vec<Connection> = (0..1100).map(|_| cluster.connect(0).unwrap()).collect();
-    let answers = connections.iter_mut().map(|it| it.read("1"));
-    let served = answers.filter(Result::is_ok).count();
-    // That of the question whether the node is ready may not be closed yet.
-    assert!((1000..=1024).contains(&served), "{served}");
+    // Clients get a quarter of so few file descriptors. With the usual limit, the first connections would time out on a
+    // busy machine before the last ones are open.
+    let mut node = cluster.spawn_as(0, cluster.command_after("ulimit -n 160", 0));
+    node.wait_until_ready();
+    let mut connections: Vec<Connection> = (0..60).map(|_| cluster.connect(0).unwrap()).collect();
+    let responses = connections.iter_mut().map(|it| it.get("/health"));
+    let served = responses.filter(Result::is_ok).count();
+    // The connection of the readiness probe may still be open.
+    assert!((39..=40).contains(&served), "{served}");
     drop(connections);
     let deadline = Instant::now() + Duration::from_secs(60);
     while cluster.connect(0).and_then(|mut it| it.read("1")).is_err() {
