@@ -33,6 +33,8 @@ use std::sync::Arc;
 const STEPS_PER_LOOK: usize = 4096;
 /// The steps that one more configuration counts for.
 const STEPS_PER_CONFIGURATION: usize = 16;
+/// The steps that one change of an element counts for. A single read can need thousands of them.
+const STEPS_PER_CHANGE: usize = 32;
 /// Approximate size of an element that is present or has pending calls, in one version of the set.
 const ELEMENT_BYTES: usize = 160;
 /// Approximate size of what is copied when an element changes in one version and not in others.
@@ -376,6 +378,7 @@ impl<'a, 'h> Scan<'a, 'h> {
                     let element = match elements.pop() {
                         Some(element) => element,
                         None => {
+                            self.steps += configuration.members.len() + read_set.elements.len();
                             elements = differences(&configuration, read_set);
                             let Some(element) = elements.pop() else {
                                 unreachable!("a pending read differs from the set")
@@ -389,6 +392,8 @@ impl<'a, 'h> Scan<'a, 'h> {
                 }
                 Task::Change(element, to, _) if configuration.members.has(element) == to => {}
                 Task::Change(element, to, mut after) => {
+                    // Without reads, a change costs no more than its event.
+                    self.steps += usize::from(!configuration.reads.is_empty()) * STEPS_PER_CHANGE;
                     let before = configuration.reads.iter().map(|(read, _)| *read).find(|read| {
                         let is_taken =
                             |task: &Task| matches!(task, Task::PlaceRead(other, _) if other == read);

@@ -177,7 +177,6 @@ fn a_repeated_add_may_bring_an_element_back_after_an_unknown_remove() {
 }
 
 #[test]
-#[ignore = "needs a long run"]
 fn thousands_of_unknown_outcomes_are_checked_quickly() {
     let mut text = String::new();
     let mut line = |process: u64, kind: &str, f: &str, value: &str| {
