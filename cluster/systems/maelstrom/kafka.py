@@ -38,7 +38,7 @@ def send(message: Message) -> None:
     if BUG == "lossy" and message["body"]["msg"] % 50 == 0:
         node.reply(message, {"type": "send_ok", "offset": offset})
     elif BUG == "late" and offset % 10 == 0:
-        node.after(0.05, keep)
+        node.after(0.3, keep)
     else:
         keep()
 

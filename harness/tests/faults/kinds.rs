@@ -131,7 +131,13 @@ fn clocks_go_wrong_and_right_again() {
 fn all_kinds_at_once_leave_a_correct_system_right_and_a_page_that_can_be_read() {
     require(&[NAMESPACES, FUSE, FAKETIME, CHROMIUM]);
     let place = Place::new();
-    let all = ["--nemesis", "all", "--time-limit", "10", "--seed", "3"];
+    // Among so many faults, a short pause may get no operation while a quorum is up, which strict evidence requires.
+    let all = [
+        "--nemesis=all",
+        "--time-limit=10",
+        "--seed=3",
+        "--evidence=relaxed",
+    ];
     let run = place.run(&[&all[..], &LOAD[..]].concat());
     assert_eq!(
         (run.code, &run.results["verdict"]),

@@ -322,7 +322,15 @@ fn a_single_object_can_be_checked_by_its_name() {
 fn many_reads_follow_an_update_of_another_client() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    let output = place.run(&["test", "--nemesis", "none", "--time-limit", "2", "--rate", "2000"]);
+    let output = place.run(&[
+        "test",
+        "--nemesis",
+        "none",
+        "--op-limit",
+        "3000",
+        "--rate",
+        "2000",
+    ]);
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let (mut latest, mut reads, mut following) = (Value::Null, 0, 0);
     for line in place.read("history.jsonl").lines() {
@@ -339,7 +347,7 @@ fn many_reads_follow_an_update_of_another_client() {
             _ => {}
         }
     }
-    // The number of reads depends on the machine, but their share hardly does.
+
     assert!(reads > 200, "{reads} reads");
     assert!(following * 100 > reads * 40, "{following} of {reads}");
 }
