@@ -23,12 +23,11 @@ mod watcher;
 
 pub(crate) use library::Library;
 
-use crate::error::{Error, failure};
-use crate::sandbox::Missing;
-use crate::system::{CommandLine, SharedFolder};
+use crate::error::{Context, Error, Missing};
 use crate::threads::{lock, run_blocking};
 use compatibility::Programs;
 use control::Control;
+use descriptor::{CommandLine, SharedFolder};
 use history::fault::ClockEffect;
 use setting::Setting;
 use std::collections::BTreeMap;
@@ -96,6 +95,11 @@ fn check(argv: &[String], programs: Programs<'_>) -> Result<(), Missing> {
     compatibility::check_program(argv, programs, &traits)
 }
 
+/// The error of a cluster whose nodes cannot have adjustable clocks.
+pub(crate) fn unavailable(missing: Missing) -> Error {
+    Error::lacking("give the nodes adjustable clocks", missing)
+}
+
 /// The clock of one node. Dropping it ends a strobe but keeps the offset.
 #[derive(Debug)]
 pub struct Clock {
@@ -112,6 +116,11 @@ impl Clock {
             library,
             strobe: Mutex::new(None),
         })
+    }
+
+    /// Checks that libfaketime can intercept the program of a command.
+    pub(crate) fn check_command(&self, command: &CommandLine, image: Option<&Path>) -> Result<(), Missing> {
+        self.library.check_command(command, image)
     }
 
     /// Environment variables that make a program of the node use this clock. `image` is the file system of
@@ -171,14 +180,6 @@ impl Clock {
         Ok(jumps)
     }
 
-    /// Restores the true time at once. Returns how often a strobe has jumped.
-    ///
-    /// # Errors
-    /// When the control file cannot be replaced.
-    pub fn heal(&self) -> Result<u64, Error> {
-        self.set(ClockEffect::Offset { ms: 0 })
-    }
-
     /// Measures the clock with a program in the node's environment.
     ///
     /// # Errors
@@ -200,7 +201,7 @@ fn measure(control: &Control, library: &Library) -> Result<ClockReading, Error> 
     // Discards the read by the probe. A simultaneous read by the node is lost too, which only understates
     // the effect.
     control.watcher.was_read();
-    let sample = sample.map_err(|reason| failure!("cannot read the clock of {}: {reason}", control.node))?;
+    let sample = sample.context(format_args!("cannot read the clock of {}", control.node))?;
     let setting = control.lock().setting;
     let expected = setting.offset_at(i128::midpoint(sample.before_ns, sample.after_ns));
     Ok(ClockReading {

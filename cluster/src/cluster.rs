@@ -9,18 +9,14 @@
 //! fault or the like while it restarts.
 //!
 //! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the
-//! transitions; `devices` for disks and clocks; `versions` for upgrades; `primary` and `member` for what nodes are asked; [`crate::process`] for a single
-//! process.
+//! transitions; `versions` for upgrades; `primary` and `member` for what nodes are asked; [`crate::machine`] for where
+//! a node runs.
 
 mod database;
-mod devices;
 mod errors;
-mod image;
-mod isolation;
 mod lifecycle;
 mod member;
 mod node;
-mod on_host;
 mod outcome;
 mod pause;
 mod primary;
@@ -32,27 +28,23 @@ mod stop;
 mod values;
 mod versions;
 
-pub use devices::NodeBreakpoint;
 pub use errors::{ReadinessError, StartError};
 pub use lifecycle::NodeState;
-pub(crate) use node::clear_dir;
 pub use outcome::{
     EndedBy, Killed, Paused, PowerLost, Resumed, SlowStart, Started, Terminated, UnexpectedExit,
 };
-pub use primary::PrimaryAnswer;
+pub use primary::{NotPrimary, PrimaryAnswer};
 
-use crate::clock::Library;
-use crate::disk::{DiskSpec, LossPolicy};
-use crate::error::{Error, failure};
-use crate::hosts::{Hosts, check_descriptor};
+use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
-use crate::network::{Backend, Network};
-use crate::reaper::{self, Reaper};
-use crate::sandbox::Missing;
-use crate::system::{MemberChange, ReadyProbe, System};
+use crate::network::Network;
 use crate::threads::lock;
+use descriptor::{MemberChange, ReadyProbe, System};
+use disk::{DiskSpec, LossPolicy};
 use node::Node;
-use primary::NotPrimary;
+
+use crate::machine::{NodeClock, NodeDisk};
+use crate::site::Site;
 use regex::bytes::Regex as LinePattern;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{Ipv4Addr, SocketAddr};
@@ -87,10 +79,9 @@ pub struct ClusterSpec {
     /// Gives each node an adjustable clock; see [`crate::clock`]. Reading the time then costs a
     /// node a few microseconds.
     pub clocks: bool,
-    /// How the nodes are connected. [`Backend::Switch`] needs the sandbox, the others a reaper.
-    pub network: Backend,
-    /// The machines of the nodes, for [`Backend::Hosts`].
-    pub hosts: Option<Arc<Hosts>>,
+    /// The machines of the nodes, and their network. The caller has entered the sandbox if the site needs it, and
+    /// started the reaper otherwise.
+    pub site: Site,
 }
 
 /// The nodes and the network of a run. Dropping it kills all nodes.
@@ -119,21 +110,15 @@ impl Cluster {
     /// or cannot intercept a node's program.
     pub fn new(spec: ClusterSpec) -> Result<Cluster, Error> {
         let dir = std::path::absolute(&spec.dir).map_err(Error::directory(&spec.dir))?;
-        // The cheapest check comes first.
-        check_sandbox_features(&spec)?;
-        let library = if spec.clocks && spec.network != Backend::Hosts {
-            Some(Arc::new(Library::prepare().map_err(clocks_error)?))
-        } else {
-            None
-        };
-        let network = Arc::new(build_network(&spec)?);
-        let nodes = (1..)
-            .zip(&spec.nodes)
-            .map(|(number, name)| Node::new(&spec, &dir, &network, number, name, library.as_ref()))
+        let recipe = &spec.system.node;
+        let create_machine = spec.site.machines(recipe, spec.disks.is_some(), spec.clocks)?;
+        let network = Arc::new(spec.site.start_network(&spec.nodes, &recipe.ports, spec.seed)?);
+        let nodes = (1..=spec.nodes.len())
+            .map(|number| Node::new(&spec, &dir, &network, number, &create_machine))
             .collect::<Result<_, _>>()?;
+        drop(create_machine);
         let (exit_sender, exits) = unbounded_channel();
-        let http = readiness::http_client()
-            .map_err(|error| failure!("cannot create the HTTP client for readiness probes: {error}"))?;
+        let http = readiness::http_client().context("cannot create the HTTP client for readiness probes")?;
         let shared = Arc::new(Shared {
             spec,
             network,
@@ -433,7 +418,7 @@ impl Cluster {
             return Err(failure!("{node} is {state}"));
         }
         let reset = self.shared.reset_as_new_member(index, members).await;
-        reset.map_err(|error| failure!("{node}: {error}"))
+        reset.context(format_args!("{node}"))
     }
 
     /// The exits that nobody asked for, as they happen.
@@ -460,6 +445,39 @@ impl Cluster {
     /// If there is no such node.
     pub fn follow_log(&self, node: &str, pattern: LinePattern) -> UnboundedReceiver<LogMatch> {
         self.node(node).watches.follow(pattern)
+    }
+
+    /// The disk of a node.
+    ///
+    /// # Errors
+    /// If the run has no disks that can fail.
+    ///
+    /// # Panics
+    /// If there is no such node.
+    pub fn disk(&self, node: &str) -> Result<&dyn NodeDisk, Error> {
+        self.node(node).disk()
+    }
+
+    /// The clock of a node.
+    ///
+    /// # Errors
+    /// If the run has no adjustable clocks.
+    ///
+    /// # Panics
+    /// If there is no such node.
+    pub fn clock(&self, node: &str) -> Result<&dyn NodeClock, Error> {
+        let clock = self.node(node).machine.clock();
+        clock.ok_or_else(|| failure!("the nodes of this run have no clocks that could be changed"))
+    }
+
+    /// The system under test.
+    pub fn system(&self) -> &System {
+        &self.shared.spec.system
+    }
+
+    /// The machines of the nodes.
+    pub fn site(&self) -> &Site {
+        &self.shared.spec.site
     }
 
     /// The network between the nodes.
@@ -517,53 +535,6 @@ impl Cluster {
 impl Drop for Cluster {
     fn drop(&mut self) {
         self.shared.kill_all();
-    }
-}
-
-/// Refuses images, clocks and disks outside the sandbox: only [`Backend::Switch`] runs in it. Hosts have
-/// clocks and disks of their own.
-fn check_sandbox_features(spec: &ClusterSpec) -> Result<(), Error> {
-    if spec.network == Backend::Switch {
-        return Ok(());
-    }
-    if spec.network == Backend::Hosts {
-        return check_descriptor(&spec.system.node).map_err(|reason| failure!("{}: {reason}", spec.nodes[0]));
-    }
-    let features = [
-        ("container images", spec.system.node.image.is_some()),
-        ("adjustable clocks", spec.clocks),
-        ("disks that can fail", spec.disks.is_some()),
-    ];
-    match features.into_iter().find(|(_, is_needed)| *is_needed) {
-        Some((feature, _)) => Err(failure!(
-            "{feature} need the sandbox; use --network switch, or do without them"
-        )),
-        None => Ok(()),
-    }
-}
-
-fn clocks_error(missing: Missing) -> Error {
-    Error::lacking("give the nodes adjustable clocks", missing)
-}
-
-fn require_reaper() -> Result<&'static Reaper, Error> {
-    reaper::get().ok_or_else(|| {
-        failure!("a network outside the sandbox needs the reaper: call reaper::start first thing in main")
-    })
-}
-
-fn build_network(spec: &ClusterSpec) -> Result<Network, Error> {
-    if matches!(spec.network, Backend::Proxy | Backend::Messages) {
-        require_reaper()?;
-    }
-    match spec.network {
-        Backend::Switch => Network::start(&spec.nodes, spec.seed),
-        Backend::Proxy => Network::start_proxies(&spec.nodes, &spec.system.node.ports, spec.seed),
-        Backend::Messages => Network::start_messages(&spec.nodes, spec.seed),
-        Backend::Hosts => {
-            let hosts = spec.hosts.clone().expect("the caller has connected them");
-            Network::between_hosts(&spec.nodes, hosts, spec.seed)
-        }
     }
 }
 

@@ -5,9 +5,8 @@
 //!            <-reports-                                   disturbs packets, its disk and clock
 //! ```
 //!
-//! A [`HostList`] says which hosts there are. [`Hosts::connect`] starts an agent on each, and the rest of
-//! the crate uses them like this machine: [`crate::process`] starts processes there, and
-//! [`crate::network`] disturbs their packets. Nothing an agent does outlives its connection.
+//! A [`HostList`] says which hosts there are. [`Hosts::connect`] starts an agent on each, and `machine::remote`
+//! runs a node through it. `network` disturbs the packets. Nothing an agent does outlives its connection.
 //!
 //! Read next: `file` for the description of hosts, `transport` for the way there, `protocol` for what both
 //! ends say, `agent` for the other end.
@@ -15,18 +14,25 @@
 pub mod agent;
 mod connection;
 mod file;
+mod network;
 mod offset;
 mod process;
 pub(crate) mod protocol;
 mod transport;
 
+use crate::error::Context;
+use crate::files::digest;
+use crate::process::reaper;
 pub(crate) use connection::Connection;
 pub use file::{HostList, HostSpec};
+pub(crate) use network::HostRules;
 pub(crate) use process::HostProcess;
 pub use protocol::{Ability, AbilityKind, FoundBy, Healed, Service};
-pub use transport::OwnProgram;
+use std::fs::File;
+use std::path::Path;
+use transport::OwnProgram;
 
-use crate::system::NodeRecipe;
+use crate::error::{Error, failure};
 use crate::threads;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -57,8 +63,9 @@ struct Host {
 }
 
 impl Hosts {
-    /// Starts an agent on the host of each node. Changes nothing there yet. `has_devices` lets the nodes that
-    /// the agents start have disks that fail and wrong clocks.
+    /// Starts the reaper, and an agent on the host of each node. Changes nothing there yet. Call it before any
+    /// thread exists. `program` is the harness, which is copied to the hosts. `has_devices` lets the nodes that the
+    /// agents start have disks that fail and wrong clocks.
     ///
     /// # Errors
     /// Every host that cannot take part, with the reason; a line each.
@@ -66,12 +73,37 @@ impl Hosts {
         list: &HostList,
         nodes: &[String],
         ports: &[u16],
+        program: &Path,
+        has_devices: bool,
+    ) -> Result<Hosts, Error> {
+        reaper::start().context("cannot use the hosts")?;
+        let digest = match list.program {
+            Some(_) => String::new(),
+            None => {
+                File::open(program)
+                    .and_then(digest)
+                    .context(format_args!("cannot read {}", program.display()))?
+                    .1
+            }
+        };
+        let own = OwnProgram {
+            path: program,
+            digest: &digest,
+        };
+        Hosts::start_agents(list, nodes, ports, &own, has_devices)
+            .map_err(|error| failure!("cannot use the hosts:\n{error}"))
+    }
+
+    fn start_agents(
+        list: &HostList,
+        nodes: &[String],
+        ports: &[u16],
         own: &OwnProgram<'_>,
         has_devices: bool,
-    ) -> Result<Hosts, String> {
+    ) -> Result<Hosts, Error> {
         let specs = nodes.iter().map(|node| {
             let spec = list.hosts.iter().find(|host| host.node == *node);
-            spec.ok_or_else(|| format!("no host is listed for the node {node}"))
+            spec.ok_or_else(|| failure!("no host is listed for the node {node}"))
         });
         let specs: Vec<&HostSpec> = specs.collect::<Result<_, _>>()?;
         let epoch = Instant::now();
@@ -91,7 +123,7 @@ impl Hosts {
         for member in &hosts.members {
             let node = member.connection.node();
             if let Some(other) = addresses.insert(member.address, node) {
-                return Err(format!(
+                return Err(failure!(
                     "{other} and {node} have the same address, {}",
                     member.address
                 ));
@@ -118,7 +150,7 @@ impl Hosts {
     }
 
     /// Refuses this machine, whose own traffic would be cut, and hosts that are the same.
-    fn check_machines(&self) -> Result<(), String> {
+    fn check_machines(&self) -> Result<(), Error> {
         let this = agent::this_machine();
         let mut known: BTreeMap<&str, &str> = BTreeMap::new();
         for member in &self.members {
@@ -127,12 +159,12 @@ impl Hosts {
                 member.connection.greeting().machine.as_str(),
             );
             if this.as_deref() == Some(machine) {
-                return Err(format!(
+                return Err(failure!(
                     "the host of {node} is this machine, whose own traffic the faults would hit; omit --hosts to test here"
                 ));
             }
             if let Some(other) = known.insert(machine, node) {
-                return Err(format!(
+                return Err(failure!(
                     "{other} and {node} are on the same host; every node needs one of its own"
                 ));
             }
@@ -145,13 +177,13 @@ impl Hosts {
     ///
     /// # Errors
     /// If a host does not answer.
-    pub fn examine(&self, argv: Option<&[String]>) -> Result<Vec<(String, Vec<Ability>)>, String> {
+    pub fn examine(&self, argv: Option<&[String]>) -> Result<Vec<(String, Vec<Ability>)>, Error> {
         in_parallel(&self.members, |member| {
             match member.connection.call(Call::Examine {
                 argv: argv.map(<[String]>::to_vec),
             })? {
                 Answer::Abilities(abilities) => Ok((member.connection.node().to_owned(), abilities)),
-                _ => Err(UNEXPECTED.to_owned()),
+                _ => Err(unexpected_answer()),
             }
         })
     }
@@ -180,20 +212,20 @@ impl Hosts {
     }
 
     /// Undoes everything that this run did to the hosts. The agents cannot be used any more.
-    pub fn leave(&self) -> Vec<(String, Result<Healed, String>)> {
+    pub fn leave(&self) -> Vec<(String, Result<Healed, Error>)> {
         self.heal_by(&Call::Leave)
     }
 
     /// Undoes everything that any run did to the hosts, and ends runs that still use them.
-    pub fn heal(&self) -> Vec<(String, Result<Healed, String>)> {
+    pub fn heal(&self) -> Vec<(String, Result<Healed, Error>)> {
         self.heal_by(&Call::Heal)
     }
 
-    fn heal_by(&self, call: &Call) -> Vec<(String, Result<Healed, String>)> {
+    fn heal_by(&self, call: &Call) -> Vec<(String, Result<Healed, Error>)> {
         threads::in_parallel(&self.members, |member| {
             let healed = match member.connection.call(call.clone()) {
                 Ok(Answer::Healed(healed)) => Ok(healed),
-                Ok(_) => Err(UNEXPECTED.to_owned()),
+                Ok(_) => Err(unexpected_answer()),
                 Err(reason) => Err(reason),
             };
             (member.connection.node().to_owned(), healed)
@@ -231,20 +263,22 @@ impl Hosts {
     }
 }
 
-/// What an agent of the same version never does.
-pub(crate) const UNEXPECTED: &str = "an unexpected answer";
+/// The error for an answer that an agent of the same version never gives.
+pub(crate) fn unexpected_answer() -> Error {
+    failure!("an unexpected answer")
+}
 
 impl Connection {
     /// Makes a call without a result.
-    pub(crate) fn done(&self, call: Call) -> Result<(), String> {
+    pub(crate) fn done(&self, call: Call) -> Result<(), Error> {
         match self.call(call)? {
             Answer::Done => Ok(()),
-            _ => Err(UNEXPECTED.to_owned()),
+            _ => Err(unexpected_answer()),
         }
     }
 
     /// Writes a file below the run's folder on the host.
-    pub(crate) fn write(&self, path: &str, content: &[u8], is_program: bool) -> Result<(), String> {
+    pub(crate) fn write(&self, path: &str, content: &[u8], is_program: bool) -> Result<(), Error> {
         let mut chunks = content.chunks(CHUNK_BYTES);
         let first = chunks.next().unwrap_or_default();
         for (index, chunk) in std::iter::once(first).chain(chunks).enumerate() {
@@ -257,34 +291,6 @@ impl Connection {
         }
         Ok(())
     }
-}
-
-/// Refuses what a descriptor needs and other machines do not have.
-///
-/// # Errors
-/// What that is, and what to do.
-pub fn check_descriptor(recipe: &NodeRecipe) -> Result<(), String> {
-    if recipe.image.is_some() {
-        return Err(
-            "container images are for nodes on this machine; start the containers there, and reach them with the \
-             transport \"docker exec -i {host}\""
-                .to_owned(),
-        );
-    }
-    if let Some(user) = &recipe.user {
-        return Err(format!(
-            "the descriptor runs nodes as {user}, and on a host they run as the user that `transport` logs in as; log in \
-             as {user} and omit `user` of [node], or attach to the service that runs already"
-        ));
-    }
-    let program = recipe.command_words().into_iter().next().unwrap_or_default();
-    if program.contains('/') && !program.starts_with(['/', '{']) {
-        return Err(format!(
-            "{program} is relative to a folder of this machine; write {{dir}}/… in `command` of the descriptor to copy \
-             the program to the hosts, or its absolute path there"
-        ));
-    }
-    Ok(())
 }
 
 /// The address with which this machine reaches another. Nothing is sent.
@@ -300,16 +306,16 @@ fn own_address(other: Ipv4Addr) -> Option<Ipv4Addr> {
 /// Does something for all hosts at once. All errors are returned, a line each.
 fn in_parallel<T: Sync, R: Send>(
     items: &[T],
-    work: impl Fn(&T) -> Result<R, String> + Sync,
-) -> Result<Vec<R>, String> {
+    work: impl Fn(&T) -> Result<R, Error> + Sync,
+) -> Result<Vec<R>, Error> {
     let results = threads::in_parallel(items, work);
-    let errors: Vec<&str> = results
+    let errors: Vec<String> = results
         .iter()
         .filter_map(|result| result.as_ref().err())
-        .map(String::as_str)
+        .map(Error::to_string)
         .collect();
     match errors.is_empty() {
         true => Ok(results.into_iter().flatten().collect()),
-        false => Err(errors.join("\n")),
+        false => Err(Error::new(errors.join("\n"))),
     }
 }

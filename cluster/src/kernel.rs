@@ -1,7 +1,7 @@
 //! System calls without a safe wrapper: every `unsafe` of this crate.
 //!
 //! Each function is one call with its contract and makes no decisions. Callers are
-//! [`crate::sandbox`] (clone, signal dispositions), [`crate::reaper`] (clone, descriptors),
+//! [`crate::sandbox`] (clone, signal dispositions), [`crate::process::reaper`] (clone, descriptors),
 //! [`crate::network`] (TUN devices, interface addresses) and [`crate::process`] (the steps between
 //! fork and exec).
 

@@ -1,4 +1,4 @@
-//! Runs the nodes of a distributed system on one Linux machine and injects faults into them.
+//! Runs the nodes of a distributed system and injects faults into them.
 //!
 //! This crate has the mechanisms: it starts a node, cuts a link or fails a disk, and measures the
 //! effect. The `nemesis` crate decides which fault hits which node, and when.
@@ -6,57 +6,56 @@
 //! Read [`cluster`] first. Faults are injected here:
 //!
 //! - Kill, terminate, pause: [`Cluster::kill`], [`Cluster::terminate`], [`Cluster::pause`].
-//! - Power failures: [`Cluster::lose_power`]. The [`disk`] then drops what was not synced.
+//! - Power failures: [`Cluster::lose_power`]. The disk then drops what was not synced.
 //! - Partitions, lost and delayed packets: [`Network::install`], which takes a [`LinkRule`].
-//! - Full, slow and failing disks: [`Disk::install`].
-//! - Clock skew: [`Clock::set`].
+//! - Full, slow and failing disks: [`NodeDisk::install`].
+//! - Clock skew: [`NodeClock::set`].
 //! - Membership changes: [`Cluster::remove_member`], [`Cluster::add_member`].
 //!
-//! The system under test is described in [`system`]. Clients reach it over HTTP, [`resp`] (the
-//! protocol of Redis), [`sql`] (those of PostgreSQL and MySQL) or [`maelstrom`] (messages on stdin and
-//! stdout).
+//! Each node has a [`machine`]: this one, a container, or one of the [`hosts`]. A [`Site`] chooses the machines and
+//! the backend of the [`network`]. Both declare their [`Capabilities`].
 //!
-//! Nodes run in a [`sandbox`] of Linux namespaces, so the machine stays untouched and nothing
-//! outlives a run. Where a machine allows no namespaces, the [`reaper`] cleans up instead.
-//! [`probe`] finds out what a machine allows. A [`process`] belongs to one node, and its output
-//! goes to a [`log`].
+//! Local nodes run in a [`sandbox`] of Linux namespaces, so nothing outlives a run. Where a machine allows no
+//! namespaces, the [`reaper`] cleans up instead. [`probe`] finds out what a machine allows. A [`process`] belongs to
+//! one node, and its output goes to a [`log`].
 //!
 //! All `unsafe` code is in `kernel.rs`.
 
 // Elsewhere, `harness/build.rs` ends the build.
 #![cfg(target_os = "linux")]
 
+mod capabilities;
 pub mod clock;
 pub mod cluster;
-pub mod disk;
 mod error;
+mod files;
 pub mod hosts;
-pub mod json;
 mod kernel;
 pub mod log;
-pub mod maelstrom;
+pub mod machine;
 pub mod network;
 pub mod probe;
 pub mod process;
-pub mod reaper;
-pub mod resp;
+mod procfs;
 pub mod sandbox;
-pub mod sql;
-pub mod system;
+mod site;
 mod threads;
-pub mod unasked;
 
+pub use capabilities::{Capabilities, Need};
 pub use clock::{Clock, ClockReading};
 pub use cluster::{
-    Cluster, ClusterSpec, EndedBy, Killed, NodeBreakpoint, NodeState, Paused, PowerLost, PrimaryAnswer,
+    Cluster, ClusterSpec, EndedBy, Killed, NodeState, NotPrimary, Paused, PowerLost, PrimaryAnswer,
     ReadinessError, Resumed, SlowStart, StartError, Started, Terminated, UnexpectedExit,
 };
-pub use disk::{DirectorySync, Disk, DiskFaultCounters, DiskFaultId, DiskSpec, LossPolicy, Lost};
-pub use error::Error;
+pub use error::{Error, Missing};
+pub use files::digest;
 pub use hosts::{HostList, Hosts};
 pub use log::{LogMatch, LogStream, LogWatch};
+pub use machine::remote::capabilities::RemoteCapabilities;
+pub use machine::{NodeBreakpoint, NodeClock, NodeDisk};
 pub use network::{Backend, LinkCounters, LinkRule, Network, RuleCounters, RuleId};
+pub use process::reaper;
 /// Pattern that [`Cluster::watch_log`] looks for in the lines of a log.
 pub use regex::bytes::Regex as LinePattern;
-pub use sandbox::{Missing, SandboxError, Side};
-pub use system::{DescriptorError, System};
+pub use sandbox::{SandboxError, Side};
+pub use site::{Placement, Site};

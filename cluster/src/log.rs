@@ -11,7 +11,7 @@
 mod watch;
 
 pub(crate) use watch::Watches;
-pub use watch::{LogMatch, LogStream, LogWatch, compile_pattern};
+pub use watch::{LogMatch, LogStream, LogWatch};
 
 use history::text::visible;
 use std::fs::File;

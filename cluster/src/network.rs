@@ -17,7 +17,7 @@
 //! stdout; and the kernels of other machines on which the nodes run.
 //!
 //! Read next: `link_rule` for the rules, `pipeline` for how packets pass the rules, `switch`,
-//! `proxy`, `messages` and `hosts` for the backends, `capture` for the file that Wireshark opens.
+//! `proxy`, `messages` and `remote` for the backends, `capture` for the file that Wireshark opens.
 
 mod backend;
 mod capture;
@@ -28,7 +28,7 @@ mod distribution;
 mod effect;
 mod headers;
 mod host;
-mod hosts;
+
 mod link_rule;
 mod matching;
 mod messages;
@@ -41,38 +41,37 @@ mod pipeline;
 mod ports;
 mod proxy;
 mod queue;
+mod remote;
 mod reset;
 mod rules;
 mod switch;
 mod worker;
 
-pub use backend::{Backend, HOSTS_CANNOT, MESSAGES_CANNOT, PROXY_CANNOT, UnsupportedEffect};
+pub(crate) use backend::Transport;
+pub use backend::{Backend, BackendInfo};
 pub use capture::{Capture, CaptureSummary, PacketNote};
+pub(crate) use counters::{Counters, RuleStats};
 pub use counters::{LinkCounters, RuleCounters, RuleLinkCounters, Strays, Traffic};
 pub use link_rule::{Effect, Latency, LinkRule};
 pub use messages::{Asking, NoAnswer};
 pub use names::{CLIENT, NODES_MAX};
+pub(crate) use queue::Link as LinkIds;
 pub use rules::RuleId;
+pub(crate) use rules::Rules;
+pub(crate) use worker::Worker;
 
+use crate::capabilities::{Capabilities, Need};
 use crate::error::{Error, failure};
-use crate::hosts::Hosts;
-use crate::sandbox::is_inside;
-use counters::Counters;
 use history::fault::{Link, PacketEffect, PacketMatch};
-use host::Host;
-use hosts::HostRules;
 pub(crate) use messages::Messages;
-use names::{address, check_names, host_names};
-use ports::Ports;
-use proxy::loopback::Block;
-use rules::Rules;
+use names::{check_names, host_names};
 use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
-use worker::{Command, Worker};
+use worker::Command;
 
 /// Index into [`Network::hosts`]: the nodes in their order, then the client.
 pub type HostId = usize;
@@ -81,26 +80,11 @@ pub type HostId = usize;
 #[derive(Debug)]
 pub struct Network {
     names: Arc<[String]>,
-    endpoints: Endpoints,
     rules: Rules,
     counters: Arc<Counters>,
     is_capturing: AtomicBool,
-    /// The thread that moves packets. `None` if that is not up to the harness. Dropped last, because the
-    /// fields above may still send it commands.
-    worker: Option<Worker>,
-}
-
-/// How the hosts are attached to the network.
-#[derive(Debug)]
-enum Endpoints {
-    /// One network namespace per host.
-    Namespaces(Vec<Arc<OwnedFd>>),
-    /// Loopback addresses with proxies between them.
-    Loopback(Arc<Block>),
-    /// Stdin and stdout of each node. Hosts have the switch's addresses, but only in captures.
-    Streams(Arc<Messages>),
-    /// Other machines.
-    Hosts(HostRules),
+    /// Dropped last, because the fields above may still send commands to its thread.
+    transport: Box<dyn Transport>,
 }
 
 impl Network {
@@ -114,24 +98,7 @@ impl Network {
     /// # Errors
     /// When a name is invalid, or the machine refuses a step.
     pub fn start(nodes: &[String], seed: u64) -> Result<Network, Error> {
-        if !is_inside() {
-            return Err(failure!(
-                "the network needs the sandbox: call sandbox::enter first thing in main"
-            ));
-        }
-        check_names(nodes)?;
-        let hosts = build_hosts(nodes)?;
-        let names = host_names(nodes);
-        let counters = Arc::new(Counters::new(Arc::clone(&names)));
-        let (namespaces, devices): (Vec<_>, Vec<_>) = hosts
-            .into_iter()
-            .map(|host| (Arc::new(host.namespace), host.device))
-            .unzip();
-        let addresses = (0..names.len()).map(|host| address(host, nodes.len())).collect();
-        let ports = Ports::new(devices, addresses, Arc::clone(&counters));
-        let worker = switch::start(ports).map_err(|source| failure!("cannot start the switch: {source}"))?;
-        let endpoints = Endpoints::Namespaces(namespaces);
-        Ok(Network::new(names, endpoints, seed, counters, worker))
+        Network::new(nodes, seed, switch::SwitchTransport::start)
     }
 
     /// Starts TCP proxies between nodes that listen on `ports`, and for the client. Needs no
@@ -143,14 +110,9 @@ impl Network {
     /// # Errors
     /// When a name is invalid, `ports` is empty, or the machine refuses a step.
     pub fn start_proxies(nodes: &[String], ports: &[u16], seed: u64) -> Result<Network, Error> {
-        check_names(nodes)?;
-        check_ports_for_proxies(ports)?;
-        let names = host_names(nodes);
-        let block = Arc::new(Block::claim(nodes.len(), seed)?);
-        let counters = Arc::new(Counters::new(Arc::clone(&names)));
-        let worker = proxy::start(Arc::clone(&block), &names, ports, Arc::clone(&counters))?;
-        let endpoints = Endpoints::Loopback(block);
-        Ok(Network::new(names, endpoints, seed, counters, worker))
+        Network::new(nodes, seed, |names, counters| {
+            proxy::ProxyTransport::start(names, ports, seed, counters)
+        })
     }
 
     /// Starts a message router between nodes that speak Maelstrom's protocol on stdin and stdout.
@@ -161,51 +123,32 @@ impl Network {
     /// # Errors
     /// When a name is invalid, or the machine refuses a step.
     pub fn start_messages(nodes: &[String], seed: u64) -> Result<Network, Error> {
-        check_names(nodes)?;
-        let names = host_names(nodes);
-        let counters = Arc::new(Counters::new(Arc::clone(&names)));
-        let (worker, messages) = messages::start(&names, seed, Arc::clone(&counters))?;
-        let endpoints = Endpoints::Streams(messages);
-        Ok(Network::new(names, endpoints, seed, counters, worker))
+        Network::new(nodes, seed, |names, counters| {
+            messages::MessageTransport::start(names, seed, counters)
+        })
     }
 
-    /// Uses the network between other machines, which carries packets without the harness.
-    ///
-    /// # Errors
-    /// When a name is invalid.
-    pub fn between_hosts(nodes: &[String], hosts: Arc<Hosts>, seed: u64) -> Result<Network, Error> {
-        check_names(nodes)?;
-        let names = host_names(nodes);
-        let counters = Arc::new(Counters::new(Arc::clone(&names)));
-        let rules = HostRules::new(hosts, Arc::clone(&names), seed, Arc::clone(&counters));
-        Ok(Network::new(names, Endpoints::Hosts(rules), seed, counters, None))
-    }
-
-    fn new(
-        names: Arc<[String]>,
-        endpoints: Endpoints,
+    /// Starts a backend, which gets the names of the nodes and of the client.
+    pub(crate) fn new<T: Transport + 'static>(
+        nodes: &[String],
         seed: u64,
-        counters: Arc<Counters>,
-        worker: impl Into<Option<Worker>>,
-    ) -> Network {
-        Network {
+        start: impl FnOnce(&Arc<[String]>, Arc<Counters>) -> Result<T, Error>,
+    ) -> Result<Network, Error> {
+        check_names(nodes)?;
+        let names = host_names(nodes);
+        let counters = Arc::new(Counters::new(Arc::clone(&names)));
+        Ok(Network {
+            transport: Box::new(start(&names, Arc::clone(&counters))?),
             rules: Rules::new(Arc::clone(&names), seed),
             names,
-            endpoints,
             counters,
             is_capturing: AtomicBool::new(false),
-            worker: worker.into(),
-        }
+        })
     }
 
     /// The backend that connects the hosts.
     pub fn backend(&self) -> Backend {
-        match self.endpoints {
-            Endpoints::Namespaces(_) => Backend::Switch,
-            Endpoints::Loopback(_) => Backend::Proxy,
-            Endpoints::Streams(_) => Backend::Messages,
-            Endpoints::Hosts(_) => Backend::Hosts,
-        }
+        self.transport.backend()
     }
 
     /// A client that sends requests to nodes as messages. `number` counts from 1 and must be
@@ -244,7 +187,7 @@ impl Network {
             with_services.push((node.clone(), client.clone()));
         }
         // Clients use the same links as services, so this rule matches the names of services.
-        let services = crate::maelstrom::SERVICES.join("|");
+        let services = protocols::maelstrom::SERVICES.join("|");
         let names_service = format!(r#"(?-u)"(?:src|dest)"\s*:\s*"(?:{services})""#);
         let of_service = PacketMatch {
             payload: names_service,
@@ -262,10 +205,7 @@ impl Network {
     }
 
     pub(crate) fn messages(&self) -> Option<&Arc<Messages>> {
-        match &self.endpoints {
-            Endpoints::Streams(messages) => Some(messages),
-            _ => None,
-        }
+        self.transport.messages()
     }
 
     /// Names of all hosts: the nodes in their order, then [`CLIENT`].
@@ -292,14 +232,8 @@ impl Network {
     /// # Panics
     /// When no host has one of these names.
     pub fn address(&self, viewer: &str, name: &str) -> Ipv4Addr {
-        let (viewer, host) = (self.known_host(viewer), self.known_host(name));
-        match &self.endpoints {
-            Endpoints::Namespaces(_) | Endpoints::Streams(_) => address(host, self.names.len() - 1),
-            Endpoints::Loopback(block) if viewer == host => block.own(host),
-            Endpoints::Loopback(block) => block.seen(viewer, host),
-            // The harness itself has no address there that matters.
-            Endpoints::Hosts(rules) => rules.hosts().address(name).unwrap_or(Ipv4Addr::UNSPECIFIED),
-        }
+        self.transport
+            .address(self.known_host(viewer), self.known_host(name))
     }
 
     /// Network namespace of a host, for `setns`.
@@ -307,36 +241,16 @@ impl Network {
     /// # Panics
     /// When no host has this name, or the backend is not the switch: only that one has namespaces.
     pub fn namespace(&self, name: &str) -> BorrowedFd<'_> {
-        let host = self.known_host(name);
-        match &self.endpoints {
-            Endpoints::Namespaces(namespaces) => namespaces[host].as_fd(),
-            _ => panic!("{name} has no network namespace"),
-        }
+        let namespace = self.transport.namespace(self.known_host(name));
+        namespace
+            .unwrap_or_else(|| panic!("{name} has no network namespace"))
+            .as_fd()
     }
 
     /// [`Network::namespace`] for a process that is being started and has to keep it open. `None`
     /// without the switch.
     pub(crate) fn shared_namespace(&self, name: &str) -> Option<Arc<OwnedFd>> {
-        let host = self.known_host(name);
-        match &self.endpoints {
-            Endpoints::Namespaces(namespaces) => Some(Arc::clone(&namespaces[host])),
-            _ => None,
-        }
-    }
-
-    /// The other machines on which the nodes run, if they do.
-    pub fn machines(&self) -> Option<&Arc<Hosts>> {
-        match &self.endpoints {
-            Endpoints::Hosts(rules) => Some(rules.hosts()),
-            _ => None,
-        }
-    }
-
-    /// Has the thread that moves packets do something, and waits for it. Does nothing without one.
-    fn command(&self, command: Command) {
-        if let Some(worker) = &self.worker {
-            worker.send(command).wait();
-        }
+        self.transport.namespace(self.known_host(name)).cloned()
     }
 
     /// Notes that a node has a process. Proxies refuse connections to the node until then. The
@@ -345,7 +259,7 @@ impl Network {
     /// # Panics
     /// When no host has this name.
     pub fn open(&self, name: &str) {
-        self.command(Command::Open(self.known_host(name)));
+        self.transport.set_running(self.known_host(name), true);
     }
 
     /// Notes that a node has no process any more; see [`Network::open`].
@@ -353,7 +267,7 @@ impl Network {
     /// # Panics
     /// When no host has this name.
     pub fn close(&self, name: &str) {
-        self.command(Command::Close(self.known_host(name)));
+        self.transport.set_running(self.known_host(name), false);
     }
 
     /// Installs a rule after all others. It is in force when this returns: it applies to every
@@ -365,18 +279,31 @@ impl Network {
     /// or the backend does not support the effect. Then nothing is installed.
     pub fn install(&self, rule: &LinkRule) -> Result<RuleId, Error> {
         if let Effect::Fault(effect) = rule.effect {
-            self.backend().can(effect)?;
+            self.require(Need::PacketEffect(effect))?;
         }
-        if let Endpoints::Hosts(hosts) = &self.endpoints {
-            backend::check_for_hosts(rule)?;
-            let (id, ()) = self.rules.add(rule, |_| ())?;
-            hosts.install(id.number(), rule, &self.rules.stats(&id))?;
-            return Ok(id);
+        // Numbering packets across links needs one place through which all of them pass.
+        let is_numbered = rule
+            .matching
+            .as_ref()
+            .is_some_and(|matching| matching.from > 1 || matching.count.is_some());
+        if rule.effect == Effect::Pass || is_numbered && rule.links.len() > 1 {
+            self.require(Need::PacketInspection)?;
         }
-        let worker = self.worker.as_ref().expect("only other machines do without it");
-        let (id, installation) = self.rules.add(rule, |rule| worker.send(Command::Install(rule)))?;
-        installation.wait();
-        Ok(id)
+        self.transport.install(&self.rules, rule)
+    }
+
+    fn require(&self, need: Need) -> Result<(), Error> {
+        let backend = self.backend().info();
+        let Some(reason) = backend.obstacle(need) else {
+            return Ok(());
+        };
+        let alternative = backend
+            .alternative()
+            .map(|text| format!("; {text}"))
+            .unwrap_or_default();
+        Err(failure!(
+            "this network does not support the rule: {reason}{alternative}"
+        ))
     }
 
     /// Cuts directed links: no packet arrives on them until the rule is healed. When a link is cut
@@ -423,10 +350,7 @@ impl Network {
         // First, because it panics for a rule of another network. Numbers are unique only within
         // one network, so the command would heal the wrong rule.
         let stats = self.rules.stats(&rule);
-        match &self.endpoints {
-            Endpoints::Hosts(hosts) => hosts.heal(rule.number()),
-            _ => self.command(Command::Heal(rule.number())),
-        }
+        self.transport.heal(rule.number());
         stats.snapshot()
     }
 
@@ -435,9 +359,7 @@ impl Network {
     /// # Errors
     /// When the file exists or cannot be created, or another capture is running.
     pub fn capture(&self, path: &Path) -> Result<Capture, Error> {
-        if self.worker.is_none() {
-            return Err(backend::NOT_SEEN.into());
-        }
+        self.require(Need::PacketInspection)?;
         if self.is_capturing.swap(true, Ordering::AcqRel) {
             return Err(failure!("a capture is running already: stop it first"));
         }
@@ -445,7 +367,7 @@ impl Network {
             self.is_capturing.store(false, Ordering::Release);
             capture::write_error(path)(source)
         })?;
-        self.command(Command::SetTap(Some(tap)));
+        self.set_tap(Some(tap));
         Ok(capture)
     }
 
@@ -462,16 +384,22 @@ impl Network {
             capture.network == self.rules.network(),
             "the capture belongs to another network"
         );
-        self.command(Command::SetTap(None));
+        self.set_tap(None);
         self.is_capturing.store(false, Ordering::Release);
         capture.finish()
     }
 
+    fn set_tap(&self, tap: Option<capture::Tap>) {
+        let worker = self
+            .transport
+            .worker()
+            .expect("a backend that inspects packets has a thread");
+        worker.execute(Command::SetTap(tap));
+    }
+
     /// Counters of every directed link since the start, including those of the client.
     pub fn links(&self) -> Vec<LinkCounters> {
-        if let Endpoints::Hosts(hosts) = &self.endpoints {
-            hosts.count();
-        }
+        self.transport.refresh_counters();
         self.counters.links()
     }
 
@@ -484,36 +412,6 @@ impl Network {
         self.host(name)
             .unwrap_or_else(|| panic!("unknown host {name:?}; the hosts are {}", self.names.join(", ")))
     }
-}
-
-/// Checks that proxies have something to listen on.
-///
-/// # Errors
-/// If there are no ports.
-pub fn check_ports_for_proxies(ports: &[u16]) -> Result<(), Error> {
-    match ports {
-        [] => Err(failure!(
-            "--network proxy needs the ports that nodes use: add them to the descriptor, as in \
-             [node] ports = [7000, 7001], or use --network switch"
-        )),
-        _ => Ok(()),
-    }
-}
-
-/// Builds all hosts in parallel, because the kernel takes some milliseconds for each namespace.
-fn build_hosts(nodes: &[String]) -> Result<Vec<Host>, Error> {
-    std::thread::scope(|scope| {
-        let builders: Vec<_> = nodes
-            .iter()
-            .enumerate()
-            .map(|(i, node)| scope.spawn(move || Host::with_own_namespace(node, address(i, nodes.len()))))
-            .collect();
-        let client = Host::in_this_namespace(CLIENT, address(nodes.len(), nodes.len()));
-        let built = builders
-            .into_iter()
-            .map(|builder| builder.join().expect("building a host does not panic"));
-        built.chain([client]).collect()
-    })
 }
 
 #[cfg(test)]

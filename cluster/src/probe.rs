@@ -5,14 +5,15 @@
 //! the rest fails when it is first used, with the same reasons and remedies.
 
 use crate::clock::Library;
-use crate::disk::{DirectorySync, Disk, DiskSpec};
-use crate::error::Error;
+use crate::error::{Error, Missing};
 use crate::kernel;
 use crate::network::Network;
 use crate::sandbox::{
-    Files, Identity, Ids, Missing, NAMESPACES, Namespaces, Needs, SandboxError, bring_up_loopback,
-    diagnose_mapping, diagnose_namespaces, mark_inside, refuse_threads, remember_privilege, set_up_mounts,
+    Files, Identity, Ids, NAMESPACES, Namespaces, Needs, SandboxError, bring_up_loopback, diagnose_mapping,
+    diagnose_namespaces, mark_inside, refuse_threads, remember_privilege, set_up_mounts,
 };
+use disk::{Disk, DiskSpec};
+use history::fault::DirectorySync;
 use nix::sys::signal::Signal;
 use nix::sys::wait::waitpid;
 use nix::unistd::{Pid, geteuid};
@@ -192,7 +193,7 @@ fn try_disk() -> Result<String, Missing> {
     };
     match Disk::mount(&data, &dir.join("removed"), spec) {
         Ok(_) => Ok("can lose power and fail, through /dev/fuse".to_owned()),
-        Err(error) => Err(diagnose(error)),
+        Err(error) => Err(diagnose(error.into())),
     }
 }
 
@@ -320,5 +321,5 @@ fn no_namespaces(error: std::io::Error) -> Missing {
 
 fn diagnose(error: Error) -> Missing {
     let missing = error.missing().cloned();
-    missing.unwrap_or_else(|| Missing::new(error, "check the kernel log"))
+    missing.unwrap_or_else(|| Missing::new(error.to_string(), "check the kernel log"))
 }

@@ -2,7 +2,7 @@
 //!
 //! A node runs in its own session and process group, and in its own namespaces where there are any.
 //! Its output goes to log files. `Process::ended` returns once the process is gone, every other
-//! process of the node has been killed and all output is in the logs. [`crate::cluster`] decides what
+//! process of the node has been killed and all output is in the logs. The cluster decides what
 //! an exit means for the node.
 //!
 //! Read next: `tree` for finding all processes of a node, `cleanup` for killing what is left of them,
@@ -14,8 +14,9 @@ pub(crate) mod marked;
 mod members;
 pub(crate) mod pause;
 mod program;
+pub mod reaper;
 pub(crate) mod spawner;
-pub(crate) mod stat;
+
 mod supervised;
 mod tree;
 
@@ -23,16 +24,16 @@ pub(crate) use pause::ProcessCount;
 pub use program::{LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle, ProgramSpec};
 pub(crate) use tree::{Isolation, ProcessId, ProcessTree};
 
-use crate::hosts::HostProcess;
+use crate::error::Error;
 use crate::kernel;
 use crate::log::{self, LogStream, Watches};
-use crate::maelstrom::MESSAGE_BYTES_MAX;
 use crate::network::{HostId, Messages};
-use crate::reaper;
-use crate::system::CommandLine;
 use crate::threads::run_blocking;
+use descriptor::CommandLine;
+use history::exit::Ending;
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
+use protocols::maelstrom::MESSAGE_BYTES_MAX;
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::io::{self, PipeReader};
@@ -77,10 +78,7 @@ pub(crate) struct ProcessSpec<'a> {
     pub command: &'a CommandLine,
     /// Working directory, which also holds the logs.
     pub dir: &'a Path,
-    /// What separates the node's processes from all others.
-    pub isolation: Isolation,
-    /// Value of `TMPDIR`, unless the command sets it.
-    pub temporary: Option<&'a Path>,
+
     /// Zero of the run's clock.
     pub epoch: Instant,
     /// Name of the node, for thread names.
@@ -103,7 +101,7 @@ impl ProcessSpec<'_> {
     }
 
     /// The command, with its standard streams still to be set.
-    fn to_command(&self) -> std::process::Command {
+    fn to_command(&self, temporary: Option<&Path>) -> std::process::Command {
         let mut command = std::process::Command::new(&self.command.argv[0]);
         command.args(&self.command.argv[1..]).current_dir(self.dir);
         if self.messages.is_some() {
@@ -115,7 +113,7 @@ impl ProcessSpec<'_> {
         } else {
             command.env_clear().envs(environment(self.command));
         }
-        if let Some(dir) = self.temporary
+        if let Some(dir) = temporary
             && !self.command.env.contains_key(TEMPORARY)
         {
             command.env(TEMPORARY, dir);
@@ -164,17 +162,19 @@ impl Exit {
         )
     }
 
-    /// Describes the exit: `exit status 101`, `signal 9 (SIGKILL) for lack of memory`.
-    pub(crate) fn describe(&self) -> String {
-        let status = match self.end {
-            End::Seen => describe_status(self.status),
-            End::Unseen => "by itself; only the program that started it knows the exit status".to_owned(),
-            End::ConnectionLost => "unknown, as the connection to its host is lost".to_owned(),
+    /// How it ended, as far as that is known.
+    pub(crate) fn ending(&self) -> Ending {
+        let mut ending = match self.end {
+            End::Seen => ending(self.status),
+            End::Unseen => {
+                Ending::Other("by itself; only the program that started it knows the exit status".to_owned())
+            }
+            End::ConnectionLost => Ending::Other("unknown, as the connection to its host is lost".to_owned()),
         };
-        match self.out_of_memory {
-            true => format!("{status} for lack of memory"),
-            false => status,
+        if let (Ending::Signal { circumstance, .. }, true) = (&mut ending, self.out_of_memory) {
+            "for lack of memory".clone_into(circumstance);
         }
+        ending
     }
 
     pub(crate) fn by_sigkill(&self) -> bool {
@@ -182,32 +182,42 @@ impl Exit {
     }
 }
 
-/// Where a process runs.
-#[derive(Debug, Clone)]
-enum Place {
-    Here(ProcessTree),
-    OnHost(HostProcess),
+/// Signals and inspects a process and its descendants. `pause`, `resume` and `listening` block.
+pub(crate) trait Control: std::fmt::Debug + Send + Sync {
+    /// Sends a signal to the process group, without waiting for the end.
+    fn signal(&self, signal: Signal);
+
+    /// See [`Process::release`].
+    fn release(&self) {
+        self.signal(Signal::SIGKILL);
+    }
+
+    fn pause(&self) -> Result<ProcessCount, Error>;
+
+    fn resume(&self) -> Result<ProcessCount, Error>;
+
+    fn listening(&self) -> BTreeSet<SocketAddr>;
 }
+
+/// Runs when a process has ended, before [`Process::ended`] returns.
+pub(crate) type OnExit = Box<dyn FnOnce(&Exit) + Send>;
 
 #[derive(Debug)]
 pub(crate) struct Process {
-    place: Place,
+    control: Arc<dyn Control>,
     pid: Pid,
     exit: watch::Receiver<Option<Exit>>,
 }
 
 impl Process {
-    /// Starts a process and supervises it until it ends. `at_end` runs before [`Process::ended`]
-    /// returns. Must be called within a runtime.
-    pub fn start(spec: &ProcessSpec<'_>, at_end: impl FnOnce(&Exit) + Send + 'static) -> io::Result<Process> {
-        if let Isolation::Host(host) = &spec.isolation {
-            let (process, pid, exit) = HostProcess::start(host, spec, at_end)?;
-            return Ok(Process {
-                place: Place::OnHost(process),
-                pid: Pid::from_raw(i32::try_from(pid).map_err(io::Error::other)?),
-                exit,
-            });
-        }
+    /// Starts a process on this machine and supervises it until it ends. `temporary` is its `TMPDIR`, unless the
+    /// command sets one. Must be called within a runtime.
+    pub fn start(
+        spec: &ProcessSpec<'_>,
+        isolation: &Isolation,
+        temporary: Option<&Path>,
+        on_exit: OnExit,
+    ) -> io::Result<Process> {
         let stderr_path = spec.log_path("stderr");
         let stdout_path = spec.log_path("stdout");
         let (stdout_log, stderr_log) = (log::open(&stdout_path)?, log::open(&stderr_path)?);
@@ -217,7 +227,7 @@ impl Process {
         let other_log = spec.messages.is_none().then_some(other_log);
         let (stdout, stdout_end) = io::pipe()?;
         let (stderr, stderr_end) = io::pipe()?;
-        let mut command = spec.to_command();
+        let mut command = spec.to_command(temporary);
         command.stdout(stdout_end).stderr(stderr_end);
         let stdin = if spec.messages.is_some() {
             let (stdin_end, stdin) = io::pipe()?;
@@ -231,14 +241,14 @@ impl Process {
         // stayed open, the logs would never end.
         let mut pid_in_namespace = None;
         let (child, leader, supervised) = supervised::start(|| {
-            let (child, pid) = spawn(command, &spec.isolation, spec.dir)?;
+            let (child, pid) = spawn(command, isolation, spec.dir)?;
             pid_in_namespace = pid;
             Ok(child)
         })?;
         let pid = pid_in_namespace.unwrap_or(leader);
         let isolation = match spec.companion {
             Some(_) => Isolation::Session,
-            None => spec.isolation.clone(),
+            None => isolation.clone(),
         };
         let tree = ProcessTree { isolation, leader };
         reaper::get().inspect(|reaper| reaper.session_started(leader));
@@ -274,20 +284,16 @@ impl Process {
         };
         tokio::spawn(async move {
             let exit = supervisor.run().await;
-            at_end(&exit);
+            on_exit(&exit);
             exit_sender.send_replace(Some(exit));
         });
-        let place = Place::Here(tree);
-        Ok(Process { place, pid, exit })
+        Ok(Process::new(tree, pid, exit))
     }
 
-    /// Takes over processes that somebody else has started. `exit` reports their end.
-    pub fn attached(tree: ProcessTree, exit: watch::Receiver<Option<Exit>>) -> Process {
-        Process {
-            pid: tree.leader,
-            place: Place::Here(tree),
-            exit,
-        }
+    /// A process that is started already. `exit` reports its end.
+    pub fn new(control: impl Control + 'static, pid: Pid, exit: watch::Receiver<Option<Exit>>) -> Process {
+        let control = Arc::new(control);
+        Process { control, pid, exit }
     }
 
     /// Process id as the node itself sees it, in its lock files and logs.
@@ -297,60 +303,39 @@ impl Process {
 
     /// Sends SIGKILL to its process group. Does not wait for the end.
     pub fn kill(&self) {
-        match &self.place {
-            Place::Here(tree) => tree.signal(Signal::SIGKILL),
-            Place::OnHost(process) => process.kill(),
-        }
+        self.control.signal(Signal::SIGKILL);
     }
 
     /// Ends it because it is not needed any more. A service that ran before the test goes on.
     pub fn release(&self) {
-        match &self.place {
-            Place::Here(tree) => tree.signal(Signal::SIGKILL),
-            Place::OnHost(process) => process.release(),
-        }
+        self.control.release();
     }
 
     /// Sends its process group the signal that asks it to end. Does not wait for the end.
     pub fn terminate(&self, signal: Signal) {
-        match &self.place {
-            Place::Here(tree) => tree.signal(signal),
-            Place::OnHost(process) => process.terminate(signal),
-        }
+        self.control.signal(signal);
     }
 
     /// Stops every process of the node (SIGSTOP) and waits until the kernel confirms it. On an error
     /// they are all resumed.
-    pub async fn pause(&self) -> Result<ProcessCount, String> {
-        self.blocking(|place| match place {
-            Place::Here(tree) => pause::stop(tree),
-            Place::OnHost(process) => process.pause(),
-        })
-        .await
+    pub async fn pause(&self) -> Result<ProcessCount, Error> {
+        self.blocking(|control| control.pause()).await
     }
 
     /// Resumes every process of the node (SIGCONT) and waits until the kernel confirms it.
-    pub async fn resume(&self) -> Result<ProcessCount, String> {
-        self.blocking(|place| match place {
-            Place::Here(tree) => pause::resume(tree),
-            Place::OnHost(process) => process.resume(),
-        })
-        .await
+    pub async fn resume(&self) -> Result<ProcessCount, Error> {
+        self.blocking(|control| control.resume()).await
     }
 
     /// Addresses at which any process of the node listens for TCP connections. Empty if they cannot be
     /// read.
     pub async fn listening(&self) -> BTreeSet<SocketAddr> {
-        self.blocking(|place| match place {
-            Place::Here(tree) => listening::addresses(tree.members().unwrap_or_default().into_values()),
-            Place::OnHost(process) => process.listening(),
-        })
-        .await
+        self.blocking(|control| control.listening()).await
     }
 
-    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&Place) -> T + Send + 'static) -> T {
-        let place = self.place.clone();
-        run_blocking(move || work(&place)).await
+    async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&dyn Control) -> T + Send + 'static) -> T {
+        let control = Arc::clone(&self.control);
+        run_blocking(move || work(&*control)).await
     }
 
     /// Waits until it has ended.
@@ -418,7 +403,7 @@ fn spawn(
             kernel::isolate(&mut command, None, None);
             start(command).map(|child| (child, None))
         }
-        Isolation::Host(_) | Isolation::Service(_) => unreachable!("these are not started here"),
+        Isolation::Service(_) => unreachable!("the harness does not start services"),
         Isolation::Mark(mark) => {
             command.env(marked::MARK_VARIABLE, &**mark);
             kernel::isolate(&mut command, None, Some(Pid::this()));
@@ -495,16 +480,24 @@ fn memory_kills() -> Option<u64> {
     count.trim().parse().ok()
 }
 
-/// Describes an exit status: `exit status 101`, `signal 6 (SIGABRT)`.
-pub fn describe_status(status: ExitStatus) -> String {
+/// Classifies an exit status. It is shown as `exit status 101` or `signal 6 (SIGABRT)`.
+pub fn ending(status: ExitStatus) -> Ending {
     match (status.code(), status.signal()) {
-        (Some(code), _) => format!("exit status {code}"),
-        (None, Some(number)) => match Signal::try_from(number) {
-            Ok(signal) => format!("signal {number} ({signal})"),
-            Err(_) => format!("signal {number}"),
+        (Some(code), _) => Ending::Status(code),
+        (None, Some(number)) => Ending::Signal {
+            number,
+            name: Signal::try_from(number)
+                .map(|signal| signal.to_string())
+                .unwrap_or_default(),
+            circumstance: String::new(),
         },
-        (None, None) => status.to_string(),
+        (None, None) => Ending::Other(status.to_string()),
     }
+}
+
+/// [`ending`] as text.
+pub fn describe_status(status: ExitStatus) -> String {
+    ending(status).to_string()
 }
 
 /// The environment of a command: variables that it inherits, then its own. The node's mark and `TMPDIR`

@@ -20,7 +20,7 @@ mod outside;
 mod private;
 mod root;
 
-pub use diagnosis::{Missing, SandboxError};
+pub use diagnosis::SandboxError;
 pub(crate) use diagnosis::{diagnose_mapping, diagnose_namespaces, diagnose_tun, remember_privilege};
 pub use identity::Ids;
 pub(crate) use identity::{Identity, has_other_users, maps_of_user};

@@ -9,46 +9,41 @@ mod bench;
 mod bench_checker;
 mod campaign;
 mod check;
+mod choices;
 mod config_file;
 mod config_schema;
-mod consistency_models;
 mod dashes;
 mod doctor;
-mod event_promises;
 mod export;
 mod global;
 mod input;
 mod layers;
 mod maelstrom;
-mod nodes;
 mod paxos_node;
 mod print_config;
 mod replay;
-mod run_config;
+mod run;
 mod scorecard;
 mod shrink;
 mod shrink_run;
 mod store;
 mod test;
-mod text_file;
 mod values;
 
 pub use bench::{BenchFormat, BenchOptions, BenchSystem, DieWithParentOptions};
 pub use bench_checker::{BenchCommand, CheckerBenchFormat, CheckerBenchOptions, MeasuredCheckOptions};
 pub use campaign::{CampaignFormat, CampaignOptions};
-pub use check::{CheckOptions, CheckSettings};
+pub use check::CheckOptions;
 pub use config_schema::schema as config_schema;
-pub use consistency_models::parse_consistency_models;
 pub use dashes::with_hyphens;
-pub use doctor::{Device, DoctorOptions};
-pub use export::{CiServer, ExportFormat, ExportOptions, InitOptions, Language, Protocol};
+pub use doctor::DoctorOptions;
+pub use export::{CiServer, ExportFormat, ExportOptions, InitOptions, Language};
 pub use global::GlobalOptions;
 pub use input::InputOptions;
-pub use layers::{Origin, Origins, variables_set};
-pub use maelstrom::topology;
+pub use layers::variables_set;
 pub use paxos_node::PaxosNodeOptions;
-pub use replay::ReplayOptions;
-pub use run_config::{Evidence, RunConfig};
+pub use replay::{Part, ReplayOptions};
+pub use run::{Evidence, RunArgs};
 pub use scorecard::{ScheduleName, ScorecardFormat, ScorecardOptions};
 pub use shrink::ShrinkOptions;
 pub use shrink_run::ShrinkRunOptions;
@@ -56,12 +51,11 @@ pub use store::{
     GcOptions, ListFormat, ListOptions, Listing, PageOptions, ReportOptions, RunOptions, ServeOptions,
 };
 pub use test::{TestCommand, TestOptions, UnknownIs};
-pub use text_file::read as read_text;
-pub use values::{
-    Concurrency, JOBS_MAX, Jobs, Nemesis, Seed, parse_bug, parse_isolation, parse_model, parse_workload,
-};
+pub use values::{JOBS_MAX, Jobs, parse_workload};
 
-use crate::{exit, run};
+use crate::plan;
+use crate::process::exit;
+use crate::ui::ProgressKind;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use std::ffi::OsString;
@@ -202,30 +196,6 @@ pub enum SchemaFormat {
     Config,
 }
 
-/// The values of `--progress`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum ProgressKind {
-    /// Bars on a terminal, otherwise lines
-    Auto,
-    /// Bars
-    Bar,
-    /// A line for each phase and every ten seconds
-    Lines,
-    /// Nothing
-    None,
-}
-
-/// The values of `--format` for commands that check a history.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Format {
-    /// Summary as text
-    Human,
-    /// results.json
-    Json,
-    /// Events as they happen, one JSON document per line
-    Ndjson,
-}
-
 /// An invalid command line, or a request for help or the version.
 pub struct ParseError(clap::Error);
 
@@ -236,10 +206,12 @@ impl ParseError {
         if let Err(error) = self.0.print()
             && !self.0.use_stderr()
         {
-            crate::stdout::report(&error);
+            crate::process::stdout::report(&error);
         }
         match self.0.kind() {
-            ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => crate::stdout::exit_code(ExitCode::SUCCESS),
+            ErrorKind::DisplayHelp | ErrorKind::DisplayVersion => {
+                crate::process::stdout::exit_code(ExitCode::SUCCESS)
+            }
             _ => ExitCode::from(exit::BAD_ARGUMENTS),
         }
     }
@@ -276,10 +248,8 @@ pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
         options.origins.clone_from(&layered.origins);
     }
     if let Command::Test(test) = &mut cli.command {
-        let TestCommand { config, options } = &mut **test;
-        config.nemesis_is_default = layered.origins.get("nemesis") == Some(&Origin::Default);
-        config.drop_partitions_of_single_node();
-        config.origins.clone_from(&layered.origins);
+        let TestCommand { run, options } = &mut **test;
+        run.origins.clone_from(&layered.origins);
         options.verbose = cli.global.verbose;
         if cli.global.quiet {
             options.progress = ProgressKind::None;
@@ -312,7 +282,7 @@ pub fn first_line(error: &clap::Error) -> String {
 /// The defaults that depend on the system, the workload or this machine, by option id.
 fn defaults(command: &Command) -> Vec<(&'static str, String)> {
     match command {
-        Command::Test(test) => run::chosen_defaults(&test.config),
+        Command::Test(test) => plan::chosen_defaults(test.run.clone().into_config()),
         _ => Vec::new(),
     }
 }

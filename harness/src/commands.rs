@@ -24,9 +24,10 @@ mod show;
 mod shrink;
 mod test;
 
-use crate::cli::{Cli, Command, Format};
-use crate::exit;
-use crate::stdout::{self, print};
+use crate::cli::{Cli, Command};
+use crate::process::stdout::{self, print};
+use crate::process::{error_text, exit};
+use crate::ui::Format;
 use cluster::hosts::agent;
 use results::{BlockOptions, Results, RunDir, Store};
 use std::path::{Path, PathBuf};
@@ -129,26 +130,6 @@ fn fail(error: &anyhow::Error) -> ExitCode {
     ExitCode::from(exit::ERROR)
 }
 
-/// Joins an error and its causes to `outer: inner`. Causes that the text contains already are left
-/// out, because many errors quote their cause.
-pub fn error_text(error: &anyhow::Error) -> String {
-    let mut text = String::new();
-    for cause in error.chain().map(ToString::to_string) {
-        if text.is_empty() {
-            text = cause;
-        } else if !text.contains(&cause) {
-            text = format!("{text}: {cause}");
-        }
-    }
-    text
-}
-
-/// Adds the alternatives to an error from entering the sandbox.
-fn sandbox_error(error: cluster::SandboxError) -> anyhow::Error {
-    let text = error_text(&error.into());
-    anyhow::anyhow!("{text}; see `harness doctor`, or use --network proxy")
-}
-
 /// Returns the history file that the user names, and its run if it belongs to a stored one.
 fn find_history(what: &str, store: &Store) -> anyhow::Result<(PathBuf, Option<RunDir>)> {
     if let Some(file) = history_file(Path::new(what)) {
@@ -171,20 +152,4 @@ fn history_file(path: &Path) -> Option<PathBuf> {
     let is_own_run = path.join("history.jsonl").is_file();
     let candidates = ["history.edn", "history.txt"].map(|name| path.join(name));
     candidates.into_iter().find(|file| !is_own_run && file.is_file())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::error_text;
-
-    #[test]
-    fn a_repeated_cause_is_printed_once() {
-        let error = anyhow::anyhow!("permission denied")
-            .context("cannot open x: permission denied")
-            .context("cannot start");
-        assert_eq!(
-            error_text(&error),
-            "cannot start: cannot open x: permission denied"
-        );
-    }
 }

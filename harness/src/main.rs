@@ -1,48 +1,32 @@
 //! `harness` tests the linearizability of distributed systems under faults.
 //!
-//! This file is the entry point: it parses the command line, runs the command and exits with its
-//! code. Read next: `run.rs` for the recipe of a test, `cli.rs` for the commands and flags.
+//! This file is the entry point: it parses the command line, runs the command and exits with its code. Read next:
+//! `run.rs` for the recipe of a test, `cli.rs` for the commands and flags.
+//!
+//! The modules are layers, from the bottom up. Each uses only those before it.
 
-// First, because its macro is only visible from here on.
+// First, because its macros are only visible from here on.
 #[macro_use]
-mod stderr;
+mod process;
 
-mod bench;
-mod browser;
-mod campaign;
-mod child;
-mod ci;
-mod cli;
-mod client;
-mod commands;
-mod conformance;
-mod events;
-mod exit;
-mod heartbeat;
-mod hosts;
-mod interrupt;
-mod log;
-mod mutex;
-mod network;
-mod parent_death;
-mod progress;
+mod plan;
+
 mod recorder;
-mod redaction;
-mod replay;
+
+mod ui;
+
 mod run;
-mod scorecard;
-mod series;
-mod serve;
-mod shrink;
-mod stdout;
-mod stop;
-mod suggest;
-mod systems;
-mod table;
-mod terminal;
-mod workload;
+
+mod doctor;
+
+mod cli;
+
+mod batch;
+
+mod commands;
 
 use cli::Parsed;
+use process::{exit, stdout};
 use std::process::ExitCode;
 
 fn main() -> ExitCode {

@@ -12,11 +12,12 @@
 mod extra_answers;
 mod subscriptions;
 
-use crate::events::OperationCount;
-use crate::mutex::lock;
+use crate::process::mutex::lock;
 use extra_answers::ExtraAnswers;
 use history::timeline::FaultSpan;
 use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Writer};
+use schemars::JsonSchema;
+use serde::Serialize;
 use serde_json::Value;
 use std::fs::File;
 use std::io;
@@ -25,6 +26,19 @@ use std::sync::Mutex;
 use std::time::{Duration, Instant};
 pub use subscriptions::{PendingSubscription, Revisions};
 use tokio::sync::{mpsc, watch};
+
+/// Number of operations by outcome.
+#[derive(Clone, Copy, Debug, Default, Serialize, JsonSchema)]
+pub struct OperationCount {
+    /// Invoked operations.
+    pub invoked: u64,
+    /// Operations that took effect.
+    pub ok: u64,
+    /// Operations that had no effect.
+    pub fail: u64,
+    /// Operations with an unknown outcome.
+    pub info: u64,
+}
 
 /// Stamps and writes the events of a run.
 #[derive(Debug)]

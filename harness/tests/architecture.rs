@@ -1,23 +1,40 @@
-//! The dependency rule of the house: who may know whom, and nobody else.
+//! The rules of the architecture: which crate may use which, and no cycles between the modules of a crate.
 
+use petgraph::algo::tarjan_scc;
+use petgraph::graphmap::DiGraphMap;
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// What each crate may depend on among ours, tests and benches included.
-const ALLOWED: [(&str, &[&str]); 14] = [
+const ALLOWED: [(&str, &[&str]); 18] = [
+    ("workspace-hack", &[]),
     ("harness-client", &[]),
     ("test-support", &[]),
     ("history", &[]),
     ("isolation", &["history"]),
     ("linearizable-core", &[]),
     ("linearizable", &["linearizable-core"]),
-    ("checker", &["history", "isolation", "linearizable-core"]),
+    (
+        "checker",
+        &["history", "isolation", "linearizable-core", "test-support"],
+    ),
     ("evidence", &["history", "checker"]),
-    ("cluster", &["history", "test-support"]),
+    ("protocols", &["history"]),
+    ("descriptor", &["history", "protocols"]),
+    ("disk", &["history"]),
+    (
+        "cluster",
+        &["history", "descriptor", "disk", "protocols", "test-support"],
+    ),
     ("images", &["history", "test-support"]),
-    ("nemesis", &["cluster", "history"]),
-    ("paxos", &[]),
+    (
+        "nemesis",
+        &["cluster", "descriptor", "disk", "history", "test-support"],
+    ),
+    ("paxos", &["test-support"]),
     ("results", &["history", "checker", "evidence", "test-support"]),
     (
         "harness",
@@ -26,8 +43,12 @@ const ALLOWED: [(&str, &[&str]); 14] = [
             "isolation",
             "checker",
             "cluster",
+            "descriptor",
+            "disk",
             "evidence",
             "images",
+            "protocols",
+            "workspace-hack",
             "nemesis",
             "paxos",
             "test-support",
@@ -37,7 +58,13 @@ const ALLOWED: [(&str, &[&str]); 14] = [
 ];
 
 /// Crates that must stay plain libraries: no async, no network, no processes.
-const PLAIN: [&str; 4] = ["history", "isolation", "linearizable-core", "checker"];
+const PLAIN: [&str; 5] = [
+    "history",
+    "isolation",
+    "linearizable-core",
+    "checker",
+    "descriptor",
+];
 const NOT_PLAIN: [&str; 4] = ["tokio", "reqwest", "nix", "axum"];
 
 fn cargo(arguments: &[&str]) -> String {
@@ -176,6 +203,195 @@ fn running_and_testing_share_their_dependencies() {
     }
     assert!(
         built_twice.is_empty(),
-        "tests select more features of these; add them in harness/Cargo.toml: {built_twice:#?}"
+        "tests select more features of these; add them in harness/workspace-hack/Cargo.toml: {built_twice:#?}"
     );
+}
+
+/// The files of a crate's `src` directory, each with its path below it.
+type Sources = Vec<(PathBuf, String)>;
+
+fn sources(src: &Path) -> Sources {
+    let (mut paths, mut sources) = (vec![src.to_owned()], Vec::new());
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(
+                fs::read_dir(path)
+                    .expect("it is readable")
+                    .flatten()
+                    .map(|entry| entry.path()),
+            );
+        } else if path.extension().is_some_and(|extension| extension == "rs") {
+            let below = path.strip_prefix(src).expect("it is below").to_owned();
+            sources.push((below, fs::read_to_string(path).expect("source code is UTF-8")));
+        }
+    }
+    sources
+}
+
+fn top_module(file: &Path) -> &str {
+    let first = file
+        .iter()
+        .next()
+        .and_then(|name| name.to_str())
+        .expect("it has a name");
+    first.trim_end_matches(".rs")
+}
+
+/// The first names of the paths that follow a prefix in code: `a` and `b` for `crate::{a::x, b}`.
+fn names_after<'a>(prefix: &str, code: &'a str) -> Vec<&'a str> {
+    let word = |text: &'a str| {
+        text.trim_start()
+            .split(|c: char| !c.is_alphanumeric() && c != '_')
+            .next()
+    };
+    let mut names = Vec::new();
+    for (start, _) in code
+        .match_indices(prefix)
+        .filter(|(start, _)| !code[..*start].ends_with("::"))
+    {
+        let rest = &code[start + prefix.len()..];
+        names.extend(word(rest));
+        let mut depth = 0;
+        for (index, c) in rest.char_indices().filter(|_| rest.starts_with('{')) {
+            depth += i32::from(c == '{') - i32::from(c == '}');
+            match (depth, c) {
+                (0, _) => break,
+                (1, '{' | ',') => names.extend(word(&rest[index + 1..])),
+                _ => {}
+            }
+        }
+    }
+    names
+}
+
+/// The groups of top-level modules that use each other. An item that the crate's root re-exports counts as part of its
+/// module. Comments and unit tests do not count.
+fn cycles(sources: &Sources) -> Vec<BTreeSet<String>> {
+    let code_of = |text: &str| -> String {
+        let lines = text
+            .split("#[cfg(test)]\nmod tests {")
+            .next()
+            .unwrap_or_default()
+            .lines();
+        lines
+            .filter(|line| !line.trim_start().starts_with("//"))
+            .collect::<Vec<_>>()
+            .join("\n")
+    };
+    let is_test = |file: &Path| file.iter().any(|part| part == "tests" || part == "tests.rs");
+    let files: Vec<_> = sources
+        .iter()
+        .filter(|(file, _)| !is_test(file))
+        .map(|(file, text)| (file, code_of(text)))
+        .collect();
+    let (roots, files): (Vec<_>, Vec<_>) = files
+        .iter()
+        .partition(|(file, _)| matches!(top_module(file), "lib" | "main"));
+    let mut module_of: BTreeMap<&str, &str> = files
+        .iter()
+        .map(|(file, _)| (top_module(file), top_module(file)))
+        .collect();
+    for export in roots.iter().flat_map(|(_, code)| code.split("use ").skip(1)) {
+        let path = export
+            .split(';')
+            .next()
+            .unwrap_or_default()
+            .trim_start_matches("crate::");
+        let mut names = path
+            .split(|c: char| !c.is_alphanumeric() && c != '_')
+            .filter(|name| !name.is_empty());
+        if let Some(&module) = names.next().and_then(|first| module_of.get(first)) {
+            for name in names {
+                module_of.entry(name).or_insert(module);
+            }
+        }
+    }
+    let mut graph = DiGraphMap::<&str, ()>::new();
+    for (file, code) in files {
+        let to_root = "super::".repeat(file.iter().count());
+        for name in [names_after("crate::", code), names_after(&to_root, code)].concat() {
+            if let Some(&used) = module_of.get(name) {
+                graph.add_edge(top_module(file), used, ());
+            }
+        }
+    }
+    let groups = tarjan_scc(&graph).into_iter().filter(|group| group.len() > 1);
+    groups
+        .map(|group| group.into_iter().map(str::to_owned).collect())
+        .collect()
+}
+
+/// The crates that still have a cycle, with the number of modules in it. A number may only fall.
+const KNOWN_CYCLES: [(&str, usize); 7] = [
+    ("checker", 26),
+    ("evidence", 6),
+    ("history", 9),
+    ("isolation", 2),
+    ("linearizable", 2),
+    ("linearizable-core", 3),
+    ("results", 10),
+];
+
+#[test]
+fn the_modules_of_a_crate_have_no_cycles() {
+    let metadata: Value = serde_json::from_str(&cargo(&["metadata", "--no-deps", "--format-version=1"]))
+        .expect("cargo prints JSON");
+    let mut found = BTreeMap::new();
+    for package in metadata["packages"].as_array().expect("there are packages") {
+        let manifest = Path::new(package["manifest_path"].as_str().expect("it has a manifest"));
+        found.insert(name(package), cycles(&sources(&manifest.with_file_name("src"))));
+    }
+    for (krate, cycles) in found {
+        let known = KNOWN_CYCLES
+            .iter()
+            .find(|(name, _)| *name == krate)
+            .map_or(0, |(_, modules)| *modules);
+        let modules: usize = cycles.iter().map(BTreeSet::len).sum();
+        assert_eq!(
+            modules, known,
+            "these modules of {krate} use each other: {cycles:?}"
+        );
+    }
+}
+
+#[test]
+fn a_cycle_is_noticed_however_it_is_written() {
+    let count = |back: &str| {
+        let files = [
+            ("lib.rs", "pub use a::{Exported};"),
+            ("a.rs", "use crate::{c::{x, y}, b};"),
+            ("b/inner.rs", back),
+            ("c.rs", ""),
+        ];
+        cycles(
+            &files
+                .map(|(file, text)| (PathBuf::from(file), text.to_owned()))
+                .into(),
+        )
+        .len()
+    };
+    for back in [
+        "crate::a::f()",
+        "use crate::{c, a};",
+        "use super::super::a;",
+        "use crate::Exported;",
+    ] {
+        assert_eq!(count(back), 1, "{back}");
+    }
+    for other in ["use crate::c::{a};", "use super::a;", "// crate::a"] {
+        assert_eq!(count(other), 0, "{other}");
+    }
+}
+
+#[test]
+fn only_the_command_line_and_the_layers_above_it_know_clap() {
+    let sources = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
+    for (file, text) in &sources {
+        let is_allowed = matches!(top_module(file), "cli" | "batch" | "commands");
+        assert!(
+            is_allowed || !text.contains("clap::"),
+            "{} uses clap",
+            file.display()
+        );
+    }
 }

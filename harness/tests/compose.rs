@@ -1,11 +1,11 @@
 //! `harness init --compose`: Compose files as people have them, with the descriptor and the remarks that result.
 //!
-//! Each `NAME.yml` in `compose/` has its descriptor in `NAME.toml` and its remarks in `NAME.stderr`. With
-//! `UPDATE_COMPOSE=1`, the test writes both; review them. A new case is a new `NAME.yml`.
+//! Each `NAME.yml` in `compose/` has its descriptor and its remarks in `NAME.snap`. With
+//! `INSTA_UPDATE=always`, the test writes that file; review it. A new case is a new `NAME.yml`.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
-use cluster::System;
+use descriptor::System;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -34,7 +34,6 @@ fn convert(yaml: &str, arguments: &[&str]) -> (Option<i32>, String, String) {
 
 #[test]
 fn every_file_becomes_its_descriptor() {
-    let is_updated = std::env::var_os("UPDATE_COMPOSE").is_some();
     let files = fs::read_dir(FILES).unwrap().map(|entry| entry.unwrap().path());
     let files: Vec<PathBuf> = files
         .filter(|path| path.extension().is_some_and(|it| it == "yml"))
@@ -49,18 +48,14 @@ fn every_file_becomes_its_descriptor() {
         assert_eq!(output.status.code(), Some(0), "{name}: {}", text(&output.stderr));
         let system = System::parse(&text(&output.stdout), name).unwrap();
         assert!(!system.nodes.0.is_empty(), "{name}");
-        for (extension, found) in [("toml", &output.stdout), ("stderr", &output.stderr)] {
-            let expected = file.with_extension(extension);
-            if is_updated {
-                fs::write(&expected, found).unwrap();
-            }
-            assert_eq!(
-                text(found),
-                fs::read_to_string(&expected).unwrap(),
-                "{}",
-                expected.display()
-            );
-        }
+        let found = format!(
+            "{}\n=== stderr ===\n{}",
+            text(&output.stdout),
+            text(&output.stderr)
+        );
+        insta::with_settings!({ snapshot_path => FILES, prepend_module_to_snapshot => false, omit_expression => true }, {
+            insta::assert_snapshot!(name, found);
+        });
     }
 }
 

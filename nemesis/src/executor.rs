@@ -15,6 +15,7 @@ mod clock;
 mod coordinator;
 mod disk;
 mod effect;
+mod error;
 mod flapping;
 mod group;
 mod late;
@@ -27,6 +28,7 @@ mod until;
 mod upgrades;
 
 pub use clients::{ChosenClient, ClientControl, UpdateCount};
+pub use error::StepError;
 pub use nodes::start_all;
 
 use coordinator::FaultCoordinator;

@@ -7,18 +7,17 @@
 //! each step.
 //!
 //! Read next: [`package`] for the `--nemesis` list and the forms of each kind; [`schedule`] for timing;
-//! [`executor`] for how a fault is installed and healed; [`feasible`] for what each network backend
-//! supports.
+//! [`executor`] for how a fault is installed and healed; [`availability`] for the faults that a run can have.
 
 // Elsewhere, `harness/build.rs` ends the build.
 #![cfg(target_os = "linux")]
 
+pub mod availability;
 pub mod executor;
-pub mod feasible;
 pub mod interval;
 pub mod package;
 pub mod random;
-pub mod reversible;
+
 pub mod role;
 pub mod schedule;
 pub mod target;
@@ -35,3 +34,17 @@ pub use target::Target;
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Error(String);
+
+/// An [`Error`] from the arguments of `format!`.
+macro_rules! invalid {
+    ($($arguments:tt)+) => {
+        $crate::Error(format!($($arguments)+))
+    };
+}
+use invalid;
+
+impl From<descriptor::Invalid> for Error {
+    fn from(error: descriptor::Invalid) -> Error {
+        Error(error.to_string())
+    }
+}

@@ -13,7 +13,7 @@ pub mod process;
 pub mod rollout;
 pub mod shape;
 
-use crate::Target;
+use crate::{Error, Target, invalid};
 use history::Fault;
 use process::{Mode, ProcessForm};
 use rand_chacha::ChaCha8Rng;
@@ -376,10 +376,10 @@ pub(crate) fn check_range<T: PartialOrd + fmt::Display>(
     value: T,
     min: T,
     max: T,
-) -> Result<(), String> {
+) -> Result<(), Error> {
     match value >= min && value <= max {
         true => Ok(()),
-        false => Err(format!("{name} is {value}; it must be from {min} to {max}")),
+        false => Err(invalid!("{name} is {value}; it must be from {min} to {max}")),
     }
 }
 

@@ -29,6 +29,7 @@ mod late;
 mod lease;
 mod phases;
 mod repeat;
+mod roles;
 mod rotation;
 mod upgrades;
 

@@ -1,7 +1,7 @@
 //! Schedules of fixed seeds. A change here gives users other faults for the same `--seed`.
 //!
-//! Each file in `tests/schedules/` is a case: a request and its faults. To add one, write the request
-//! and run `UPDATE_SCHEDULES=1 cargo test -p nemesis --test schedules`.
+//! Each file in `tests/schedules/` is a case: a request and its faults. To add one, copy a file, change
+//! the request and run `INSTA_UPDATE=always cargo test -p nemesis --test schedules`.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 
@@ -33,10 +33,7 @@ fn generate(request: &str) -> (Schedule, Vec<String>) {
 #[test]
 fn a_seed_gives_the_same_schedule_in_every_version() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules");
-    let is_update = std::env::var_os("UPDATE_SCHEDULES").is_some();
-    for entry in std::fs::read_dir(folder).unwrap() {
-        let path = entry.unwrap().path();
-        let text = std::fs::read_to_string(&path).unwrap();
+    for (name, text) in test_support::snapshot_cases(&folder) {
         let request = text.lines().next().unwrap_or_default();
         let (schedule, nodes) = generate(request);
         let faults: Vec<String> = schedule
@@ -45,17 +42,15 @@ fn a_seed_gives_the_same_schedule_in_every_version() {
             .map(|fault| serde_json::to_string(fault).unwrap())
             .collect();
         let now = format!("{request}\n{}\n", faults.join("\n"));
-        if is_update {
-            std::fs::write(&path, now).unwrap();
-            continue;
-        }
-        assert!(text == now, "{} has other faults now:\n{now}", path.display());
+        insta::with_settings!({ snapshot_path => &folder, prepend_module_to_snapshot => false, omit_expression => true }, {
+            insta::assert_snapshot!(name.as_str(), now);
+        });
         let stored = format!(
             r#"{{"schema": "{SCHEMA}", "seed": {}, "faults": [{}]}}"#,
             schedule.seed,
             faults.join(",")
         );
         let read = Schedule::from_json(&stored, &nodes, Duration::from_secs(60)).unwrap();
-        assert_eq!(read, schedule, "{}", path.display());
+        assert_eq!(read, schedule, "{name}");
     }
 }

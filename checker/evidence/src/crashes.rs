@@ -6,6 +6,7 @@
 //!
 //! Read next: `faults` for the rule of evidence.
 
+use history::exit::{Ending, NodeExit};
 use history::fault::DiskEffect;
 use history::text::{listed, seconds, times, visible};
 use history::timeline::{FaultSpan, exits, explain_exit};
@@ -32,90 +33,48 @@ const SIGNAL_MEANINGS: [(&str, &str); 10] = [
     ("SIGTERM", "request to end"),
 ];
 
-/// How a program ended.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Ending {
-    /// It exited with this status.
-    Status(i32),
-    /// A signal killed it.
-    Signal {
-        /// Number of the signal.
-        number: i32,
-        /// Its name, such as `SIGSEGV`. Empty if it has none.
-        name: String,
-        /// What else is known, such as `for lack of memory`. May be empty.
-        circumstance: String,
-    },
-    /// Anything else that a history says.
-    Other(String),
+/// The name of the signal that killed the program. A shell returns 128 more than the number of the
+/// signal that killed its child.
+fn signal_name(ending: &Ending) -> Option<&str> {
+    match ending {
+        Ending::Signal { name, .. } => Some(name),
+        Ending::Status(status) => {
+            let of_child = BUG_SIGNALS.iter().find(|(number, _)| number + 128 == *status);
+            of_child.map(|(_, name)| *name)
+        }
+        Ending::Other(_) => None,
+    }
 }
 
-impl Ending {
-    /// Parses the description in a history: `exit status 101`, `signal 6 (SIGABRT)`.
-    fn parse(text: &str) -> Ending {
-        let signal = |text: &str| {
-            let (number, rest) = text.split_once(' ').unwrap_or((text, ""));
-            let (name, circumstance) = match rest.strip_prefix('(') {
-                Some(rest) => rest.split_once(')')?,
-                None => ("", rest),
-            };
-            Some(Ending::Signal {
-                number: number.parse().ok()?,
-                name: name.to_owned(),
-                circumstance: circumstance.trim().to_owned(),
-            })
-        };
-        let status = text
-            .strip_prefix("exit status ")
-            .and_then(|text| text.parse().ok());
-        let ending = status.map(Ending::Status);
-        let ending = ending.or_else(|| signal(text.strip_prefix("signal ")?));
-        ending.unwrap_or_else(|| Ending::Other(text.to_owned()))
-    }
+/// Whether only a bug of the program explains its end.
+fn is_bug(ending: &Ending) -> bool {
+    let signal = signal_name(ending);
+    BUG_SIGNALS.iter().any(|(_, name)| signal == Some(name))
+}
 
-    /// The name of the signal that killed the program. A shell returns 128 more than the number of the
-    /// signal that killed its child.
-    fn signal(&self) -> Option<&str> {
-        match self {
-            Ending::Signal { name, .. } => Some(name),
-            Ending::Status(status) => {
-                let of_child = BUG_SIGNALS.iter().find(|(number, _)| number + 128 == *status);
-                of_child.map(|(_, name)| *name)
-            }
-            Ending::Other(_) => None,
-        }
-    }
-
-    /// Whether only a bug of the program explains it.
-    fn is_bug(&self) -> bool {
-        let signal = self.signal();
-        BUG_SIGNALS.iter().any(|(_, name)| signal == Some(name))
-    }
-
-    /// `exit status 1`, `killed by signal 11, segmentation fault`
-    pub fn words(&self) -> String {
-        let meaning = |name: &str| {
-            let mut meanings = SIGNAL_MEANINGS.iter();
-            meanings
-                .find(|(known, _)| *known == name)
-                .map(|(_, meaning)| *meaning)
-        };
-        match self {
-            Ending::Status(status) => match self.signal().and_then(meaning) {
-                Some(meaning) => format!("exit status {status}, {meaning}"),
-                None => format!("exit status {status}"),
-            },
-            Ending::Signal {
-                number,
-                name,
-                circumstance,
-            } => match (meaning(name), circumstance.as_str()) {
-                (Some(meaning), "") => format!("killed by signal {number}, {meaning}"),
-                (None, "") => format!("killed by signal {number}, which no fault sent"),
-                (_, circumstance) => format!("killed by signal {number} {}", visible(circumstance, 80)),
-            },
-            Ending::Other(text) => visible(text, 80),
-        }
+/// `exit status 1`, `killed by signal 11, segmentation fault`
+pub fn describe(ending: &Ending) -> String {
+    let meaning = |name: &str| {
+        let mut meanings = SIGNAL_MEANINGS.iter();
+        meanings
+            .find(|(known, _)| *known == name)
+            .map(|(_, meaning)| *meaning)
+    };
+    match ending {
+        Ending::Status(status) => match signal_name(ending).and_then(meaning) {
+            Some(meaning) => format!("exit status {status}, {meaning}"),
+            None => format!("exit status {status}"),
+        },
+        Ending::Signal {
+            number,
+            name,
+            circumstance,
+        } => match (meaning(name), circumstance.as_str()) {
+            (Some(meaning), "") => format!("killed by signal {number}, {meaning}"),
+            (None, "") => format!("killed by signal {number}, which no fault sent"),
+            (_, circumstance) => format!("killed by signal {number} {}", visible(circumstance, 80)),
+        },
+        Ending::Other(text) => visible(text, 80),
     }
 }
 
@@ -151,7 +110,7 @@ impl Crash {
 
     /// `exit status 1`; with the name of a program beside the node, `sentinel, exit status 1`.
     pub fn cause(&self) -> String {
-        let ending = self.ending.words();
+        let ending = describe(&self.ending);
         match &self.program {
             Some(program) => format!("{}, {ending}", visible(program, 40)),
             None => ending,
@@ -166,12 +125,8 @@ pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
         if explain_exit(faults, node, at_ns).is_some() {
             continue;
         }
-        let (program, status) = match status.split_once(" ended: ") {
-            Some((program, status)) => (Some(program.to_owned()), status),
-            None => (None, status),
-        };
-        let ending = Ending::parse(status);
-        let is_bug = ending.is_bug() && !has_damaged_disk(faults, node, at_ns);
+        let NodeExit { program, ending } = NodeExit::parse(status);
+        let is_bug = is_bug(&ending) && !has_damaged_disk(faults, node, at_ns);
         let is_same = |crash: &&mut Crash| {
             (&*crash.node, &crash.program, &crash.ending, crash.is_bug) == (node, &program, &ending, is_bug)
         };

@@ -320,6 +320,22 @@ impl Fault {
     }
 }
 
+/// Which syncs make the existence and the name of a file durable.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum DirectorySync {
+    /// Only a sync of its directory, as POSIX says.
+    #[default]
+    Posix,
+    /// A sync of any file or directory whose own inode changed since its last sync. It makes every
+    /// earlier change of every directory durable.
+    ///
+    /// This models ext4, XFS and others, which have a single, ordered journal. Some programs were
+    /// only ever tested there and rely on it. An `fdatasync` of a file that was overwritten in
+    /// place has no inode to write, so it commits no earlier rename.
+    Journaled,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

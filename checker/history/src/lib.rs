@@ -12,6 +12,7 @@
 //! - [`timeline`] derives the time spans of faults and phases, [`holds`] those of locks.
 
 pub mod event;
+pub mod exit;
 pub mod fault;
 pub mod holds;
 pub mod import;

@@ -1,12 +1,12 @@
 //! The sentences of violations, word for word. The files in `violations` have histories in the notation
 //! of [`script`](crate::script), each below its model, and after `---` what the checker found.
 //!
-//! To add a case, write down its history, or a new file, and let
-//! `UPDATE_SENTENCES=1 cargo test -p checker --test sentences golden` add the sentences. Review them.
+//! To add a case, write down its history, followed by `---`, and let
+//! `INSTA_UPDATE=always cargo test -p checker --test sentences golden` add the sentences. Review them.
 
 use crate::script::{analysis, proven};
 use checker::{EXPECTED, Model, Verdict};
-use std::fs;
+
 use std::path::Path;
 
 /// The sentences about a history whose first line names the model; `strict` after it makes failed
@@ -38,9 +38,7 @@ fn sentences(case: &str) -> String {
 #[test]
 fn every_violation_is_explained_as_in_its_file() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/sentences/violations");
-    for file in fs::read_dir(folder).unwrap() {
-        let path = file.unwrap().path();
-        let text = fs::read_to_string(&path).unwrap();
+    for (name, text) in test_support::snapshot_cases(&folder) {
         let found = text.split_inclusive("---\n").filter_map(|part| {
             // The sentences that belong to the case before.
             let case = match part.split_once("\n\n") {
@@ -51,10 +49,8 @@ fn every_violation_is_explained_as_in_its_file() {
             Some(format!("{case}{}", sentences(history)))
         });
         let found = found.collect::<Vec<String>>().join("\n");
-        if std::env::var_os("UPDATE_SENTENCES").is_some() {
-            fs::write(&path, found).unwrap();
-        } else {
-            assert_eq!(found, text, "{}", path.display());
-        }
+        insta::with_settings!({ snapshot_path => &folder, prepend_module_to_snapshot => false, omit_expression => true }, {
+            insta::assert_snapshot!(name, found);
+        });
     }
 }

@@ -1,7 +1,8 @@
 //! How the program of an image is started, as its config says.
 //!
 //! Follows the [image specification](https://github.com/opencontainers/image-spec/blob/main/config.md)
-//! and Docker's `Healthcheck`, which that leaves out.
+//! and Docker's `Healthcheck`, which that leaves out. The crate `oci-spec` lacks `Healthcheck` and `Shell`, and
+//! rejects a `null` list of layers, so the few fields that are needed are declared here.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

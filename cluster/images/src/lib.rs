@@ -30,7 +30,6 @@ mod manifest;
 mod platform;
 mod program;
 mod progress;
-mod registry;
 mod source;
 mod store;
 pub mod testing;

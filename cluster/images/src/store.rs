@@ -14,6 +14,7 @@ mod clean_up;
 mod fetch;
 pub mod lock;
 mod records;
+pub(crate) mod registry;
 
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
@@ -26,7 +27,7 @@ use records::{ImageRecord, NameRecord};
 use crate::digest::Digest;
 use crate::error::Problem;
 use crate::unpack::Limits;
-use crate::{Image, ImageError, Source, registry};
+use crate::{Image, ImageError, Source};
 
 /// The cache of a user's images. Any number of processes may use it at once.
 #[derive(Debug, Clone)]

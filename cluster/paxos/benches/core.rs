@@ -12,7 +12,7 @@ use paxos::bug::PlantedBug;
 use paxos::config::Config;
 use paxos::instance::{DurableState, Input, Instance, Outcome, Output, Request};
 use paxos::message::{Message, Proposal};
-use paxos::peers::frame::Frame;
+use paxos::node::peers::frame::Frame;
 use paxos::storage::batch;
 use paxos::storage::log::{Log, LogObserver};
 use paxos::storage::record::Record;

@@ -2,7 +2,7 @@
 //!
 //! A *decree* is one named consensus instance. Every node is proposer, acceptor and learner. The
 //! core ([`ballot`], [`message`], [`acceptor`], [`proposer`], [`learner`], joined by [`instance`])
-//! is pure: no clock, network, disk or randomness. The shell ([`storage`], [`node`], [`peers`],
+//! is pure: no clock, network, disk or randomness. The shell ([`storage`], [`node`], [`node::peers`],
 //! [`http`]) adds durability and the network.
 //!
 //! The rules are those of Lamport, "Paxos Made Simple" (2001); the code cites each rule where it
@@ -23,7 +23,6 @@ pub mod learner;
 pub mod message;
 pub mod metrics;
 pub mod node;
-pub mod peers;
 pub mod proposer;
 pub mod storage;
 pub mod value;

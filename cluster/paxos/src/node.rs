@@ -9,6 +9,7 @@
 
 mod catch_up;
 mod driver;
+pub mod peers;
 mod timers;
 
 use crate::Error;
@@ -17,8 +18,8 @@ use crate::bug::Bug;
 use crate::config::Config;
 use crate::instance::{Outcome, Request};
 use crate::metrics::{LogMetrics, Metrics, RequestLabels};
-use crate::peers::frame::{Dialect, Frame};
-use crate::peers::{self, Peers};
+use crate::node::peers::Peers;
+use crate::node::peers::frame::{Dialect, Frame};
 use crate::storage::Storage;
 use crate::storage::record::Format;
 use driver::Driver;

@@ -54,7 +54,7 @@ impl Cluster {
             peers: peers.collect(),
             addresses: addresses[3..].to_vec(),
             nodes: vec![None, None, None],
-            http: reqwest::Client::builder().no_proxy().build().unwrap(),
+            http: test_support::http_client(),
         }
     }
 

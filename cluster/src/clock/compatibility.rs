@@ -11,7 +11,8 @@
 //! Only the started program is checked, or the interpreter of a script. The evidence of a run
 //! covers what a shell script starts ([`super::ClockReading`]). Shared libraries are not checked.
 
-use crate::sandbox::{self, Missing};
+use crate::error::{Error, Missing, failure};
+use crate::sandbox;
 use memchr::memmem;
 use object::read::elf::{ElfFile, FileHeader, ProgramHeader};
 use object::read::{FileKind, ReadCache, ReadRef};
@@ -98,7 +99,7 @@ impl LibraryTraits {
     ///
     /// # Errors
     /// When it is not a library of this kind.
-    pub fn read_from(file: &Path) -> Result<LibraryTraits, String> {
+    pub fn read_from(file: &Path) -> Result<LibraryTraits, Error> {
         let info = read_elf(file)?;
         Ok(LibraryTraits {
             machine: info.machine,
@@ -179,7 +180,7 @@ fn check_file(file: &Path, library: &LibraryTraits) -> Result<(), Missing> {
     Ok(())
 }
 
-fn unreadable(file: &Path, error: &str) -> Missing {
+fn unreadable(file: &Path, error: &dyn std::fmt::Display) -> Missing {
     Missing::new(
         format!("cannot read {}: {error}", file.display()),
         "test it without clock faults",
@@ -206,13 +207,10 @@ pub fn find_program(program: &str, programs: Programs<'_>) -> Option<PathBuf> {
 
 /// Reads the interpreter of a script from its first line, and through `env` if necessary. Returns
 /// `None` if the file is not a script.
-fn interpreter(file: &Path) -> Result<Option<Vec<String>>, String> {
+fn interpreter(file: &Path) -> Result<Option<Vec<String>>, Error> {
     let mut start = Vec::new();
-    let opened = File::open(file).map_err(|error| error.to_string())?;
-    opened
-        .take(256)
-        .read_to_end(&mut start)
-        .map_err(|error| error.to_string())?;
+    let opened = File::open(file)?;
+    opened.take(256).read_to_end(&mut start)?;
     let Some(line) = start.strip_prefix(b"#!") else {
         return Ok(None);
     };
@@ -224,11 +222,11 @@ fn interpreter(file: &Path) -> Result<Option<Vec<String>>, String> {
             .iter()
             .skip(1)
             .position(|word| !word.starts_with('-') && !word.contains('='))
-            .ok_or("its first line starts env without a program")?;
+            .ok_or_else(|| failure!("its first line starts env without a program"))?;
         argv.drain(..=program);
     }
     if argv.is_empty() {
-        return Err("its first line is #! without an interpreter".to_owned());
+        return Err(failure!("its first line is #! without an interpreter"));
     }
     Ok(Some(argv))
 }
@@ -254,22 +252,22 @@ enum Jemalloc {
     BuiltIn,
 }
 
-fn read_elf(file: &Path) -> Result<ElfInfo, String> {
-    let opened = File::open(file).map_err(|error| error.to_string())?;
+fn read_elf(file: &Path) -> Result<ElfInfo, Error> {
+    let opened = File::open(file)?;
     let data = ReadCache::new(opened);
     match FileKind::parse(&data) {
         Ok(FileKind::Elf64) => parse_elf::<elf::FileHeader64<Endianness>, _>(&data),
         Ok(FileKind::Elf32) => parse_elf::<elf::FileHeader32<Endianness>, _>(&data),
-        _ => Err("it is neither an ELF program nor a script".to_owned()),
+        _ => Err(failure!("it is neither an ELF program nor a script")),
     }
 }
 
-fn parse_elf<'data, Elf, R>(data: R) -> Result<ElfInfo, String>
+fn parse_elf<'data, Elf, R>(data: R) -> Result<ElfInfo, Error>
 where
     Elf: FileHeader<Endian = Endianness>,
     R: ReadRef<'data>,
 {
-    let broken = |error: object::Error| format!("its ELF headers are broken: {error}");
+    let broken = |error: object::Error| Error::caused_by("its ELF headers are broken", error);
     let file = ElfFile::<Elf, R>::parse(data).map_err(broken)?;
     let endian = file.endian();
     let mut info = ElfInfo {

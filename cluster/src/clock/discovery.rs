@@ -1,7 +1,7 @@
 //! Finds libfaketime on this machine.
 
 use super::compatibility::LibraryTraits;
-use crate::sandbox::Missing;
+use crate::error::Missing;
 use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,7 +33,7 @@ pub fn find_library(named: Option<&OsStr>) -> Result<(String, LibraryTraits), Mi
         fix: format!("set {OVERRIDE} to a libfaketime, or unset it to use the installed one"),
     };
     let file = fs::canonicalize(&file).map_err(|error| unsuitable(error.to_string()))?;
-    let traits = LibraryTraits::read_from(&file).map_err(&unsuitable)?;
+    let traits = LibraryTraits::read_from(&file).map_err(|error| unsuitable(error.to_string()))?;
     if !traits.is_native() {
         return Err(unsuitable("it is built for another architecture".to_owned()));
     }

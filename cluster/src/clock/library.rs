@@ -15,8 +15,9 @@
 use super::compatibility::{self, LibraryTraits, Programs};
 use super::discovery::{self, OVERRIDE};
 use super::probe;
-use crate::sandbox::{self, Missing, SHARED_MEMORY};
-use crate::system::CommandLine;
+use crate::error::{Context, Error, Missing, failure};
+use crate::sandbox::{self, SHARED_MEMORY};
+use descriptor::CommandLine;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
@@ -176,17 +177,16 @@ impl Library {
     }
 
     /// Reads the time that a program with this environment sees; see [`probe::sample`].
-    pub fn sample(&self, control: &str, name: &str) -> Result<probe::Sample, String> {
+    pub fn sample(&self, control: &str, name: &str) -> Result<probe::Sample, Error> {
         self.write_shared_files(Path::new(SHARED_MEMORY), name)
-            .map_err(|error| format!("{SHARED_MEMORY}: {error}"))?;
+            .context(format_args!("{SHARED_MEMORY}"))?;
         let env = self.environment(control, name, &no_command());
         probe::sample(&self.date, &env)
     }
 
     /// Starts a program under libfaketime and takes the files that it creates.
-    fn capture_shared_files(&self, cat: &Path) -> Result<Vec<(SharedFile, Vec<u8>)>, String> {
-        let io = |what: &'static str| move |error: io::Error| format!("{what}: {error}");
-        fs::write(TRIAL, "+0\n").map_err(io(TRIAL))?;
+    fn capture_shared_files(&self, cat: &Path) -> Result<Vec<(SharedFile, Vec<u8>)>, Error> {
+        fs::write(TRIAL, "+0\n").context(TRIAL)?;
         let mut env = self.environment(TRIAL, "none", &no_command());
         env.remove("FAKETIME_SHARED");
         let mut child = Command::new(cat)
@@ -196,7 +196,7 @@ impl Library {
             .stdout(Stdio::piped())
             .stderr(Stdio::null())
             .spawn()
-            .map_err(io("start cat"))?;
+            .context("start cat")?;
         let mut exchange_byte = || -> io::Result<()> {
             let (input, output) = (child.stdin.as_mut(), child.stdout.as_mut());
             let (Some(input), Some(output)) = (input, output) else {
@@ -213,26 +213,26 @@ impl Library {
         let killed = child.kill().and_then(|()| child.wait());
         exchanged
             .and(killed.map(drop))
-            .map_err(io("exchange a byte with cat"))?;
-        take_shared_files(pid).map_err(io(SHARED_MEMORY))
+            .context("exchange a byte with cat")?;
+        take_shared_files(pid).context(SHARED_MEMORY)
     }
 
     /// Reads the anchor from a clock that stands still, and checks that offsets work as expected.
-    fn measure_anchor(&self) -> Result<i128, String> {
-        let sample_with = |line: &str| -> Result<probe::Sample, String> {
-            fs::write(TRIAL, line).map_err(|error| format!("{TRIAL}: {error}"))?;
+    fn measure_anchor(&self) -> Result<i128, Error> {
+        let sample_with = |line: &str| -> Result<probe::Sample, Error> {
+            fs::write(TRIAL, line).context(format_args!("{TRIAL}"))?;
             self.sample(TRIAL, "harness_trial")
         };
         let (first, second) = (sample_with("+0 x0\n")?, sample_with("+0 x0\n")?);
         if first.shown_ns != second.shown_ns {
-            return Err("two programs use different anchors".to_owned());
+            return Err(failure!("two programs use different anchors"));
         }
         let hour_ms = 3_600_000.0;
         for (line, expected_ms) in [("+3600\n", hour_ms), ("-3600\n", -hour_ms), ("+0\n", 0.0)] {
             let sample = sample_with(line)?;
             let error_ms = sample.offset_ns() as f64 / 1e6 - expected_ms;
             if error_ms.abs() > 1.0 + sample.uncertainty_ns() as f64 / 1e6 {
-                return Err(format!(
+                return Err(failure!(
                     "an offset of {:?} is applied with an error of {error_ms:.1} ms",
                     line.trim()
                 ));
@@ -286,7 +286,7 @@ fn no_command() -> CommandLine {
     }
 }
 
-fn unsuitable(file: &str, error: &str) -> Missing {
+fn unsuitable(file: &str, error: &dyn std::fmt::Display) -> Missing {
     Missing {
         reason: format!("{file} does not do what clock faults need: {error}"),
         fix: format!("set {OVERRIDE} to another libfaketime, or test without clock faults"),

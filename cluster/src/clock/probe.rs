@@ -1,6 +1,7 @@
 //! Reads the time that a program sees: runs `date` in its environment, and reads the machine's
 //! clock before and after.
 
+use crate::error::{Context, Error, failure};
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, Stdio};
@@ -36,19 +37,17 @@ pub fn now_ns() -> i128 {
 }
 
 /// Runs `date` and parses its output. Blocks for some milliseconds.
-pub fn sample(date: &Path, env: &BTreeMap<String, String>) -> Result<Sample, String> {
+pub fn sample(date: &Path, env: &BTreeMap<String, String>) -> Result<Sample, Error> {
     let mut command = Command::new(date);
     command.arg("+%s.%N").env_clear().envs(env).stdin(Stdio::null());
     let before_ns = now_ns();
-    let output = command
-        .output()
-        .map_err(|error| format!("{}: {error}", date.display()))?;
+    let output = command.output().context(date.display())?;
     let after_ns = now_ns();
     let text = String::from_utf8_lossy(&output.stdout);
     let shown_ns = parse_nanoseconds(text.trim()).ok_or_else(|| {
         let stderr = String::from_utf8_lossy(&output.stderr);
         let stderr = history::text::visible(stderr.trim(), 200);
-        format!("{} +%s.%N printed {:?} {stderr}", date.display(), text.trim())
+        failure!("{} +%s.%N printed {:?} {stderr}", date.display(), text.trim())
     })?;
     Ok(Sample {
         before_ns,

@@ -2,7 +2,7 @@
 
 use super::Shared;
 use crate::error::{Error, failure};
-use crate::sql::{Connection, SqlError};
+use protocols::sql::{Connection, SqlError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 

@@ -1,7 +1,7 @@
 //! Why a node did not start, in enough detail for `harness doctor` to suggest a remedy.
 
 use super::NodeState;
-use crate::system::StatusSet;
+use descriptor::StatusSet;
 use history::text::visible;
 use std::collections::BTreeSet;
 use std::io;
@@ -87,6 +87,16 @@ pub enum StartError {
     },
 }
 
+impl StartError {
+    /// The last lines that the node wrote, if it ran.
+    pub fn output(&self) -> &[String] {
+        match self {
+            StartError::Exited { stderr, .. } | StartError::NotReady { stderr, .. } => stderr,
+            _ => &[],
+        }
+    }
+}
+
 /// Result of a readiness probe that shows no ready node.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -128,7 +138,7 @@ impl ReadinessError {
 }
 
 /// An exit status, with the name of the companion that had it.
-pub(super) fn status_of(companion: Option<&str>, status: &str) -> String {
+fn status_of(companion: Option<&str>, status: &str) -> String {
     companion.map_or(status.to_owned(), |name| format!("{name} ended: {status}"))
 }
 

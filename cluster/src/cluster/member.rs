@@ -6,8 +6,8 @@
 use super::node::{Membership, Node};
 use super::{NodeState, Shared};
 use crate::error::{Error, failure};
-use crate::system::{HttpRequest, MemberChange, MemberRecipe, NodeIdentity};
 use crate::threads::run_blocking;
+use descriptor::{HttpRequest, MemberChange, MemberRecipe, NodeIdentity};
 use history::text::visible;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -86,11 +86,11 @@ impl Shared {
         exchange.map_err(|reason| self.member_error(index, &reason))
     }
 
-    fn member_error(&self, index: usize, reason: &str) -> Error {
+    fn member_error(&self, index: usize, reason: &dyn std::fmt::Display) -> Error {
         failure!(
             "{}: {}",
             self.nodes[index].name,
-            visible(reason, REASON_CHARS_MAX)
+            visible(&reason.to_string(), REASON_CHARS_MAX)
         )
     }
 

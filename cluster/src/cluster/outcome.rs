@@ -1,6 +1,6 @@
 //! Results of the operations on a node, and the report of an unexpected exit.
 
-use crate::disk::Lost;
+use disk::Lost;
 use std::time::Duration;
 
 /// An interruption of a node's startup: all of its processes are stopped before the first readiness

@@ -2,7 +2,7 @@
 
 use super::lifecycle::{Event, Phase};
 use super::{Paused, Resumed, Shared};
-use crate::error::{Error, failure};
+use crate::error::{Context, Error, failure};
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -56,7 +56,7 @@ impl Shared {
         if !lifecycle.is_current(&process) {
             return Err(failure!("cannot resume {name}: it ended first"));
         }
-        let counted = result.map_err(|reason| failure!("cannot resume {name}: {reason}"))?;
+        let counted = result.context(format_args!("cannot resume {name}"))?;
         if lifecycle.apply(Event::Resume).is_err() {
             // The node was killed meanwhile.
             return Err(failure!("cannot resume {name}: it ended first"));

@@ -6,10 +6,11 @@
 use super::node::Node;
 use super::readiness::{innermost, send_command};
 use super::{NodeState, Shared};
+use crate::error::{Error, failure};
 use crate::process::describe_status;
-use crate::sql;
-use crate::system::{HttpRequest, PrimaryProbe};
+use descriptor::{HttpRequest, PrimaryProbe};
 use history::text::visible;
+use protocols::sql;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
@@ -24,24 +25,19 @@ const REASON_CHARS_MAX: usize = 120;
 pub struct PrimaryAnswer {
     /// Name of the node.
     pub node: String,
-    /// `Ok` if it is the primary. Otherwise the reason, in one line without control characters.
-    pub answer: Result<(), String>,
+    /// `Ok` if it is the primary.
+    pub answer: Result<(), NotPrimary>,
 }
 
 /// Why a node does not count as the primary, in one line without control characters.
-pub(super) enum NotPrimary {
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum NotPrimary {
     /// It answered that it is not.
+    #[error("{0}")]
     Denied(String),
     /// It gave no answer, or could not be asked.
+    #[error("{0}")]
     Silent(String),
-}
-
-impl NotPrimary {
-    fn reason(self) -> String {
-        match self {
-            NotPrimary::Denied(reason) | NotPrimary::Silent(reason) => reason,
-        }
-    }
 }
 
 impl Shared {
@@ -59,7 +55,7 @@ impl Shared {
             .into_iter()
             .map(|(index, answer)| PrimaryAnswer {
                 node: self.nodes[index].name.clone(),
-                answer: answer.map_err(NotPrimary::reason),
+                answer,
             })
             .collect()
     }
@@ -88,13 +84,17 @@ impl Shared {
         match probe {
             PrimaryProbe::Http(request, expected) => {
                 let answer = self.exchange(request, timeout).await;
-                let (status, body) = answer.map_err(NotPrimary::Silent)?;
-                expected.check(status, &body).map_err(NotPrimary::Denied)
+                let (status, body) = answer.map_err(|error| NotPrimary::Silent(error.to_string()))?;
+                expected
+                    .check(status, &body)
+                    .map_err(|reason| NotPrimary::Denied(reason.to_string()))
             }
             PrimaryProbe::Resp(address, words, expected) => {
                 let reply = send_command(*address, words).await;
                 let reply = reply.map_err(|error| NotPrimary::Silent(short(error)))?;
-                expected.check(&reply).map_err(NotPrimary::Denied)
+                expected
+                    .check(&reply)
+                    .map_err(|reason| NotPrimary::Denied(reason.to_string()))
             }
             PrimaryProbe::Sql(url, question) => match sql::ask(url, question).await {
                 Ok(true) => Ok(()),
@@ -117,7 +117,7 @@ impl Shared {
         &self,
         request: &HttpRequest,
         timeout: Duration,
-    ) -> Result<(u16, Vec<u8>), String> {
+    ) -> Result<(u16, Vec<u8>), Error> {
         let method = reqwest::Method::from_bytes(request.method.as_bytes())
             .expect("methods are checked when the descriptor is read");
         let mut builder = self.http.request(method, &request.url).timeout(timeout);
@@ -127,12 +127,12 @@ impl Shared {
         if let Some(body) = &request.body {
             builder = builder.body(body.clone());
         }
-        let reason = |error: reqwest::Error| short(innermost(&error));
+        let reason = |error: reqwest::Error| failure!("{}", short(innermost(&error)));
         let mut response = builder.send().await.map_err(reason)?;
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(reason)? {
             if body.len() + chunk.len() > BODY_BYTES_MAX {
-                return Err(format!("the answer is longer than {BODY_BYTES_MAX} bytes"));
+                return Err(failure!("the answer is longer than {BODY_BYTES_MAX} bytes"));
             }
             body.extend_from_slice(&chunk);
         }

@@ -1,10 +1,10 @@
 //! The commands of a node: one set for each version of the system.
 
-use super::values::utf8;
-use crate::clock::{Clock, Library};
 use crate::error::Error;
+use crate::files::utf8;
+use crate::machine::Machine;
 use crate::process;
-use crate::system::{CommandLine, NodeRecipe, NodeVariables};
+use descriptor::{CommandLine, NodeRecipe, NodeVariables};
 use std::path::Path;
 
 /// What a node starts in one version of the system.
@@ -23,10 +23,12 @@ impl Programs {
         recipe: &NodeRecipe,
         variables: &NodeVariables<'_>,
         extra_args: &[String],
+        machine: &dyn Machine,
     ) -> Result<Programs, Error> {
         let mut command = recipe.command_line(variables);
         command.argv.extend(extra_args.iter().cloned());
         make_program_absolute(&mut command)?;
+        machine.adapt_command(recipe, &mut command)?;
         let first_args = recipe.first_args(variables);
         let first_command = (!first_args.is_empty()).then(|| {
             let mut first_command = command.clone();
@@ -34,34 +36,16 @@ impl Programs {
             first_command
         });
         let mut companions = recipe.companions(variables);
+        companions.retain(|_| machine.starts_programs());
         for (_, companion) in &mut companions {
             make_program_absolute(companion)?;
+            machine.adapt_command(recipe, companion)?;
         }
         Ok(Programs {
             command,
             first_command,
             companions,
         })
-    }
-
-    /// Lets the programs see an adjustable clock.
-    pub fn install_clock(
-        &mut self,
-        clock: &Clock,
-        library: &Library,
-        image: Option<&Path>,
-    ) -> Result<(), Error> {
-        let companions = self.companions.iter_mut().map(|(_, companion)| companion);
-        for command in companions
-            .chain(&mut self.first_command)
-            .chain([&mut self.command])
-        {
-            library
-                .check_command(command, image)
-                .map_err(super::clocks_error)?;
-            command.env.extend(clock.environment(command, image));
-        }
-        Ok(())
     }
 
     pub fn all(&self) -> impl Iterator<Item = &CommandLine> {

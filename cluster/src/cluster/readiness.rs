@@ -2,15 +2,13 @@
 
 use super::node::Node;
 use super::{ClusterSpec, ReadinessError};
-use crate::maelstrom;
 use crate::network::{Asking, HostId};
 use crate::process::{Exit, describe_status};
-use crate::resp;
-use crate::sql::{self, SqlError};
-use crate::system::{Readiness, ReadyProbe};
+use descriptor::{Readiness, ReadyProbe};
 use history::text::visible;
+use protocols::sql::{self, SqlError};
+use protocols::{maelstrom, resp};
 use std::error::Error;
-use std::fmt;
 use std::io;
 use std::net::SocketAddrV4;
 use std::time::Instant;
@@ -41,32 +39,18 @@ impl Probes {
     }
 }
 
-impl fmt::Display for ReadyProbe {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            ReadyProbe::Get { url, .. } => write!(f, "GET {url}"),
-            ReadyProbe::Command { address, words, .. } => {
-                write!(f, "{} to {address}", words.join(" "))
-            }
-            ReadyProbe::Text { address, send, .. } => {
-                write!(f, "{} to {address}", visible(send, 60))
-            }
-            ReadyProbe::Sql { url, question } => {
-                write!(f, "{question} to {}", sql::address(url))
-            }
-            ReadyProbe::Program(argv) | ReadyProbe::Exec(argv) => f.write_str(&visible(&argv.join(" "), 200)),
-            ReadyProbe::Init => f.write_str("init message"),
-            ReadyProbe::Connect(address) => {
-                write!(f, "connection to {address}")
-            }
-        }
-    }
-}
-
 /// The HTTP client for requests to nodes. It opens a new connection each time, because an idle one
 /// may belong to a process that no longer exists.
 pub fn http_client() -> reqwest::Result<reqwest::Client> {
+    // Fails only if a provider is installed already.
+    #[expect(
+        deprecated,
+        reason = "the provider with post-quantum algorithms takes minutes to compile"
+    )]
+    let _ = rustls::crypto::ring::default_provider().install_default();
     reqwest::Client::builder()
+        // Nodes are reached without TLS, so the certificates of the machine need not be loaded.
+        .tls_certs_only([])
         .retry(reqwest::retry::never())
         .no_proxy()
         .redirect(reqwest::redirect::Policy::none())
@@ -188,7 +172,10 @@ async fn probe_once(
         ReadyProbe::Program(argv) => match node.ask_program(argv, "ready", epoch).await {
             Ok(status) if status.success() => Ok(()),
             Ok(status) => Err(ReadinessError::UnexpectedAnswer(describe_status(status))),
-            Err(error) => Err(ReadinessError::Other(visible(&error, ANSWER_CHARS_MAX))),
+            Err(error) => Err(ReadinessError::Other(visible(
+                &error.to_string(),
+                ANSWER_CHARS_MAX,
+            ))),
         },
         ReadyProbe::Exec(argv) => match node.execute(argv, "ready", epoch).await {
             Ok(exit) if exit.status.success() => Ok(()),
@@ -209,8 +196,8 @@ async fn probe_once(
 /// Describes how a program in a node failed: `exit status 1: connection refused`.
 pub(super) fn describe_failure(exit: &Exit) -> String {
     match exit.stderr.last() {
-        Some(line) => format!("{}: {line}", exit.describe()),
-        None => exit.describe(),
+        Some(line) => format!("{}: {line}", exit.ending()),
+        None => exit.ending().to_string(),
     }
 }
 

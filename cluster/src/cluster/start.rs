@@ -1,16 +1,15 @@
 //! Starting a node: its processes, its companions, and the wait until it is ready.
 
-use super::errors::status_of;
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
 use super::setup::LastFailure;
 use super::{Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
-use crate::network::{Backend, Network};
-use crate::process::{End, Exit, Isolation, Process};
-use crate::system::ReadyProbe;
+use crate::process::{End, Exit, Process};
 use crate::threads::lock;
+use descriptor::ReadyProbe;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use history::exit::NodeExit;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -50,7 +49,7 @@ impl Shared {
                     Some((index, Ok((started, process)))) => {
                         exits.push(async move {
                             let exit = process.ended().await;
-                            (index, self.nodes[index].exit_error(&self.spec, &exit, begin.elapsed()))
+                            (index, self.nodes[index].exit_error( &exit, begin.elapsed()))
                         });
                         (index, Ok(started))
                     }
@@ -119,7 +118,7 @@ impl Shared {
             }
         };
         let result = tokio::select! {
-            exit = process.ended() => return Err(node.exit_error(&self.spec, &exit, begin.elapsed())),
+            exit = process.ended() => return Err(node.exit_error( &exit, begin.elapsed())),
             result = waiting => result,
         };
         if let Err(last_try) = result {
@@ -155,7 +154,7 @@ impl Shared {
             return Ok((started, process));
         }
         // The node was ready, but has exited or been killed since.
-        Err(node.exit_error(&self.spec, &process.ended().await, took))
+        Err(node.exit_error(&process.ended().await, took))
     }
 
     /// Prolongs the first start with another version if the `passed` probe only shows an open port. Programs
@@ -195,22 +194,14 @@ impl Shared {
         let command = lifecycle.join_command.as_ref().or(first_command);
         let mut spec = node.process_spec(command.unwrap_or(&programs.command), None, self.spec.epoch);
         spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
-        let renewed = match (&node.clock, &spec.isolation) {
-            (Some(clock), Isolation::Namespaces(namespaces)) => {
-                clock.prepare_start(&namespaces.shared_memory())
-            }
-            _ => Ok(()),
-        };
-        let started = renewed.and_then(|()| Process::start(&spec, self.exit_callback(node)));
+        let started = node.machine.spawn(&spec, Box::new(self.exit_callback(node)));
         let process = started.map_err(|source| StartError::Spawn {
             node: node.name.clone(),
             program: programs.command.argv[0].clone(),
             source,
         })?;
         let process = Arc::new(process);
-        if tracks_processes(&self.network) {
-            self.network.open(&node.name);
-        }
+        self.network.open(&node.name);
         (lifecycle.phase, lifecycle.process) = (starting, Some(Arc::clone(&process)));
         (lifecycle.unexpected_exit_ns, lifecycle.companion_exit) = (None, None);
         Ok(process)
@@ -226,7 +217,7 @@ impl Shared {
         let network = Arc::downgrade(&self.network);
         move |exit: &Exit| {
             let mut lifecycle = lock(&lifecycle);
-            if let Some(network) = network.upgrade().filter(tracks_processes) {
+            if let Some(network) = network.upgrade() {
                 network.close(&name);
             }
             // A failed start is an error of that start. But a program that dies of a bug when it is restarted
@@ -246,7 +237,11 @@ impl Shared {
                 let _ = exit_sender.send(UnexpectedExit {
                     node: name,
                     at_ns,
-                    status: status_of(companion.as_deref(), &cause.describe()),
+                    status: NodeExit {
+                        program: companion,
+                        ending: cause.ending(),
+                    }
+                    .to_string(),
                     stderr: cause.stderr,
                 });
             }
@@ -273,11 +268,13 @@ impl Shared {
                 }
                 process.kill();
             };
-            Process::start(&spec, at_end).map_err(|source| StartError::Spawn {
-                node: node.name.clone(),
-                program: command.argv[0].clone(),
-                source,
-            })?;
+            node.machine
+                .spawn(&spec, Box::new(at_end))
+                .map_err(|source| StartError::Spawn {
+                    node: node.name.clone(),
+                    program: command.argv[0].clone(),
+                    source,
+                })?;
         }
         Ok(())
     }
@@ -292,7 +289,7 @@ async fn interrupt(process: &Process, slow: SlowStart, node: &str) -> Option<Dur
         let stopped_at = Instant::now();
         tokio::time::sleep(slow.stopped).await;
         process.resume().await?;
-        Ok::<_, String>(stopped_at.elapsed())
+        Ok::<_, crate::error::Error>(stopped_at.elapsed())
     };
     tokio::select! {
         stopped = interruption => stopped
@@ -300,9 +297,4 @@ async fn interrupt(process: &Process, slow: SlowStart, node: &str) -> Option<Dur
             .ok(),
         _ = process.ended() => None,
     }
-}
-
-/// Whether the network needs to know which nodes have a process. The switch does not.
-fn tracks_processes(network: &Arc<Network>) -> bool {
-    network.backend() != Backend::Switch
 }

@@ -2,10 +2,11 @@
 
 use super::lifecycle::Event;
 use super::{EndedBy, Killed, PowerLost, Shared, Terminated};
-use crate::disk::LossPolicy;
-use crate::error::{Error, failure};
+use crate::error::{Context, Error, failure};
 use crate::process::{self, Process};
 use crate::threads::run_blocking;
+use disk::LossPolicy;
+use nix::sys::signal::Signal;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,11 +35,12 @@ impl Shared {
         let not_killed = |error| failure!("power failure: {error}");
         let (process, signalled_at) = self.send_sigkill(index, Event::LosePower).map_err(not_killed)?;
         let shared = Arc::clone(self);
-        run_blocking(move || shared.cut_disk_power(index)).await;
+        // The loss of power follows, and reports a machine that does not respond.
+        let _ = run_blocking(move || shared.nodes[index].disk()?.cut_power()).await;
         let killed = self.wait_until_killed(index, &process, signalled_at).await;
         let shared = Arc::clone(self);
-        let lost = run_blocking(move || shared.lose_disk_power(index, policy)).await;
-        let lost = lost.map_err(|reason| failure!("cannot cut the power of {}: {reason}", node.name))?;
+        let lost = run_blocking(move || shared.nodes[index].disk()?.lose_power(policy)).await;
+        let lost = lost.context(format_args!("cannot cut the power of {}", node.name))?;
         let shared = Arc::clone(self);
         let emptied = run_blocking(move || shared.lose_memory(index)).await;
         emptied.map_err(|source| {
@@ -62,7 +64,7 @@ impl Shared {
         let node = &self.nodes[index];
         let join_command = node.lock().join_command.clone();
         let command = join_command.as_ref().unwrap_or(&node.programs().command);
-        node.lose_memory(&self.spec, command)
+        node.machine.lose_memory(command)
     }
 
     /// Sends SIGKILL to a node that is up or paused. Returns its process and the time of the
@@ -108,7 +110,8 @@ impl Shared {
             let process = lifecycle
                 .apply(Event::Terminate)
                 .map_err(|state| failure!("cannot terminate {}: it is {state}, not up", node.name))?;
-            process.terminate(self.spec.system.node.stop_signal().signal());
+            let signal = Signal::try_from(self.spec.system.node.stop_signal().number());
+            process.terminate(signal.expect("POSIX defines the signal"));
             process
         };
         let signalled_at = self.spec.epoch.elapsed();
@@ -129,7 +132,7 @@ impl Shared {
         Ok(Terminated {
             pid: process.pid(),
             by,
-            status: exit.describe(),
+            status: exit.ending().to_string(),
             took: exit.at.saturating_sub(signalled_at),
         })
     }

@@ -7,8 +7,8 @@ use super::node::Membership;
 use super::readiness::describe_failure;
 use super::{NodeState, Shared, StartError};
 use crate::error::{Error, failure};
-use crate::system::{NodeVariables, Version};
 use crate::threads::run_blocking;
+use descriptor::{NodeVariables, Version};
 use history::text::visible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -69,7 +69,7 @@ impl Shared {
         loop {
             let up = self.nodes.iter().find(|node| node.state() == NodeState::Up);
             let node = up.unwrap_or(&self.nodes[0]);
-            let values = node.values(&self.spec, &self.network, &Membership::all(&self.spec))?;
+            let values = node.values(&self.network, &Membership::all(&self.spec));
             let argv = command(version, &values.variables());
             if argv.is_empty() {
                 return Ok(());

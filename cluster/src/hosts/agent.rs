@@ -2,7 +2,7 @@
 //! service that runs already, and brings about faults.
 //!
 //! The agent only lives as long as its connection. It ends when the connection does, on any signal, and
-//! when the harness has been silent for `SILENCE_MAX`. However it ends, the [`crate::reaper`] undoes
+//! when the harness has been silent for `SILENCE_MAX`. However it ends, the [`crate::process::reaper`] undoes
 //! everything then, and the kernel lets all packets pass even without it. So no fault needs the agent to
 //! be healed.
 //!
@@ -19,14 +19,15 @@ use super::protocol::{
     self, Ability, AbilityKind, Answer, Call, DeviceCall, Greeting, Healed, HostExit, Membership, Message,
     ProcessNumber, Request, SILENCE_MAX,
 };
-use crate::cluster::clear_dir;
+use crate::error::{Context, Error, failure};
+use crate::files::clear_dir;
 use crate::log::{LogStream, Watches};
+use crate::process::reaper::{self, Reaper, TemporaryFolder};
 use crate::process::{self, Exit, Isolation, Process, ProcessId, ProcessSpec};
-use crate::reaper::{self, Reaper, TemporaryFolder};
-use crate::system::CommandLine;
 use crate::threads::lock;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
+use descriptor::CommandLine;
 use devices::Devices;
 use firewall::Firewall;
 use managed::Attached;
@@ -81,33 +82,30 @@ enum Managed {
 ///
 /// # Errors
 /// If the agent cannot start. Then it has changed nothing.
-pub fn run(parent: &Path, has_devices: bool) -> Result<(), String> {
-    let folder = undo::create_folder(parent).map_err(|error| format!("{}: {error}", parent.display()))?;
+pub fn run(parent: &Path, has_devices: bool) -> Result<(), Error> {
+    let folder = undo::create_folder(parent).context(parent.display())?;
     let left = folder.clone();
-    let started = reaper::start_with(move || drop(undo::undo(&left)));
-    started.map_err(|error| error.to_string())?;
+    reaper::start_with(move || drop(undo::undo(&left))).context("cannot start the agent")?;
     let reaper = reaper::get().expect("it was started");
     // After the reaper, which has to see the folder without the disk.
     let devices = Devices::new(folder.join(NODE), has_devices);
-    let machine = machine().map_err(|error| format!("cannot identify this machine: {error}"))?;
+    let machine = machine().context("cannot identify this machine")?;
     let record = Record {
         machine: machine.clone(),
-        agent: ProcessId::of(Pid::this()).ok_or("cannot read /proc")?,
+        agent: ProcessId::of(Pid::this()).ok_or_else(|| failure!("cannot read /proc"))?,
         mark: reaper.run().to_owned(),
         table: format!("{}{}", firewall::TABLE_PREFIX, reaper.run().replace('-', "_")),
         has_table: false,
         paused: Vec::new(),
         killed: None,
     };
-    record
-        .save(&folder)
-        .map_err(|error| format!("{}: {error}", folder.display()))?;
+    record.save(&folder).context(folder.display())?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
         .build();
-    let runtime = runtime.map_err(|error| error.to_string())?;
-    let program = std::env::current_exe().map_err(|error| error.to_string())?;
+    let runtime = runtime?;
+    let program = std::env::current_exe()?;
     let greeting = Greeting {
         version: VERSION.to_owned(),
         machine,
@@ -240,12 +238,12 @@ impl Agent {
     }
 
     fn answer(self: &Arc<Self>, id: u64, call: Call) {
-        let result = self.perform(call);
+        let result = self.perform(call).map_err(|error| error.to_string());
         // Fails only when the connection has ended.
         let _ = self.output.send(Message::Answer { id, result });
     }
 
-    fn perform(self: &Arc<Self>, call: Call) -> Result<Answer, String> {
+    fn perform(self: &Arc<Self>, call: Call) -> Result<Answer, Error> {
         match call {
             Call::Ping => return Ok(Answer::Time(self.now_ns())),
             Call::Join(host) => self.join(host)?,
@@ -262,7 +260,7 @@ impl Agent {
                     true => self.devices.clear(),
                     false => fs::remove_dir_all(&data).and_then(|()| fs::create_dir(&data)),
                 };
-                cleared.map_err(|error| format!("cannot empty {}: {error}", data.display()))?;
+                cleared.context(format_args!("cannot empty {}", data.display()))?;
             }
             Call::Start {
                 process,
@@ -289,7 +287,7 @@ impl Agent {
                 Managed::Service(service) => service.release(),
             },
             Call::Terminate { process, signal } => {
-                let signal = Signal::try_from(signal).map_err(|_| "there is no such signal")?;
+                let signal = Signal::try_from(signal).map_err(|_| failure!("there is no such signal"))?;
                 match self.process(process)? {
                     Managed::Own(own) => own.terminate(signal),
                     Managed::Service(service) => {
@@ -318,7 +316,7 @@ impl Agent {
             }
             Call::Device(call) => {
                 if let (DeviceCall::LosePower(_), Some(temporary)) = (&call, self.temporary.get()) {
-                    clear_dir(&temporary.0).map_err(|error| format!("cannot empty TMPDIR: {error}"))?;
+                    clear_dir(&temporary.0).context("cannot empty TMPDIR")?;
                 }
                 let _in_the_runtime = self.runtime.enter();
                 return self.devices.perform(&self.host()?.node, call);
@@ -339,44 +337,45 @@ impl Agent {
         u64::try_from(self.epoch.elapsed().as_nanos()).unwrap_or(u64::MAX)
     }
 
-    fn host(&self) -> Result<&Membership, String> {
+    fn host(&self) -> Result<&Membership, Error> {
         self.host
             .get()
-            .ok_or_else(|| "the host has joined no run".to_owned())
+            .ok_or_else(|| failure!("the host has joined no run"))
     }
 
-    fn process(&self, number: ProcessNumber) -> Result<Managed, String> {
+    fn process(&self, number: ProcessNumber) -> Result<Managed, Error> {
         let processes = lock(&self.processes);
         processes
             .get(&number)
             .cloned()
-            .ok_or_else(|| "the process has ended".to_owned())
+            .ok_or_else(|| failure!("the process has ended"))
     }
 
     /// Notes an effect before it begins.
-    fn note(&self, change: impl FnOnce(&mut Record)) -> Result<(), String> {
+    fn note(&self, change: impl FnOnce(&mut Record)) -> Result<(), Error> {
         let mut record = lock(&self.record);
         change(&mut record);
-        record
-            .save(&self.folder)
-            .map_err(|error| format!("cannot note how to undo it: {error}"))
+        record.save(&self.folder).context("cannot note how to undo it")
     }
 
-    fn join(&self, host: Membership) -> Result<(), String> {
+    fn join(&self, host: Membership) -> Result<(), Error> {
         // Faults recognize hosts by their address, so it has to be the host's own.
         if let Err(error) = std::net::UdpSocket::bind((host.address, 0)) {
-            return Err(format!(
+            return Err(failure!(
                 "{} is no address of this host ({error}); set `address` to the one that the other hosts see",
                 host.address
             ));
         }
         self.host
             .set(host)
-            .map_err(|_| "the host has joined a run already".to_owned())
+            .map_err(|_| failure!("the host has joined a run already"))
     }
 
     fn examine(&self, argv: Option<&[String]>) -> Vec<Ability> {
-        let ability = |kind, result| Ability { kind, result };
+        let ability = |kind, result: Result<String, Error>| Ability {
+            kind,
+            result: result.map_err(|error| error.to_string()),
+        };
         let Ok(host) = self.host() else { return Vec::new() };
         let packets = Firewall::examine(host).map(|()| "nftables".to_owned());
         let delay = Firewall::examine_detour(host).map(|()| String::new());
@@ -392,11 +391,13 @@ impl Agent {
         let found = service::find(service);
         let protected = found.as_ref().ok().and_then(service::is_protected);
         let kill = match (&protected, &service.start) {
-            (Some(reason), _) => Err(reason.clone()),
-            (None, None) => Err("nothing would start the service again; add `start` to `attach`".to_owned()),
+            (Some(reason), _) => Err(failure!("{reason}")),
+            (None, None) => Err(failure!(
+                "nothing would start the service again; add `start` to `attach`"
+            )),
             (None, Some(_)) => Ok("the service is started again".to_owned()),
         };
-        let pause = protected.map_or(Ok(String::new()), Err);
+        let pause = protected.map_or(Ok(String::new()), |reason| Err(failure!("{reason}")));
         abilities.push(ability(AbilityKind::Pause, pause));
         abilities.push(ability(AbilityKind::Kill, kill));
         let runs = found.map(|tree| format!("process {} runs already", tree.leader));
@@ -405,7 +406,7 @@ impl Agent {
     }
 
     /// The table of nftables, which is created when it is first needed.
-    fn firewall(&self) -> Result<MutexGuard<'_, Option<Firewall>>, String> {
+    fn firewall(&self) -> Result<MutexGuard<'_, Option<Firewall>>, Error> {
         let mut firewall = lock(&self.firewall);
         if firewall.is_none() {
             self.note(|record| record.has_table = true)?;
@@ -415,18 +416,16 @@ impl Agent {
         Ok(firewall)
     }
 
-    fn write(&self, path: &str, content: &str, is_more: bool, is_program: bool) -> Result<(), String> {
+    fn write(&self, path: &str, content: &str, is_more: bool, is_program: bool) -> Result<(), Error> {
         let relative = Path::new(path);
         if !relative
             .components()
             .all(|part| matches!(part, Component::Normal(_)))
         {
-            return Err(format!("{path:?} is not in the run's folder"));
+            return Err(failure!("{path:?} is not in the run's folder"));
         }
         let path = self.folder.join(relative);
-        let content = BASE64_STANDARD
-            .decode(content)
-            .map_err(|error| error.to_string())?;
+        let content = BASE64_STANDARD.decode(content).context("invalid content")?;
         let written = || -> io::Result<()> {
             if self.devices.covers(&path) {
                 return self.devices.write(&path, &content, is_more);
@@ -442,7 +441,7 @@ impl Agent {
             let mode = if is_program { 0o755 } else { 0o644 };
             file.set_permissions(fs::Permissions::from_mode(mode))
         };
-        written().map_err(|error| format!("cannot write {}: {error}", path.display()))
+        written().context(format_args!("cannot write {}", path.display()))
     }
 
     fn start(
@@ -450,21 +449,19 @@ impl Agent {
         number: ProcessNumber,
         mut command: CommandLine,
         companion: Option<&str>,
-    ) -> Result<Answer, String> {
+    ) -> Result<Answer, Error> {
         self.devices.add_clock(&mut command, companion.is_none())?;
         let host = self.host()?;
         let reaper = reaper::get().expect("it was started first");
         if self.temporary.get().is_none() {
-            let folder = reaper
-                .temporary_folder(&host.node)
-                .map_err(|error| error.to_string())?;
+            let folder = reaper.temporary_folder(&host.node)?;
             // Calls that start processes come one after another.
             let _ = self.temporary.set(folder);
         }
         let (dir, output) = (self.folder.join(NODE), self.output.clone());
         let data = self.devices.data();
         if !self.devices.covers(&data) {
-            fs::create_dir_all(data).map_err(|error| error.to_string())?;
+            fs::create_dir_all(data)?;
         }
         let watches = Watches::with_sink(move |stream, line, at| {
             // A connection that is too slow must not slow down the node.
@@ -478,20 +475,21 @@ impl Agent {
         let spec = ProcessSpec {
             command: &command,
             dir: &dir,
-            isolation: Isolation::Mark(reaper.mark(&host.node).into()),
-            temporary: self.temporary.get().map(|folder| folder.0.as_path()),
+
             epoch: self.epoch,
             node: &host.node,
             watches: &watches,
             companion,
             messages: None,
         };
+        let isolation = Isolation::Mark(reaper.mark(&host.node).into());
+        let temporary = self.temporary.get().map(|folder| folder.0.as_path());
         let agent = Arc::clone(self);
+        let on_exit = Box::new(move |exit: &Exit| agent.ended(number, exit));
         // Held until the process is known, so that its end comes after its start.
         let mut processes = lock(&self.processes);
         let in_the_runtime = self.runtime.enter();
-        let process = Process::start(&spec, move |exit| agent.ended(number, exit))
-            .map_err(|error| error.to_string())?;
+        let process = Process::start(&spec, &isolation, temporary, on_exit)?;
         drop(in_the_runtime);
         let pid = process.pid();
         processes.insert(number, Managed::Own(Arc::new(process)));
@@ -513,12 +511,12 @@ impl Agent {
     }
 
     /// Takes over the service that runs already, or starts it after a kill.
-    fn attach(self: &Arc<Self>, number: ProcessNumber) -> Result<Answer, String> {
+    fn attach(self: &Arc<Self>, number: ProcessNumber) -> Result<Answer, Error> {
         let service = self
             .host()?
             .service
             .clone()
-            .ok_or("there is no service to attach to")?;
+            .ok_or_else(|| failure!("there is no service to attach to"))?;
         let was_killed = lock(&self.record).killed.is_some();
         let tree = match was_killed {
             true => service::start(&service)?,
@@ -533,7 +531,7 @@ impl Agent {
         Ok(Answer::Started { pid })
     }
 
-    fn pause(&self, number: ProcessNumber) -> Result<Answer, String> {
+    fn pause(&self, number: ProcessNumber) -> Result<Answer, Error> {
         let process = self.process(number)?;
         let _pausing = lock(&self.pausing);
         if let Managed::Service(service) = &process {
@@ -545,7 +543,7 @@ impl Agent {
             .map(Answer::Counted)
     }
 
-    fn resume(&self, number: ProcessNumber) -> Result<Answer, String> {
+    fn resume(&self, number: ProcessNumber) -> Result<Answer, Error> {
         let process = self.process(number)?;
         let resumed = self.runtime.block_on(process.process().resume())?;
         self.note(|record| record.paused.clear())?;

@@ -11,6 +11,7 @@ use super::protocol::{
     self, Answer, Call, Greeting, Message, ProcessNumber, Request, SIGN_INTERVAL, SILENCE_MAX,
 };
 use super::transport::Agent;
+use crate::error::{Error, failure};
 use crate::threads::{lock, without_blocking};
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -43,7 +44,7 @@ struct Shared {
     /// `None` once the connection is closed.
     calls: Mutex<Option<Sender<Request>>>,
     last_id: AtomicU64,
-    waiting: Mutex<HashMap<u64, Sender<Result<Answer, String>>>>,
+    waiting: Mutex<HashMap<u64, Sender<Result<Answer, Error>>>>,
     /// Questions about the time that have no answer yet.
     asked: Mutex<HashMap<u64, Instant>>,
     heard: Mutex<Instant>,
@@ -96,7 +97,7 @@ impl Connection {
     ///
     /// # Errors
     /// If the agent does not answer.
-    pub fn ask_time(&self) -> Result<(), String> {
+    pub fn ask_time(&self) -> Result<(), Error> {
         let asked = Instant::now();
         if let Answer::Time(host_ns) = self.call(Call::Ping)? {
             lock(&self.shared.clock).add(asked, Instant::now(), host_ns);
@@ -118,7 +119,7 @@ impl Connection {
     ///
     /// # Errors
     /// What the agent could not do, or why it does not answer.
-    pub fn call(&self, call: Call) -> Result<Answer, String> {
+    pub fn call(&self, call: Call) -> Result<Answer, Error> {
         let (sender, answer) = channel();
         let id = self.shared.next_id();
         lock(&self.shared.waiting).insert(id, sender);
@@ -190,8 +191,8 @@ impl Shared {
         calls.as_ref().is_some_and(|calls| calls.send(request).is_ok())
     }
 
-    fn reason(&self, otherwise: &str) -> String {
-        self.lost.borrow().clone().unwrap_or_else(|| otherwise.to_owned())
+    fn reason(&self, otherwise: &str) -> Error {
+        failure!("{}", self.lost.borrow().as_deref().unwrap_or(otherwise))
     }
 
     /// Writes calls to the agent until the connection is closed or lost.
@@ -225,7 +226,7 @@ impl Shared {
             let now = Instant::now();
             *lock(&self.heard) = now;
             match serde_json::from_slice(&line) {
-                Ok(Message::Answer { id, result }) => self.answer(id, result, now),
+                Ok(Message::Answer { id, result }) => self.answer(id, result.map_err(Error::new), now),
                 // Fails only if the thread for reports panicked.
                 Ok(report) => drop(reports.send(report)),
                 Err(error) => break format!("it sent something that no agent would: {error}"),
@@ -234,7 +235,7 @@ impl Shared {
         self.lose(reason);
     }
 
-    fn answer(&self, id: u64, result: Result<Answer, String>, now: Instant) {
+    fn answer(&self, id: u64, result: Result<Answer, Error>, now: Instant) {
         if let Some(asked) = lock(&self.asked).remove(&id) {
             if let Ok(Answer::Time(host_ns)) = result {
                 lock(&self.clock).add(asked, now, host_ns);

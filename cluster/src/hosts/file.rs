@@ -10,7 +10,8 @@
 //! ```
 
 use super::protocol::{FoundBy, Service};
-use crate::system::check_node_name;
+use crate::error::{Context, Error, failure};
+use descriptor::check_node_name;
 use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
@@ -84,15 +85,15 @@ impl HostList {
     ///
     /// # Errors
     /// The line, and what is wrong there.
-    pub fn parse(text: &str) -> Result<HostList, String> {
-        HostList::new(toml::from_str(text).map_err(|error| error.to_string().trim_end().to_owned())?)
+    pub fn parse(text: &str) -> Result<HostList, Error> {
+        HostList::new(toml::from_str(text).map_err(|error| failure!("{}", error.to_string().trim_end()))?)
     }
 
     /// Hosts that SSH reaches by these names.
     ///
     /// # Errors
     /// The first invalid name.
-    pub fn of_names<'a>(names: impl Iterator<Item = &'a str>) -> Result<HostList, String> {
+    pub fn of_names<'a>(names: impl Iterator<Item = &'a str>) -> Result<HostList, Error> {
         let entries = names.map(|name| Entry {
             name: name.to_owned(),
             ..Entry::default()
@@ -103,14 +104,14 @@ impl HostList {
         })
     }
 
-    fn new(file: File) -> Result<HostList, String> {
+    fn new(file: File) -> Result<HostList, Error> {
         let transport = file.transport.unwrap_or_else(|| SSH.to_owned());
         let hosts = file.host.into_iter().map(|entry| {
             let attach = entry.attach.or_else(|| file.attach.clone());
             let service = attach.map(Attach::into_service).transpose();
             Ok(HostSpec {
                 node: entry.node.unwrap_or_else(|| node_name(&entry.name)),
-                service: service.map_err(|reason| format!("{}: attach: {reason}", entry.name))?,
+                service: service.context(format_args!("{}: attach", entry.name))?,
                 address: entry.address,
                 name: entry.name,
             })
@@ -119,17 +120,17 @@ impl HostList {
             transport: transport.split_whitespace().map(str::to_owned).collect(),
             program: file.program,
             folder: file.folder,
-            hosts: hosts.collect::<Result<_, String>>()?,
+            hosts: hosts.collect::<Result<_, Error>>()?,
         }
         .checked()
     }
 
-    fn checked(self) -> Result<HostList, String> {
+    fn checked(self) -> Result<HostList, Error> {
         if self.hosts.is_empty() {
-            return Err("there is no host; add one: [[host]] name = \"db1\"".to_owned());
+            return Err(failure!("there is no host; add one: [[host]] name = \"db1\""));
         }
         if self.hosts.len() > HOSTS_MAX {
-            return Err(format!("there are more than {HOSTS_MAX} hosts"));
+            return Err(failure!("there are more than {HOSTS_MAX} hosts"));
         }
         if self
             .transport
@@ -137,7 +138,7 @@ impl HostList {
             .is_none_or(|program| program.contains(HOST))
             || !self.transport.iter().any(|word| word.contains(HOST))
         {
-            return Err(format!(
+            return Err(failure!(
                 "transport must be a command with {HOST}, such as {SSH:?}"
             ));
         }
@@ -146,22 +147,22 @@ impl HostList {
                 .as_ref()
                 .is_some_and(|path| !path.starts_with('/') || path.contains('\0'))
             {
-                return Err(format!("{key} must be an absolute path on the hosts"));
+                return Err(failure!("{key} must be an absolute path on the hosts"));
             }
         }
         let (mut nodes, mut names) = (BTreeSet::new(), BTreeSet::new());
         for host in &self.hosts {
             check_host_name(&host.name)?;
-            check_node_name(&host.node).map_err(|reason| format!("{}: node: {reason}", host.name))?;
+            check_node_name(&host.node).context(format_args!("{}: node", host.name))?;
             if !names.insert(&host.name) {
-                return Err(format!(
+                return Err(failure!(
                     "{} is listed twice; every node needs a host of its own",
                     host.name
                 ));
             }
             if !nodes.insert(&host.node) {
                 let node = &host.node;
-                return Err(format!(
+                return Err(failure!(
                     "two hosts have the node {node}; give one of them another name with `node`"
                 ));
             }
@@ -193,7 +194,7 @@ impl HostSpec {
     ///
     /// # Errors
     /// If its name has none.
-    pub fn find_address(&self, transport: &[String]) -> Result<Ipv4Addr, String> {
+    pub fn find_address(&self, transport: &[String]) -> Result<Ipv4Addr, Error> {
         if let Some(address) = self.address {
             return Ok(address);
         }
@@ -205,7 +206,7 @@ impl HostSpec {
             IpAddr::V6(_) => None,
         });
         addresses.next().ok_or_else(|| {
-            format!("{name} has no IPv4 address that this machine knows; add `address` to the host in the file for --hosts")
+            failure!("{name} has no IPv4 address that this machine knows; add `address` to the host in the file for --hosts")
         })
     }
 }
@@ -228,14 +229,14 @@ fn configured_name(host: &str, transport: &[String]) -> Option<String> {
 }
 
 /// Refuses what a program could take for an option or a path.
-fn check_host_name(name: &str) -> Result<(), String> {
+fn check_host_name(name: &str) -> Result<(), Error> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.@:/".contains(c);
     match name.starts_with(|c: char| c.is_ascii_alphanumeric())
         && name.chars().all(is_plain)
         && name.len() < 254
     {
         true => Ok(()),
-        false => Err(format!(
+        false => Err(failure!(
             "{name:?} is no name of a host; it may have letters, digits and any of -_.@:/ after the first"
         )),
     }
@@ -252,25 +253,25 @@ fn node_name(host: &str) -> String {
 }
 
 impl Attach {
-    fn into_service(self) -> Result<Service, String> {
+    fn into_service(self) -> Result<Service, Error> {
         let mut start = self
             .start
             .map(|line| vec!["sh".to_owned(), "-c".to_owned(), line]);
         let found_by = match (self.unit, self.pid_file, self.port) {
             (Some(unit), None, None) => {
                 if unit.starts_with('-') || unit.is_empty() {
-                    return Err(format!("{unit:?} is no name of a unit"));
+                    return Err(failure!("{unit:?} is no name of a unit"));
                 }
                 start.get_or_insert(["sh", "-c", START_UNIT, &unit].map(str::to_owned).to_vec());
                 FoundBy::Unit(unit)
             }
             (None, Some(file), None) if file.starts_with('/') => FoundBy::PidFile(file),
-            (None, Some(_), None) => return Err("pid_file must be an absolute path".to_owned()),
+            (None, Some(_), None) => return Err(failure!("pid_file must be an absolute path")),
             (None, None, Some(22)) => {
-                return Err("port 22 is that of SSH, which the harness needs".to_owned());
+                return Err(failure!("port 22 is that of SSH, which the harness needs"));
             }
             (None, None, Some(port)) => FoundBy::Port(port),
-            _ => return Err("it needs one of unit, pid_file and port".to_owned()),
+            _ => return Err(failure!("it needs one of unit, pid_file and port")),
         };
         Ok(Service { found_by, start })
     }
@@ -338,7 +339,7 @@ mod tests {
             ),
         ] {
             let refused = HostList::parse(text).unwrap_err();
-            assert!(refused.contains(expected), "{text}\n{refused}");
+            assert!(refused.to_string().contains(expected), "{text}\n{refused}");
         }
     }
 }

@@ -1,12 +1,14 @@
 //! A process on a host, as the harness sees it. Its output goes to the same files as that of a process
 //! on this machine, with times on the run's clock.
 
-use super::UNEXPECTED;
 use super::connection::Connection;
 use super::protocol::{Answer, Call, HostExit, ProcessNumber};
+use super::unexpected_answer;
+use crate::error::Error;
 use crate::log::{self, LogStream};
-use crate::process::{End, Exit, ProcessCount, ProcessSpec};
+use crate::process::{Control, End, Exit, OnExit, Process, ProcessCount, ProcessSpec};
 use nix::sys::signal::Signal;
+use nix::unistd::Pid;
 use std::collections::BTreeSet;
 use std::fmt;
 use std::fs::File;
@@ -29,7 +31,7 @@ pub struct HostProcess {
 pub struct ProcessSink {
     epoch: Instant,
     logs: [OpenLog; 2],
-    at_end: Box<dyn FnOnce(&Exit) + Send>,
+    on_exit: OnExit,
     exit: watch::Sender<Option<Exit>>,
 }
 
@@ -44,12 +46,8 @@ struct OpenLog {
 }
 
 impl HostProcess {
-    /// Starts a process, or takes over the service that runs already. Also returns its ID on the host.
-    pub fn start(
-        host: &Arc<Connection>,
-        spec: &ProcessSpec<'_>,
-        at_end: impl FnOnce(&Exit) + Send + 'static,
-    ) -> io::Result<(HostProcess, u32, watch::Receiver<Option<Exit>>)> {
+    /// Starts a process, or takes over the service that runs already.
+    pub fn start(host: &Arc<Connection>, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
         let open = |stream, name| -> io::Result<OpenLog> {
             Ok(OpenLog {
                 file: log::open(&spec.log_path(name))?,
@@ -66,7 +64,7 @@ impl HostProcess {
         let number = host.register(ProcessSink {
             epoch: spec.epoch,
             logs,
-            at_end: Box::new(at_end),
+            on_exit,
             exit,
         });
         let started = host.call(Call::Start {
@@ -78,7 +76,7 @@ impl HostProcess {
             Ok(Answer::Started { pid }) => pid,
             other => {
                 host.unregister(number);
-                let reason = other.err().unwrap_or_else(|| UNEXPECTED.to_owned());
+                let reason = other.err().unwrap_or_else(unexpected_answer);
                 return Err(io::Error::other(reason));
             }
         };
@@ -89,42 +87,43 @@ impl HostProcess {
         );
         log::note(&note_log, spec.epoch.elapsed(), &note)?;
         let host = Arc::clone(host);
-        Ok((HostProcess { host, number }, pid, exited))
+        let pid = Pid::from_raw(i32::try_from(pid).map_err(io::Error::other)?);
+        Ok(Process::new(HostProcess { host, number }, pid, exited))
     }
 
-    pub fn kill(&self) {
-        self.host.tell(Call::Kill(self.number));
+    fn counted(&self, call: Call) -> Result<ProcessCount, Error> {
+        match self.host.call(call)? {
+            Answer::Counted(count) => Ok(count),
+            _ => Err(unexpected_answer()),
+        }
     }
+}
 
-    /// Ends it, unless it ran before the test. Then it goes on without faults.
-    pub fn release(&self) {
-        self.host.tell(Call::Release(self.number));
-    }
-
-    pub fn terminate(&self, signal: Signal) {
-        self.host.tell(Call::Terminate {
-            process: self.number,
-            signal: signal as i32,
+impl Control for HostProcess {
+    fn signal(&self, signal: Signal) {
+        let process = self.number;
+        self.host.tell(match signal {
+            Signal::SIGKILL => Call::Kill(process),
+            _ => Call::Terminate {
+                process,
+                signal: signal as i32,
+            },
         });
     }
 
-    pub fn pause(&self) -> Result<ProcessCount, String> {
+    fn release(&self) {
+        self.host.tell(Call::Release(self.number));
+    }
+
+    fn pause(&self) -> Result<ProcessCount, Error> {
         self.counted(Call::Pause(self.number))
     }
 
-    pub fn resume(&self) -> Result<ProcessCount, String> {
+    fn resume(&self) -> Result<ProcessCount, Error> {
         self.counted(Call::Resume(self.number))
     }
 
-    fn counted(&self, call: Call) -> Result<ProcessCount, String> {
-        match self.host.call(call)? {
-            Answer::Counted(count) => Ok(count),
-            _ => Err(UNEXPECTED.to_owned()),
-        }
-    }
-
-    /// Empty if they cannot be read.
-    pub fn listening(&self) -> BTreeSet<SocketAddr> {
+    fn listening(&self) -> BTreeSet<SocketAddr> {
         match self.host.call(Call::Listening(self.number)) {
             Ok(Answer::Addresses(addresses)) => addresses,
             _ => BTreeSet::new(),
@@ -164,8 +163,8 @@ impl ProcessSink {
             stderr: exit.map(|exit| exit.stderr).unwrap_or_default(),
         };
         // The run goes on without the note.
-        let _ = log::note(&self.logs[1].file, at, &format!("ended: {}", exit.describe()));
-        (self.at_end)(&exit);
+        let _ = log::note(&self.logs[1].file, at, &format!("ended: {}", exit.ending()));
+        (self.on_exit)(&exit);
         self.exit.send_replace(Some(exit));
     }
 }

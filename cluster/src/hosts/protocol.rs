@@ -5,10 +5,10 @@
 //! line of the agent is its [`Greeting`]. Neither end trusts the length of a line.
 
 use crate::clock::ClockReading;
-use crate::disk::{DiskFaultCounters, DiskFaultId, DiskSpec, LossPolicy, Lost, Progress};
-use crate::network::{Effect, RuleLinkCounters, Traffic};
+use crate::network::{Effect, LinkRule, RuleLinkCounters, Traffic};
 use crate::process::ProcessCount;
-use crate::system::CommandLine;
+use descriptor::CommandLine;
+use disk::{DiskFaultCounters, DiskFaultId, DiskSpec, LossPolicy, Lost, Progress};
 use history::fault::{ClockEffect, DiskEffect, PacketEffect, PacketMatch};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -173,6 +173,20 @@ pub struct PacketFault {
 }
 
 impl PacketFault {
+    /// The fault as a rule, on the host of `node`.
+    pub fn rule(&self, node: &str) -> LinkRule {
+        let (own, other) = (node.to_owned(), self.other.clone());
+        LinkRule {
+            links: vec![if self.is_outgoing {
+                (own, other)
+            } else {
+                (other, own)
+            }],
+            matching: self.matching.clone(),
+            effect: self.effect.clone(),
+        }
+    }
+
     /// The share of lost packets in percent and the number of those lost in a row, if the kernel can bring
     /// about the fault by itself. All others take the [detour](crate::network::detour).
     pub fn plain_loss(&self) -> Option<(u8, u16)> {

@@ -6,6 +6,7 @@
 
 use super::file::HostList;
 use super::protocol::{self, Greeting};
+use crate::error::{Context, Error, failure};
 use crate::kernel;
 use crate::process::{shell_quote, spawner};
 use history::text::visible;
@@ -52,9 +53,9 @@ pub fn start_agent(
     host: &str,
     own: &OwnProgram<'_>,
     has_devices: bool,
-) -> Result<Agent, String> {
+) -> Result<Agent, Error> {
     let words = list.command(host);
-    let mut child = spawn(&words).map_err(|error| format!("cannot run {}: {error}", words[0]))?;
+    let mut child = spawn(&words).map_err(|error| failure!("cannot run {}: {error}", words[0]))?;
     let stderr = child.stderr.take().expect("it is a pipe");
     let last_words = collect(stderr);
     let mut stdin = child.stdin.take().expect("it is a pipe");
@@ -76,7 +77,7 @@ pub fn start_agent(
                 .unwrap_or_default();
             let said = said.lines().rev().find(|line| !line.trim().is_empty());
             let said = said.map_or(String::new(), |line| format!(": {}", visible(line.trim(), 300)));
-            Err(format!("{reason}{said}; try `{} true`", words.join(" ")))
+            Err(failure!("{reason}{said}; try `{} true`", words.join(" ")))
         }
     }
 }
@@ -114,11 +115,10 @@ fn introduce(
     has_devices: bool,
     stdin: &mut ChildStdin,
     stdout: ChildStdout,
-) -> Result<(BufReader<ChildStdout>, Greeting), String> {
-    let mut file =
-        File::open(own.path).map_err(|error| format!("cannot read {}: {error}", own.path.display()))?;
+) -> Result<(BufReader<ChildStdout>, Greeting), Error> {
+    let mut file = File::open(own.path).context(format_args!("cannot read {}", own.path.display()))?;
     let bytes = file.metadata().map_or(0, |metadata| metadata.len());
-    let lost = |_| "the connection ended at once".to_owned();
+    let lost = |_| failure!("the connection ended at once");
     stdin
         .write_all(script(list, own.digest, bytes, has_devices).as_bytes())
         .and_then(|()| stdin.flush())
@@ -128,7 +128,7 @@ fn introduce(
         let copied = io::copy(&mut file, stdin).and_then(|_| stdin.flush());
         // If the shell has given up, its reason matters more.
         answers.next(COPY_MAX)?;
-        copied.map_err(|error| format!("the program was not copied: {error}"))?;
+        copied.context("the program was not copied")?;
     }
     answers.greeting()
 }
@@ -173,7 +173,7 @@ fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> Strin
 
 /// The lines from the host, read by a thread, because a pipe has no time limit.
 struct Answers {
-    lines: Receiver<Result<(String, BufReader<ChildStdout>), String>>,
+    lines: Receiver<Result<(String, BufReader<ChildStdout>), Error>>,
     next: std::sync::mpsc::Sender<BufReader<ChildStdout>>,
     stdout: Option<BufReader<ChildStdout>>,
 }
@@ -186,8 +186,8 @@ impl Answers {
             for mut stdout in readers {
                 let line = match protocol::read_line(&mut stdout) {
                     Ok(Some(line)) => Ok((String::from_utf8_lossy(&line).into_owned(), stdout)),
-                    Ok(None) => Err("the connection ended".to_owned()),
-                    Err(error) => Err(error.to_string()),
+                    Ok(None) => Err(failure!("the connection ended")),
+                    Err(error) => Err(error.into()),
                 };
                 if sender.send(line).is_err() {
                     return;
@@ -201,39 +201,44 @@ impl Answers {
         }
     }
 
-    fn line(&mut self, time_max: Duration) -> Result<String, String> {
-        let stdout = self.stdout.take().ok_or("the connection ended")?;
-        self.next.send(stdout).map_err(|_| "the connection ended")?;
+    fn line(&mut self, time_max: Duration) -> Result<String, Error> {
+        let stdout = self
+            .stdout
+            .take()
+            .ok_or_else(|| failure!("the connection ended"))?;
+        self.next
+            .send(stdout)
+            .map_err(|_| failure!("the connection ended"))?;
         let line = self.lines.recv_timeout(time_max);
-        let (line, stdout) = line.map_err(|_| format!("no answer within {} s", time_max.as_secs()))??;
+        let (line, stdout) = line.map_err(|_| failure!("no answer within {} s", time_max.as_secs()))??;
         self.stdout = Some(stdout);
         Ok(line)
     }
 
     /// The next word of the shell: `send` or `ready`.
-    fn next(&mut self, time_max: Duration) -> Result<String, String> {
+    fn next(&mut self, time_max: Duration) -> Result<String, Error> {
         loop {
             let line = self.line(time_max)?;
             let Some(word) = line.trim_end().strip_prefix(MARK) else {
                 continue;
             };
             return match word.strip_prefix("error ") {
-                Some(reason) => Err(visible(reason, 300)),
+                Some(reason) => Err(Error::new(visible(reason, 300))),
                 None => Ok(word.to_owned()),
             };
         }
     }
 
-    fn greeting(mut self) -> Result<(BufReader<ChildStdout>, Greeting), String> {
+    fn greeting(mut self) -> Result<(BufReader<ChildStdout>, Greeting), Error> {
         let line = self.line(CONNECT_MAX)?;
         let greeting: Greeting = serde_json::from_str(&line).map_err(|_| {
-            format!(
+            failure!(
                 "the program there is no agent of this harness: {}",
                 visible(&line, 100)
             )
         })?;
         if greeting.version != super::VERSION {
-            return Err(format!(
+            return Err(failure!(
                 "the program there has version {}, and this one {}; install the same, or omit `program`",
                 visible(&greeting.version, 60),
                 super::VERSION

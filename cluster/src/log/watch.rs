@@ -7,27 +7,14 @@
 
 use crate::threads::lock;
 use history::text::visible;
-use regex::bytes::{Regex, RegexBuilder};
+use regex::bytes::Regex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// Maximum size of a compiled pattern.
-const PATTERN_BYTES_MAX: usize = 1 << 20;
 /// Maximum length of a reported line.
 const LINE_CHARS: usize = 300;
-
-/// Compiles a regular expression from a descriptor or a schedule.
-///
-/// # Errors
-/// If it is invalid or too large. The message quotes it.
-pub fn compile_pattern(expression: &str) -> Result<Regex, String> {
-    let compiled = RegexBuilder::new(expression)
-        .size_limit(PATTERN_BYTES_MAX)
-        .build();
-    compiled.map_err(|error| format!("invalid regular expression {expression:?}: {error}"))
-}
 
 /// One of the streams of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,10 +1,17 @@
-//! The ways to connect nodes, and the effects that each of them supports.
+//! The ways to connect nodes: the interface of a running backend, and the declaration of its capabilities.
+//!
+//! Read next: `switch`, `proxy`, `messages` and `remote`, which each have a [`BackendInfo`].
 
-use super::{Effect, LinkRule};
-use crate::error::{Error, failure};
-use history::fault::PacketEffect;
+use super::messages::Messages;
+use super::rules::{RuleId, Rules};
+use super::worker::Worker;
+use super::{HostId, LinkRule, messages, proxy, remote, switch};
+use crate::capabilities::{Capabilities, Need};
+use crate::error::Error;
 use std::fmt;
-use std::str::FromStr;
+use std::net::Ipv4Addr;
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
 
 /// How nodes are connected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -22,133 +29,21 @@ pub enum Backend {
     Hosts,
 }
 
-/// Why a backend does not support an effect.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("{reason}")]
-pub struct UnsupportedEffect {
-    /// The reason, as a sentence.
-    pub reason: &'static str,
-    /// Advice to append to an error: a backend that supports the effect. Empty when the nodes
-    /// cannot use another backend.
-    pub instead: &'static str,
-}
-
-impl From<UnsupportedEffect> for Error {
-    fn from(UnsupportedEffect { reason, instead }: UnsupportedEffect) -> Error {
-        failure!("this network does not support the rule: {reason}{instead}")
-    }
-}
-
-/// Faults that the proxy does not support, in one line.
-pub const PROXY_CANNOT: &str = "no loss, duplication, reordering or caught corruption of packets (a stream has none of \
-                                them), no UDP, no clock and disk faults";
-
-/// Faults that the message router does not support, in one line.
-pub const MESSAGES_CANNOT: &str =
-    "no duplicated or corrupted messages, no connections to reset, no clock and disk faults";
-
-/// Faults that hosts do not support, in one line.
-pub const HOSTS_CANNOT: &str = "no corruption past checksums, no faults that wait for a packet";
-
-/// The reason why packets between hosts cannot be watched.
-pub(super) const NOT_SEEN: UnsupportedEffect = UnsupportedEffect {
-    reason: "packets between hosts do not pass through the harness",
-    instead: "; test without --hosts for that",
-};
-
 impl Backend {
-    /// All backends.
-    pub const ALL: [Backend; 4] = [Backend::Switch, Backend::Proxy, Backend::Messages, Backend::Hosts];
+    /// What the backend can do.
+    pub fn info(self) -> &'static BackendInfo {
+        match self {
+            Backend::Switch => &switch::INFO,
+            Backend::Proxy => &proxy::INFO,
+            Backend::Messages => &messages::INFO,
+            Backend::Hosts => &remote::INFO,
+        }
+    }
 
     /// Name on the command line, as in `--network proxy`.
     pub fn name(self) -> &'static str {
-        match self {
-            Backend::Switch => "switch",
-            Backend::Proxy => "proxy",
-            Backend::Messages => "messages",
-            Backend::Hosts => "hosts",
-        }
+        self.info().name
     }
-
-    /// Checks that the backend supports an effect. Rules with other effects are refused.
-    ///
-    /// # Errors
-    /// The reason why it does not.
-    pub fn can(self, effect: PacketEffect) -> Result<(), UnsupportedEffect> {
-        match self {
-            Backend::Switch => Ok(()),
-            Backend::Proxy => check_for_streams(effect),
-            Backend::Messages => check_for_messages(effect),
-            Backend::Hosts => match effect {
-                PacketEffect::Corrupt {
-                    past_checksum: true, ..
-                } => Err(UnsupportedEffect {
-                    reason: "corrupted data could stay on the hosts",
-                    instead: NOT_SEEN.instead,
-                }),
-                _ => Ok(()),
-            },
-        }
-    }
-}
-
-/// Refuses rules that need one place through which all packets pass: those that watch packets, and those
-/// that number them across links.
-pub(super) fn check_for_hosts(rule: &LinkRule) -> Result<(), UnsupportedEffect> {
-    let is_numbered = (rule.matching.iter()).any(|matching| matching.from > 1 || matching.count.is_some());
-    match rule.effect == Effect::Pass || is_numbered && rule.links.len() > 1 {
-        true => Err(NOT_SEEN),
-        false => Ok(()),
-    }
-}
-
-fn check_for_streams(effect: PacketEffect) -> Result<(), UnsupportedEffect> {
-    let reason = match effect {
-        PacketEffect::Drop
-        | PacketEffect::Delay { .. }
-        | PacketEffect::Rate { .. }
-        | PacketEffect::Stutter { .. }
-        | PacketEffect::Hold
-        | PacketEffect::Late { .. }
-        | PacketEffect::Reset { .. }
-        | PacketEffect::Corrupt {
-            past_checksum: true, ..
-        } => return Ok(()),
-        PacketEffect::Loss { .. } => {
-            "a proxy forwards streams, and TCP makes up for losses before a program sees them"
-        }
-        PacketEffect::Duplicate { .. } => "a proxy forwards streams, in which nothing arrives twice",
-        PacketEffect::Reorder { .. } => "a proxy forwards streams, in which nothing overtakes",
-        PacketEffect::Corrupt { .. } => {
-            "a proxy forwards streams, and has no checksum that could catch a flipped bit"
-        }
-    };
-    let instead = "; use --network switch";
-    Err(UnsupportedEffect { reason, instead })
-}
-
-fn check_for_messages(effect: PacketEffect) -> Result<(), UnsupportedEffect> {
-    let reason = match effect {
-        PacketEffect::Drop
-        | PacketEffect::Loss { .. }
-        | PacketEffect::Delay { .. }
-        | PacketEffect::Reorder { .. }
-        | PacketEffect::Rate { .. }
-        | PacketEffect::Stutter { .. }
-        | PacketEffect::Hold
-        | PacketEffect::Late { .. } => return Ok(()),
-        PacketEffect::Duplicate { .. } => {
-            "Maelstrom delivers no message twice, and its nodes may rely on that: a request that is carried out twice \
-             would look like a bug of theirs"
-        }
-        PacketEffect::Corrupt { .. } => {
-            "a message with flipped bits is not valid JSON, and Maelstrom's nodes need not handle that"
-        }
-        PacketEffect::Reset { .. } => "messages have no connections",
-    };
-    // Nodes that speak Maelstrom's protocol cannot be connected in another way.
-    let instead = "";
-    Err(UnsupportedEffect { reason, instead })
 }
 
 impl fmt::Display for Backend {
@@ -157,13 +52,77 @@ impl fmt::Display for Backend {
     }
 }
 
-impl FromStr for Backend {
-    type Err = String;
+/// The capabilities of a backend, which are known before it starts.
+#[derive(Debug)]
+pub struct BackendInfo {
+    pub(super) name: &'static str,
+    pub(super) scope: &'static str,
+    pub(super) alternative: Option<&'static str>,
+    pub(super) obstacle: fn(Need) -> Option<&'static str>,
+    /// Checks the names of the nodes, and the ports on which they listen.
+    pub check: fn(&[String], &[u16]) -> Result<(), Error>,
+    /// The unsupported faults in one line, if there are any.
+    pub limits: Option<&'static str>,
+    /// Whether the backend runs in the sandbox. The others need the reaper.
+    pub needs_sandbox: bool,
+    /// Whether nodes talk over connections, and so exchange packets even when they have nothing to say.
+    pub has_connections: bool,
+    /// Whether traffic on ports that the descriptor does not list escapes all faults.
+    pub misses_unlisted_ports: bool,
+}
 
-    fn from_str(text: &str) -> Result<Backend, String> {
-        Backend::ALL
-            .into_iter()
-            .find(|backend| backend.name() == text)
-            .ok_or_else(|| format!("unknown network `{text}`; known: switch, proxy, messages, hosts"))
+impl Capabilities for BackendInfo {
+    fn obstacle(&self, need: Need) -> Option<String> {
+        (self.obstacle)(need).map(str::to_owned)
+    }
+
+    fn scope(&self) -> &'static str {
+        self.scope
+    }
+
+    fn alternative(&self) -> Option<&'static str> {
+        self.alternative
+    }
+}
+
+/// The obstacles that all backends on this machine have outside the sandbox.
+pub(super) fn obstacle_without_sandbox(need: Need) -> Option<&'static str> {
+    match need {
+        Need::Disk => Some("disk faults need a file system that is mounted in the sandbox"),
+        Need::Clock => Some("clock faults need a private /dev/shm, which only the sandbox has"),
+        _ => None,
+    }
+}
+
+/// A running backend, which carries the packets and applies the rules.
+pub(crate) trait Transport: fmt::Debug + Send + Sync {
+    fn backend(&self) -> Backend;
+
+    /// The address at which `viewer` reaches `host`.
+    fn address(&self, viewer: HostId, host: HostId) -> Ipv4Addr;
+
+    /// Adds a rule to `rules`. It is in force when this returns.
+    fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error>;
+
+    /// Removes the rule with this number. Its counters are final when this returns.
+    fn heal(&self, rule: u64);
+
+    /// The thread that moves the packets, if they pass through the harness.
+    fn worker(&self) -> Option<&Worker>;
+
+    /// Notes whether a node has a process, for backends that refuse connections in its place.
+    fn set_running(&self, _host: HostId, _is_running: bool) {}
+
+    /// Fetches link counters that are kept elsewhere.
+    fn refresh_counters(&self) {}
+
+    /// The network namespace of a host, if each has one.
+    fn namespace(&self, _host: HostId) -> Option<&Arc<OwnedFd>> {
+        None
+    }
+
+    /// The router, if nodes exchange messages on stdin and stdout.
+    fn messages(&self) -> Option<&Arc<Messages>> {
+        None
     }
 }

@@ -19,7 +19,7 @@ use super::pipeline::{PacketSink, Pipeline};
 use super::queue::Link;
 use super::rules::{RuleId, Rules};
 use super::{HostId, LinkRule};
-use crate::hosts::protocol::{Membership, PacketFault};
+use crate::error::Error;
 use crate::threads::lock;
 use copies::Copies;
 use socket2::{Domain, Protocol, Socket, Type};
@@ -37,8 +37,6 @@ const SLEEP_MAX: Duration = Duration::from_millis(20);
 /// The detour of a host. Dropping it ends its thread, and loses the packets that wait.
 #[derive(Debug)]
 pub struct Detour {
-    /// Name of the host itself.
-    node: String,
     group: u16,
     rules: Rules,
     /// By the number of their fault.
@@ -59,8 +57,13 @@ impl Detour {
     ///
     /// # Errors
     /// If the kernel refuses a socket.
-    pub fn start(host: &Membership, seed: u64) -> io::Result<Detour> {
-        let all = host.others.iter().chain([(&host.node, &host.address)]);
+    pub fn start(
+        node: &String,
+        address: Ipv4Addr,
+        others: &BTreeMap<String, Ipv4Addr>,
+        seed: u64,
+    ) -> io::Result<Detour> {
+        let all = others.iter().chain([(node, &address)]);
         let (names, addresses): (Vec<String>, Vec<Ipv4Addr>) =
             all.map(|(name, address)| (name.clone(), *address)).unzip();
         let (copies, way_back) = (Copies::subscribe()?, WayBack::open()?);
@@ -73,9 +76,8 @@ impl Detour {
         let thread = std::thread::Builder::new().name("detour".to_owned());
         thread.spawn(move || move_packets(copies, &shared))?;
         Ok(Detour {
-            node: host.node.clone(),
             group,
-            rules: Rules::new(names.into(), seed ^ u64::from(host.address.to_bits())),
+            rules: Rules::new(names.into(), seed ^ u64::from(address.to_bits())),
             installed: BTreeMap::new(),
             mover,
         })
@@ -90,21 +92,10 @@ impl Detour {
     ///
     /// # Errors
     /// If it names an unknown host, or its pattern is invalid.
-    pub fn install(&mut self, fault: &PacketFault) -> Result<(), String> {
-        let (own, other) = (self.node.clone(), fault.other.clone());
-        let link = if fault.is_outgoing {
-            (own, other)
-        } else {
-            (other, own)
-        };
-        let rule = LinkRule {
-            links: vec![link],
-            matching: fault.matching.clone(),
-            effect: fault.effect.clone(),
-        };
+    pub fn install(&mut self, number: u64, rule: &LinkRule) -> Result<(), Error> {
         let install = |rule: Box<_>| lock(&self.mover).pipeline.install(*rule);
-        let (id, ()) = self.rules.add(&rule, install)?;
-        self.installed.insert(fault.number, id);
+        let (id, ()) = self.rules.add(rule, install)?;
+        self.installed.insert(number, id);
         Ok(())
     }
 

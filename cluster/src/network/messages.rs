@@ -1,5 +1,5 @@
 //! The network of nodes that have only stdin and stdout. Each line is a message of Maelstrom's
-//! protocol ([`crate::maelstrom`]), and the harness delivers it.
+//! protocol ([`protocols::maelstrom`]), and the harness delivers it.
 //!
 //! A message is on the link from the node that *wrote* it, whatever its `src`, to the host that it
 //! is addressed to. Nodes may forward a request under the client's name, and a cut has to block
@@ -7,7 +7,7 @@
 //! a datagram ([`datagram`]), so that rules, counters and captures treat it as a packet. Messages
 //! of a node to itself, and the messages that initialise nodes, are on no link.
 //!
-//! Limits: [`crate::maelstrom::MESSAGE_BYTES_MAX`] per message, [`QUEUED_MAX`] messages that wait
+//! Limits: [`protocols::maelstrom::MESSAGE_BYTES_MAX`] per message, [`QUEUED_MAX`] messages that wait
 //! for the router (then nodes block), [`mailbox::MAILBOX_BYTES_MAX`] per node that does not read.
 //!
 //! Read next: [`router`] for the thread, [`mailbox`] for delivery to nodes, [`asking`] for clients.
@@ -16,6 +16,9 @@ mod asking;
 mod datagram;
 mod mailbox;
 mod router;
+mod transport;
+
+pub use transport::{INFO, MessageTransport};
 
 pub use asking::{Asking, NoAnswer};
 
@@ -23,12 +26,12 @@ use super::HostId;
 use super::counters::Counters;
 use super::queue::Link;
 use super::worker::Worker;
-use crate::error::{Error, failure};
-use crate::maelstrom::{Message, is_client, is_reserved};
+use crate::error::{Context, Error};
 use crate::threads::lock;
 use asking::PendingRequests;
 use history::text::visible;
 use mailbox::Mailbox;
+use protocols::maelstrom::{Message, is_client, is_reserved};
 use std::io::PipeWriter;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
@@ -75,11 +78,6 @@ pub fn start(
     counters: Arc<Counters>,
 ) -> Result<(Worker, Arc<Messages>), Error> {
     let nodes = names.len() - 1;
-    if let Some(name) = names[..nodes].iter().find(|name| is_reserved(name)) {
-        return Err(failure!(
-            "invalid node name {name:?}: Maelstrom reserves it for clients and services"
-        ));
-    }
     let (router, inputs) = sync_channel(QUEUED_MAX);
     let messages = Arc::new(Messages {
         names: Arc::clone(names),
@@ -100,7 +98,7 @@ pub fn start(
         router::run(&inputs, &commands, for_router, seed);
         Ok(())
     });
-    let worker = worker.map_err(|source| failure!("cannot start the message router: {source}"))?;
+    let worker = worker.context("cannot start the message router")?;
     Ok((worker, messages))
 }
 
@@ -140,7 +138,7 @@ impl Messages {
             Ok(message) => message,
             Err(why) => {
                 self.counters.not_ipv4.fetch_add(1, Ordering::Relaxed);
-                return self.warn_invalid_line(from, line, &why);
+                return self.warn_invalid_line(from, line, &why.to_string());
             }
         };
         self.count(&message);

@@ -24,6 +24,9 @@ pub mod loopback;
 mod outbox;
 mod segment;
 mod sockets;
+mod transport;
+
+pub use transport::{INFO, ProxyTransport};
 
 use super::counters::Counters;
 use super::pipeline::Pipeline;

@@ -8,7 +8,7 @@ use super::link_rule::LinkRule;
 use super::matching::Matcher;
 use super::pipeline::ActiveRule;
 use super::queue::Link;
-use crate::error::{Error, failure};
+use crate::error::{Context, Error, failure};
 use crate::threads::lock;
 use history::fault::PacketEffect;
 use std::collections::HashSet;
@@ -77,7 +77,7 @@ impl Rules {
     ) -> Result<(RuleId, T), Error> {
         let links = self.find_links(&rule.links)?;
         let matcher = Matcher::new(rule.matching.as_ref())
-            .map_err(|error| failure!("cannot install the rule: invalid regular expression: {error}"))?;
+            .context("cannot install the rule: invalid regular expression")?;
         let mut next_number = lock(&self.next_number);
         let number = *next_number;
         *next_number += 1;

@@ -9,6 +9,10 @@
 //!
 //! Read next: `ports` for reading and writing packets, `pipeline` for the rules between.
 
+mod transport;
+
+pub use transport::{INFO, SwitchTransport};
+
 use super::HostId;
 use super::packet::PACKET_BYTES_MAX;
 use super::pipeline::{PacketSink, Pipeline};

@@ -1,14 +1,15 @@
 //! The thread that moves packets, seen from the threads that control it. All three backends have
 //! one: the switch, the proxies and the message router run the same [`Command`]s.
 
-use super::HostId;
 use super::capture::Tap;
 use super::pipeline::ActiveRule;
-use std::fmt;
-use std::io;
+use super::rules::{RuleId, Rules};
+use super::{HostId, LinkRule};
+use crate::error::Error;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
+use std::{fmt, io};
 
 /// Longest time to wait for a command. A thread that works needs microseconds.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
@@ -83,6 +84,18 @@ pub struct Worker {
 }
 
 impl Worker {
+    /// Sends a command, and waits until it has taken effect.
+    pub fn execute(&self, command: Command) {
+        self.send(command).wait();
+    }
+
+    /// Adds a rule to `rules`, and waits until the thread applies it.
+    pub fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {
+        let (id, installation) = rules.add(rule, |rule| self.send(Command::Install(rule)))?;
+        installation.wait();
+        Ok(id)
+    }
+
     /// Starts the thread, which executes `run`. `wake` interrupts its waiting, so that it looks for
     /// commands.
     ///

@@ -1,7 +1,7 @@
 //! Finds processes by a mark in their environment, by session and by parent, for nodes without
 //! namespaces of their own.
 
-use super::stat::Stat;
+use crate::procfs::Stat;
 use nix::unistd::Pid;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File};

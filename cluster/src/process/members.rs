@@ -5,15 +5,14 @@
 //! container hides parts of it. Processes are read by their number in `/proc` and signalled by
 //! their pid in our own PID namespace.
 
-use super::stat::Stat;
+use crate::procfs::Stat;
 use nix::sys::stat::fstat;
 use nix::unistd::Pid;
 use std::collections::BTreeMap;
-use std::fs;
-use std::io;
 use std::os::fd::{AsFd, OwnedFd};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 /// Returns the processes in a network namespace: pids as the sandbox numbers them, and directories
 /// in `/proc`. Excludes the caller, and zombies, which have already left their namespaces.

@@ -6,10 +6,11 @@
 
 use super::members::thread_states;
 use super::tree::ProcessTree;
+use crate::error::{Context, Error, failure};
+use crate::process::Control;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
@@ -32,7 +33,7 @@ pub struct ProcessCount {
 /// # Errors
 /// A phrase: there is no process, or some still run after [`CONFIRM_MAX`]. All of them are resumed
 /// then.
-pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, String> {
+pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, Error> {
     // Otherwise the node would continue while its processes are listed, which takes milliseconds.
     tree.signal(Signal::SIGSTOP);
     let mut signalled = BTreeSet::new();
@@ -78,7 +79,7 @@ pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, String> {
 ///
 /// # Errors
 /// A phrase: there is no process, or some are still stopped after [`CONFIRM_MAX`].
-pub fn resume(tree: &ProcessTree) -> Result<ProcessCount, String> {
+pub fn resume(tree: &ProcessTree) -> Result<ProcessCount, Error> {
     let mut signalled = BTreeSet::new();
     retry_until_confirmed(tree, |members| {
         let mut counted = ProcessCount {
@@ -109,18 +110,17 @@ pub fn resume(tree: &ProcessTree) -> Result<ProcessCount, String> {
 fn retry_until_confirmed(
     tree: &ProcessTree,
     mut check: impl FnMut(&BTreeMap<Pid, PathBuf>) -> Result<ProcessCount, Vec<String>>,
-) -> Result<ProcessCount, String> {
-    let failed = |error: io::Error| format!("cannot list its processes: {error}");
+) -> Result<ProcessCount, Error> {
     let deadline = Instant::now() + CONFIRM_MAX;
     loop {
-        let members = tree.members().map_err(failed)?;
+        let members = tree.members().context("cannot list its processes")?;
         if members.is_empty() {
-            return Err("it has no processes left".to_owned());
+            return Err(failure!("it has no processes left"));
         }
         match check(&members) {
             Ok(counted) => return Ok(counted),
             Err(unconfirmed) if Instant::now() > deadline => {
-                return Err(format!(
+                return Err(failure!(
                     "not confirmed by the kernel after {} ms: {}",
                     CONFIRM_MAX.as_millis(),
                     if unconfirmed.is_empty() {

@@ -7,8 +7,8 @@
 use super::tree::{Isolation, ProcessTree};
 use super::{Exit, Supervisor, environment, memory_kills, spawn, supervised, wait_for_exit};
 use crate::log;
-use crate::reaper;
-use crate::system::CommandLine;
+use crate::process::reaper;
+use descriptor::CommandLine;
 use nix::sys::signal::{Signal, killpg};
 use nix::unistd::Pid;
 use std::collections::BTreeMap;

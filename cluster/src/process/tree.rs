@@ -3,15 +3,16 @@
 //! In the sandbox a node has its own network namespace, which its processes cannot leave. Elsewhere
 //! a mark in the environment identifies them, which they inherit and rarely lose.
 
-use super::stat::Stat;
-use super::{marked, members};
-use crate::hosts::Connection;
+use super::{Control, ProcessCount, listening, marked, members, pause};
+use crate::error::Error;
+use crate::procfs::Stat;
 use crate::sandbox::Namespaces;
 use nix::sys::signal::{Signal, kill, killpg};
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
+use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -25,8 +26,7 @@ pub enum Isolation {
     /// Only the session and process group of the leader, for programs whose descendants are cleaned
     /// up elsewhere.
     Session,
-    /// It runs on another machine.
-    Host(Arc<Connection>),
+
     /// A service that somebody else has started: these processes and their descendants.
     Service(Arc<[ProcessId]>),
 }
@@ -72,19 +72,6 @@ pub struct ProcessTree {
 }
 
 impl ProcessTree {
-    /// Sends a signal to the process group. A service need not have one of its own, so its processes
-    /// get the signal one by one.
-    pub fn signal(&self, signal: Signal) {
-        let Isolation::Service(_) = self.isolation else {
-            // Fails only if no process is left.
-            let _ = killpg(self.leader, signal);
-            return;
-        };
-        for pid in self.members().unwrap_or_default().into_keys() {
-            let _ = kill(pid, signal);
-        }
-    }
-
     /// The processes that exist now, with their directories in `/proc`. Empty for
     /// [`Isolation::Session`].
     ///
@@ -97,7 +84,7 @@ impl ProcessTree {
     pub fn members(&self) -> io::Result<BTreeMap<Pid, PathBuf>> {
         match &self.isolation {
             Isolation::Namespaces(namespaces) => members::in_namespace(namespaces.network()),
-            Isolation::Session | Isolation::Host(_) => Ok(BTreeMap::new()),
+            Isolation::Session => Ok(BTreeMap::new()),
             Isolation::Service(roots) => {
                 let roots: Vec<i32> = roots
                     .iter()
@@ -111,5 +98,32 @@ impl ProcessTree {
                 &BTreeSet::from([self.leader]),
             ),
         }
+    }
+}
+
+impl Control for ProcessTree {
+    /// Sends a signal to the process group. A service need not have one of its own, so its processes
+    /// get the signal one by one.
+    fn signal(&self, signal: Signal) {
+        let Isolation::Service(_) = self.isolation else {
+            // Fails only if no process is left.
+            let _ = killpg(self.leader, signal);
+            return;
+        };
+        for pid in self.members().unwrap_or_default().into_keys() {
+            let _ = kill(pid, signal);
+        }
+    }
+
+    fn pause(&self) -> Result<ProcessCount, Error> {
+        pause::stop(self)
+    }
+
+    fn resume(&self) -> Result<ProcessCount, Error> {
+        pause::resume(self)
+    }
+
+    fn listening(&self) -> BTreeSet<SocketAddr> {
+        listening::addresses(self.members().unwrap_or_default().into_values())
     }
 }

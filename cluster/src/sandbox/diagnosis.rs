@@ -3,26 +3,10 @@
 //! The kernel has few error codes for many causes. This module reads the settings that can be
 //! responsible and names the first that explains the error.
 
+use crate::error::Missing;
 use nix::errno::Errno;
 use std::io;
 use std::sync::OnceLock;
-
-/// What is missing, and how to get it.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
-#[error("{reason}; {fix}")]
-pub struct Missing {
-    /// What this machine lacks or refuses.
-    pub reason: String,
-    /// The remedy, as a command where possible.
-    pub fix: String,
-}
-
-impl Missing {
-    pub(crate) fn new(reason: impl Into<String>, fix: impl Into<String>) -> Missing {
-        let (reason, fix) = (reason.into(), fix.into());
-        Missing { reason, fix }
-    }
-}
 
 /// Why the sandbox could not be entered, or the reaper not be started.
 #[derive(Debug, thiserror::Error)]

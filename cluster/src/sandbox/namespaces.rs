@@ -11,11 +11,12 @@
 //! Namespaces belong to threads. Code that enters one here runs on a thread that ends right after.
 
 use super::NONE;
-use super::diagnosis::{Missing, diagnose_namespaces};
+use super::diagnosis::diagnose_namespaces;
 use super::private::{self, Needs};
 use super::root::{self, Root};
+use crate::error::Missing;
 use crate::kernel::{self, NamespaceEntry, UserMaps};
-use crate::process::stat::Stat;
+use crate::procfs::Stat;
 use crate::threads::lock;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open, openat};

@@ -7,7 +7,7 @@
 use super::NONE;
 use super::private::{SHARED_MEMORY, mount_memory};
 use crate::kernel;
-use crate::system::SharedFolder;
+use descriptor::SharedFolder;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open, openat, openat2};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};

@@ -3,6 +3,7 @@
 use crate::suite::{eventually, tests};
 use crate::wire::{Wire, hear, is_silent, link, say};
 use cluster::network::{LinkRule, Network, RuleId};
+use cluster::{Capabilities, Need};
 use history::fault::{Distribution, PacketEffect, PacketMatch};
 use std::io::{ErrorKind, Read, Write};
 use std::net::TcpStream;
@@ -374,7 +375,12 @@ fn what_a_stream_cannot_suffer_is_refused_by_name() {
         ),
     ];
     for (effect, word) in impossible {
-        let reason = wire.network.backend().can(effect).unwrap_err().to_string();
+        let reason = wire
+            .network
+            .backend()
+            .info()
+            .obstacle(Need::PacketEffect(effect))
+            .unwrap();
         assert!(reason.contains(word), "{reason}");
         let refused = wire.network.install(&rule("n1", "n2", effect)).unwrap_err();
         assert!(refused.to_string().contains("--network switch"), "{refused}");

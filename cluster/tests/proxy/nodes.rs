@@ -2,7 +2,9 @@
 
 use crate::processes::{get, run, serving, spec, system};
 use crate::suite::{eventually, tests};
-use cluster::{Cluster, DirectorySync, DiskSpec};
+use cluster::Cluster;
+use disk::DiskSpec;
+use history::fault::DirectorySync;
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 use std::fs::read_to_string;
@@ -67,7 +69,7 @@ fn a_descriptor_without_ports_is_told_what_is_missing() {
             description = ""
             node = { command = ["true"], ready = { url = "http://{ip}/" } }
         "#;
-        let system = cluster::System::parse(text, "test.toml").unwrap();
+        let system = descriptor::System::parse(text, "test.toml").unwrap();
         let refused = Cluster::new(spec(dir, 1, system)).unwrap_err().to_string();
         assert!(refused.contains("[node] ports = ["), "{refused}");
     });

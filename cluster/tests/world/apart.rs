@@ -2,7 +2,7 @@
 
 use crate::processes::{run, serving, serving_on_disks, sh, spec, system};
 use crate::suite::tests;
-use cluster::LossPolicy;
+use disk::LossPolicy;
 
 use std::path::Path;
 
@@ -96,7 +96,11 @@ fn a_node_that_misses_a_file_of_the_machine_is_told_how_to_get_it() {
             description = ""
             node = { command = ["sh", "-c", "exec $(cat ../../program)"], ready = { url = "http://{ip}/" } }
         "#;
-        let cluster = cluster::Cluster::new(spec(dir, 1, cluster::System::parse(text, "test.toml").unwrap()));
+        let cluster = cluster::Cluster::new(spec(
+            dir,
+            1,
+            descriptor::System::parse(text, "test.toml").unwrap(),
+        ));
         let told = cluster.unwrap().start("n1").await.unwrap_err().to_string();
         let hint = format!(
             "{} exists on this machine, but each node has its own /tmp",

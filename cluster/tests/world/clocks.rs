@@ -3,7 +3,7 @@
 use crate::processes::{get, run, serving, spec, system};
 use crate::suite::tests;
 use cluster::clock::check_program;
-use cluster::{Clock, Cluster, NodeState};
+use cluster::{Cluster, NodeState};
 use history::fault::ClockEffect;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -56,7 +56,7 @@ async fn assert_off(cluster: &Cluster, node: &str, expected_ns: i128) {
     assert!(holds, "{node} is off by {least} to {most} ns, not {expected_ns}");
 }
 
-fn clock(cluster: &Cluster) -> &Clock {
+fn clock(cluster: &Cluster) -> &dyn cluster::NodeClock {
     cluster.clock("n1").unwrap()
 }
 
@@ -241,7 +241,7 @@ fn a_program_that_cannot_be_reached_is_refused_before_the_run() {
             description = ""
             node = { command = ["no-such-program"], ready = { url = "http://{ip}/" } }
         "#;
-        let mut spec = spec(dir, 1, cluster::System::parse(text, "test.toml").unwrap());
+        let mut spec = spec(dir, 1, descriptor::System::parse(text, "test.toml").unwrap());
         spec.clocks = true;
         let told = Cluster::new(spec).unwrap_err().to_string();
         let expected = "cannot give the nodes adjustable clocks: there is no program no-such-program";
@@ -259,7 +259,7 @@ fn a_program_that_cannot_be_reached_is_refused_before_the_run() {
 fn without_clocks_nothing_is_preloaded() {
     run(async |dir| {
         let cluster = serving(dir, 1);
-        assert!(cluster.clock("n1").is_none());
+        assert!(cluster.clock("n1").is_err());
         cluster.start("n1").await.unwrap();
         let told = get(&cluster, "n1", "/surroundings").await.unwrap();
         assert!(

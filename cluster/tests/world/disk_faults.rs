@@ -2,7 +2,7 @@
 
 use crate::disks::{Place, text};
 use crate::suite::{eventually, tests};
-use cluster::DiskFaultCounters;
+use disk::DiskFaultCounters;
 use history::fault::DiskEffect;
 use std::process::Output;
 use std::time::Duration;

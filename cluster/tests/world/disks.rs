@@ -5,8 +5,9 @@ use crate::conformance;
 use crate::disk_faults::HANGING;
 use crate::processes::{accompanied, get, is_silent, on_disks, run, serving_on_disks};
 use crate::suite::tests;
-use cluster::disk::{Breakpoint, Progress};
-use cluster::{DirectorySync, Disk, DiskSpec, LossPolicy, Lost, NodeState};
+use cluster::NodeState;
+use disk::{Breakpoint, Disk, DiskSpec, LossPolicy, Lost, Progress};
+use history::fault::DirectorySync;
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
@@ -424,7 +425,7 @@ fn a_node_that_loses_power_has_what_it_synced() {
         cluster.start("n1").await.unwrap();
         assert_eq!(get(&cluster, "n1", "/content").await.unwrap(), "synced");
         // While it waits for a disk that does not answer.
-        let disk = cluster.disk("n1").unwrap();
+        let disk = local_disk(&cluster);
         let id = disk.install(HANGING, None);
         assert!(is_silent(&cluster, "n1", "/sync").await);
         assert!(disk.counters(id).unwrap().affected >= 1);
@@ -471,7 +472,7 @@ fn a_power_failure_that_cannot_be_is_refused() {
         assert!(refused.contains("no node of this name"), "{refused}");
         drop(cluster);
         let cluster = crate::processes::serving(&dir.join("other"), 1);
-        assert!(cluster.disk("n1").is_none());
+        assert!(cluster.disk("n1").is_err());
         let refused = cluster
             .lose_power("n1", LossPolicy::Everything)
             .await
@@ -542,4 +543,10 @@ fn a_disk_that_stood_still_goes_on_where_it_was() {
     assert!(child.wait().unwrap().success());
     place.lose_everything();
     assert_eq!(place.sh("ls"), "a\nb\n");
+}
+
+/// The disk of n1, with the counters that only a disk on this machine has.
+pub fn local_disk(cluster: &cluster::Cluster) -> &Disk {
+    let disk: &dyn std::any::Any = cluster.disk("n1").unwrap();
+    disk.downcast_ref().unwrap()
 }

@@ -2,8 +2,9 @@
 
 use crate::processes::{get, run};
 use crate::suite::tests;
-use cluster::system::{Image, ImageUser};
-use cluster::{Cluster, ClusterSpec, DiskSpec, LossPolicy, System};
+use cluster::{Cluster, ClusterSpec};
+use descriptor::{Image, ImageUser, System};
+use disk::{DiskSpec, LossPolicy};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::os::unix::fs::symlink;
@@ -170,7 +171,7 @@ fn a_node_in_an_image_loses_what_it_did_not_sync() {
         let disks = DiskSpec {
             seed: 1,
             sync_backing: false,
-            directories: cluster::DirectorySync::Journaled,
+            directories: history::fault::DirectorySync::Journaled,
         };
         let cluster = cluster(dir, Some(disks), |_| {});
         cluster.start("n1").await.unwrap();

@@ -3,7 +3,8 @@
 
 use crate::processes::{run, spec};
 use crate::suite::tests;
-use cluster::{Cluster, System};
+use cluster::Cluster;
+use descriptor::System;
 use std::collections::BTreeSet;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};

@@ -2,7 +2,10 @@
 
 use crate::network::names;
 use crate::suite::{eventually, tests};
-use cluster::{Cluster, ClusterSpec, DirectorySync, DiskSpec, NodeState, StartError, System};
+use cluster::{Cluster, ClusterSpec, NodeState, StartError};
+use descriptor::System;
+use disk::DiskSpec;
+use history::fault::DirectorySync;
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -46,7 +49,6 @@ ready = {{ url = "http://{{ip}}:7000/health", {ready} }}
 
 pub fn spec(dir: &Path, nodes: usize, system: System) -> ClusterSpec {
     ClusterSpec {
-        hosts: None,
         system,
         nodes: names(nodes),
         dir: dir.to_owned(),
@@ -56,7 +58,7 @@ pub fn spec(dir: &Path, nodes: usize, system: System) -> ClusterSpec {
         seed: 1,
         extra_args: vec!["--extra".to_owned(), dir.to_str().unwrap().to_owned()],
         clocks: false,
-        network: crate::BACKEND,
+        site: cluster::Site::Local(crate::BACKEND),
     }
 }
 
@@ -107,10 +109,7 @@ pub async fn is_silent(cluster: &Cluster, node: &str, path: &str) -> bool {
 }
 
 async fn get_within(cluster: &Cluster, node: &str, path: &str, time: Duration) -> reqwest::Result<String> {
-    let client = reqwest::Client::builder()
-        .no_proxy()
-        .retry(reqwest::retry::never())
-        .build()?;
+    let client = test_support::http_client();
     let url = format!("http://{}:7000{path}", cluster.ip(node));
     client.get(url).timeout(time).send().await?.text().await
 }

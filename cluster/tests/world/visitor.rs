@@ -72,7 +72,7 @@ fn inside(arguments: &[&str]) -> ExitCode {
                 processes::get(&cluster, node, "/busy").await.unwrap();
             }
             litter(&cluster, dir.as_ref()).await;
-            let disk = cluster.disk("n1").unwrap();
+            let disk = crate::disks::local_disk(&cluster);
             let fault = disk.install(disk_faults::HANGING, None);
             eventually("it hangs", || disk.counters(fault).unwrap().affected > 0);
             say("here");

@@ -1,6 +1,7 @@
 //! Options of `harness bench checker`.
 
-use super::values::{parse_duration, parse_model, parse_size};
+use super::values::{parse_duration, parse_size};
+use crate::plan::config::parse_model;
 use clap::{Args, Subcommand, ValueEnum};
 use std::path::PathBuf;
 use std::time::Duration;

@@ -1,8 +1,10 @@
 //! Options of `harness campaign`.
 
-use super::values::{Jobs, Nemesis, parse_duration, parse_jobs, parse_nemesis};
-use super::{Origins, ProgressKind, UnknownIs};
-use crate::campaign::shard::Shard;
+use super::UnknownIs;
+use super::values::{Jobs, parse_duration, parse_jobs};
+use crate::plan::config::{Nemesis, Origins, parse_nemesis};
+use crate::plan::shard::Shard;
+use crate::ui::ProgressKind;
 use clap::{Args, ValueEnum};
 use std::ffi::OsString;
 use std::path::PathBuf;

@@ -1,13 +1,14 @@
 //! Options of `harness check`.
 
-use super::event_promises::EventPromises;
-use super::values::{NamedModel, parse_duration, parse_lease, parse_size};
-use super::{Evidence, Format, InputOptions, RunConfig, ShrinkOptions};
-use crate::suggest;
-use checker::{Limits, Model};
+use super::values::{parse_duration, parse_lease, parse_size};
+use super::{Evidence, InputOptions, ShrinkOptions};
+use crate::plan::config::{EventPromises, NamedModel};
+use crate::run::analysis::CheckSettings;
+use crate::ui::Format;
+use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};
+use descriptor::suggest;
 use history::{DeliveryOrder, Promises, Redelivery};
-use serde_json::{Map, Value};
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -36,7 +37,7 @@ pub struct CheckOptions {
 
     /// The model, what the system promises, and the limits.
     #[command(flatten)]
-    pub settings: CheckSettings,
+    pub settings: CheckArgs,
 
     /// How to read a history file of another tool.
     #[command(flatten)]
@@ -51,10 +52,9 @@ pub struct CheckOptions {
     pub format: Format,
 }
 
-/// What a history is checked against, and the limits of the check: the settings on the way from the
-/// command line to the checker. Those of a run are part of its configuration.
+/// The flags for the model, the promises and the limits of a check.
 #[derive(Clone, Debug, Args)]
-pub struct CheckSettings {
+pub struct CheckArgs {
     /// Model of the objects: register, queue, ... (all: `harness list models`) [default: from the
     /// history's header or operations]. The stored verdict of a run remains if this is another one than its own
     #[arg(long, value_name = "NAME", value_parser = NamedModel::parse)]
@@ -79,7 +79,7 @@ pub struct CheckSettings {
 
     /// Isolation level that transactions must satisfy, also by the name of a product: serializable, si,
     /// postgres:repeatable-read [default: strict-serializable]
-    #[arg(long, value_name = "LEVEL", value_parser = super::values::parse_isolation, conflicts_with = "stream")]
+    #[arg(long, value_name = "LEVEL", value_parser = crate::plan::config::parse_isolation, conflicts_with = "stream")]
     pub isolation: Option<isolation::Level>,
 
     /// Time limit of the check; beyond it the verdict is unknown
@@ -100,54 +100,19 @@ pub struct CheckSettings {
     pub shrink: ShrinkOptions,
 }
 
-impl Default for CheckSettings {
-    /// The settings of a bare `harness check`.
-    fn default() -> CheckSettings {
-        super::options_of::<CheckOptions>(&[]).settings
-    }
-}
-
-impl CheckSettings {
-    pub fn of_run(config: &RunConfig) -> CheckSettings {
+impl CheckArgs {
+    pub fn to_settings(&self) -> CheckSettings {
         CheckSettings {
-            checker_timeout: config.checker_timeout,
-            checker_memory: config.checker_memory,
-            shrink: config.shrink,
-            ..CheckSettings::default()
+            model: self.model,
+            promises: self.promises.promises(),
+            initial: self.initial.clone(),
+            algorithm: self.algorithm.algorithm(),
+            isolation: self.isolation,
+            timeout: self.checker_timeout,
+            memory_bytes: self.checker_memory,
+            evidence: self.evidence.map(Evidence::strictness),
+            shrink: self.shrink.budget(),
         }
-    }
-
-    /// The limits in the `options` of a stored run. Defaults replace what is missing or malformed.
-    pub fn of_stored_run(options: &Map<String, Value>) -> CheckSettings {
-        let mut settings = CheckSettings::default();
-        let duration = |key: &str| {
-            let seconds = options.get(key)?.as_f64()?;
-            Duration::try_from_secs_f64(seconds).ok()
-        };
-        let memory = options.get("checker_memory_bytes").and_then(Value::as_u64);
-        let memory = memory.and_then(|bytes| usize::try_from(bytes).ok());
-        settings.checker_timeout = duration("checker_timeout_s").unwrap_or(settings.checker_timeout);
-        settings.checker_memory = memory.unwrap_or(settings.checker_memory);
-        settings.shrink.shrink_budget = duration("shrink_budget_s");
-        settings.shrink.no_shrink = options.get("no_shrink").and_then(Value::as_bool) == Some(true);
-        settings
-    }
-
-    pub fn model(&self) -> Option<Model> {
-        self.model.map(|named| named.model)
-    }
-
-    /// The settings of the checker, without what depends on the history.
-    pub fn checker(&self) -> checker::Settings {
-        let mut settings = checker::Settings::default();
-        settings.limits = Limits {
-            time: Some(self.checker_timeout),
-            memory_bytes: Some(self.checker_memory),
-        };
-        settings.shrink = self.shrink.budget();
-        settings.algorithm = self.algorithm.algorithm();
-        settings.promises = self.promises.promises();
-        settings
     }
 }
 
@@ -204,20 +169,25 @@ impl PromiseOptions {
     }
 }
 
-fn parse_redelivery(text: &str) -> Result<Redelivery, String> {
-    suggest::find("value", text, &Redelivery::ALL, Redelivery::name)
+fn parse_redelivery(text: &str) -> Result<Redelivery> {
+    Ok(suggest::find("value", text, &Redelivery::ALL, Redelivery::name)?)
 }
 
-fn parse_yes_or_no(text: &str) -> Result<bool, String> {
+fn parse_yes_or_no(text: &str) -> Result<bool> {
     match text {
         "yes" => Ok(true),
         "no" => Ok(false),
-        _ => Err("write yes or no".to_owned()),
+        _ => Err(anyhow!("write yes or no")),
     }
 }
 
-fn parse_order(text: &str) -> Result<DeliveryOrder, String> {
-    suggest::find("order", text, &DeliveryOrder::ALL, DeliveryOrder::name)
+fn parse_order(text: &str) -> Result<DeliveryOrder> {
+    Ok(suggest::find(
+        "order",
+        text,
+        &DeliveryOrder::ALL,
+        DeliveryOrder::name,
+    )?)
 }
 
 /// The values of `--algorithm`.
@@ -236,5 +206,16 @@ impl AlgorithmChoice {
             AlgorithmChoice::Auto => checker::Algorithm::Best,
             AlgorithmChoice::Search => checker::Algorithm::Search,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_flags_have_the_defaults_of_the_settings() {
+        let parsed = crate::cli::options_of::<CheckOptions>(&[]).settings.to_settings();
+        assert_eq!(format!("{parsed:?}"), format!("{:?}", CheckSettings::default()));
     }
 }

@@ -6,7 +6,8 @@
 //!
 //! This module only returns keys, values and lines. Read next: `layers`, which interprets them.
 
-use super::text_file;
+use anyhow::{Result, anyhow};
+use descriptor::text_file;
 use std::ops::Range;
 use std::path::Path;
 use toml::Spanned;
@@ -40,23 +41,23 @@ impl ConfigFile {
     /// # Errors
     /// When the file cannot be read, is not valid TOML, or has a value that no flag can have. The
     /// message starts with the file and the line.
-    pub fn read(path: &Path) -> Result<ConfigFile, String> {
+    pub fn read(path: &Path) -> Result<ConfigFile> {
         let name = path.display().to_string();
-        let text = text_file::read(path, BYTES_MAX).map_err(|error| format!("{name}: {error}"))?;
+        let text = text_file::read_text(path, BYTES_MAX).map_err(|error| anyhow!("{name}: {error}"))?;
         ConfigFile::parse(&text, &name)
     }
 
-    pub fn parse(text: &str, name: &str) -> Result<ConfigFile, String> {
+    pub fn parse(text: &str, name: &str) -> Result<ConfigFile> {
         let line_of = |span: Range<usize>| text[..span.start.min(text.len())].matches('\n').count() + 1;
         let table = DeTable::parse(text).map_err(|error| {
             let line = error.span().map_or(1, line_of);
-            format!("{name}:{line}: {}", error.message())
+            anyhow!("{name}:{line}: {}", error.message())
         })?;
         let entry = |table: Option<&str>, key: &Spanned<DeString<'_>>, value: &DeValue<'_>| {
             let line = line_of(key.span());
             let key = key.get_ref().to_string();
-            let values = values(value).map_err(|error| format!("{name}:{line}: {key}: {error}"))?;
-            Ok::<Entry, String>(Entry {
+            let values = values(value).map_err(|error| anyhow!("{name}:{line}: {key}: {error}"))?;
+            anyhow::Ok(Entry {
                 table: table.map(str::to_owned),
                 key,
                 values,
@@ -82,11 +83,11 @@ impl ConfigFile {
 }
 
 /// Converts a value to the form of the command line.
-fn values(value: &DeValue<'_>) -> Result<Vec<String>, String> {
+fn values(value: &DeValue<'_>) -> Result<Vec<String>> {
     match value {
         DeValue::Array(items) => {
             let one = |item: &Spanned<DeValue<'_>>| match item.get_ref() {
-                DeValue::Array(_) => Err("a flag cannot have a nested array as its value".to_owned()),
+                DeValue::Array(_) => Err(anyhow!("a flag cannot have a nested array as its value")),
                 item => Ok(values(item)?.concat()),
             };
             items.iter().map(one).collect()
@@ -95,8 +96,10 @@ fn values(value: &DeValue<'_>) -> Result<Vec<String>, String> {
         DeValue::Integer(number) => Ok(vec![number.to_string()]),
         DeValue::Float(number) => Ok(vec![number.to_string()]),
         DeValue::Boolean(flag) => Ok(vec![flag.to_string()]),
-        DeValue::Datetime(_) => Err("a flag cannot have a date as its value; put it in quotes".to_owned()),
-        DeValue::Table(_) => Err("a flag cannot have a table as its value".to_owned()),
+        DeValue::Datetime(_) => Err(anyhow!(
+            "a flag cannot have a date as its value; put it in quotes"
+        )),
+        DeValue::Table(_) => Err(anyhow!("a flag cannot have a table as its value")),
     }
 }
 
@@ -137,14 +140,20 @@ mod tests {
     fn invalid_toml_and_values_are_refused_with_their_line() {
         let refused = |text| ConfigFile::parse(text, "h.toml").unwrap_err();
         assert!(
-            refused("a = 1\nb = \n").starts_with("h.toml:2: "),
+            refused("a = 1\nb = \n").to_string().starts_with("h.toml:2: "),
             "{}",
             refused("a = 1\nb = \n")
         );
-        assert!(refused("rate = 1979-05-27\n").contains("h.toml:1: rate: a flag cannot have a date"));
         assert!(
-            refused("[test]\nrate = [[1]]\n").contains("h.toml:2: rate: a flag cannot have a nested array")
+            refused("rate = 1979-05-27\n")
+                .to_string()
+                .contains("h.toml:1: rate: a flag cannot have a date")
         );
-        assert!(refused("a = 1\na = 2\n").contains("h.toml:2"));
+        assert!(
+            refused("[test]\nrate = [[1]]\n")
+                .to_string()
+                .contains("h.toml:2: rate: a flag cannot have a nested array")
+        );
+        assert!(refused("a = 1\na = 2\n").to_string().contains("h.toml:2"));
     }
 }

@@ -1,19 +1,11 @@
 //! Options of `harness doctor`.
 
+use super::choices::NetworkChoice;
 use super::values::parse_duration;
-use crate::network::NetworkChoice;
-use clap::{Args, ValueEnum};
+use crate::doctor::{Device, Request};
+use clap::Args;
 use std::path::PathBuf;
 use std::time::Duration;
-
-/// The values of `--with`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum Device {
-    /// A disk that can fail; it is slower than a real one
-    Disk,
-    /// A clock that can be wrong; it jumps once each way
-    Clock,
-}
 
 /// Options of `harness doctor`.
 #[derive(Clone, Debug, Args)]
@@ -79,4 +71,20 @@ pub struct DoctorOptions {
     /// Not supported; the error names the alternative
     #[arg(long, value_name = "PROGRAM", hide = true)]
     pub maelstrom: Option<PathBuf>,
+}
+
+impl DoctorOptions {
+    /// The checks of the system with this name.
+    pub fn request(&self, system: &str) -> Request {
+        Request {
+            system: system.to_owned(),
+            program: self.program.clone(),
+            image: self.image.clone(),
+            set: self.set.clone(),
+            workload: self.workload.clone(),
+            node_count: self.node_count,
+            client_timeout: self.client_timeout,
+            devices: self.with.clone(),
+        }
+    }
 }

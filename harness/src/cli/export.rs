@@ -137,18 +137,6 @@ pub enum Language {
     Sql,
 }
 
-/// Protocols that need no client program.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Protocol {
-    Http,
-    /// RESP, the protocol of Redis.
-    Resp,
-    /// SQL over the protocol of PostgreSQL.
-    Sql,
-    /// SQL over the protocol of MySQL.
-    MySql,
-}
-
 /// The values of `--ci`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub enum CiServer {

@@ -1,5 +1,6 @@
 //! Options for reading history files of other tools, where the file itself is ambiguous.
 
+use anyhow::{Result, anyhow};
 use clap::{Args, ValueEnum};
 
 /// How to read a history file of another tool.
@@ -28,10 +29,10 @@ pub struct InputOptions {
     pub order: Option<EventOrder>,
 }
 
-fn parse_pair(text: &str) -> Result<(String, String), String> {
+fn parse_pair(text: &str) -> Result<(String, String)> {
     match text.split_once('=') {
         Some((theirs, ours)) if !theirs.is_empty() && !ours.is_empty() => Ok((theirs.into(), ours.into())),
-        _ => Err("expected THEIRS=OURS, such as write-set=add".to_owned()),
+        _ => Err(anyhow!("expected THEIRS=OURS, such as write-set=add")),
     }
 }
 

@@ -10,14 +10,14 @@
 
 use super::config_file::{ConfigFile, Entry};
 use super::maelstrom;
-use crate::suggest;
-use crate::systems::scenarios;
+use crate::plan::config::{Origin, Origins};
+use crate::plan::systems::scenarios;
+use anyhow::{Result, anyhow, bail};
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
-use std::collections::BTreeMap;
+use descriptor::suggest;
 use std::ffi::OsString;
-use std::fmt;
 use std::path::{Path, PathBuf};
 
 /// The configuration file that is read if it exists.
@@ -25,29 +25,6 @@ pub const DEFAULT_FILE: &str = "harness.toml";
 const PREFIX: &str = "HARNESS_";
 /// Flags that select or show the sources and therefore have no other source themselves.
 const FLAG_ONLY: [&str; 4] = ["config", "print_config", "help", "version"];
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Origin {
-    CommandLine,
-    Environment(String),
-    /// A file and line: `harness.toml:3`.
-    File(String),
-    Default,
-}
-
-impl fmt::Display for Origin {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Origin::CommandLine => f.write_str("command line"),
-            Origin::Environment(variable) => f.write_str(variable),
-            Origin::File(location) => f.write_str(location),
-            Origin::Default => f.write_str("default"),
-        }
-    }
-}
-
-/// The origin of every option of a command, by its key in `options.json`: `time_limit`.
-pub type Origins = BTreeMap<String, Origin>;
 
 /// A command line completed from the other sources.
 #[derive(Default)]
@@ -76,7 +53,7 @@ pub fn resolve(base: &Command, typed: &[OsString]) -> Result<Layered, clap::Erro
             ..Layered::default()
         });
     };
-    let invalid = |message: String| base.clone().error(ErrorKind::ValueValidation, message);
+    let invalid = |message: anyhow::Error| base.clone().error(ErrorKind::ValueValidation, message);
     let sources = Sources::read(base, command, matches).map_err(invalid)?;
     let (merged, origins) = sources.merge().map_err(invalid)?;
     let mut matches = merged.clone().try_get_matches_from(typed)?;
@@ -111,7 +88,7 @@ struct Sources<'a> {
 }
 
 impl<'a> Sources<'a> {
-    fn read(base: &'a Command, command: &'a Command, typed: &'a ArgMatches) -> Result<Sources<'a>, String> {
+    fn read(base: &'a Command, command: &'a Command, typed: &'a ArgMatches) -> Result<Sources<'a>> {
         let file = read_file(typed)?;
         check_file(base, &file)?;
         Ok(Sources {
@@ -125,7 +102,7 @@ impl<'a> Sources<'a> {
 
     /// Returns the command with the configured values as its defaults, and the origin of each
     /// option.
-    fn merge(&self) -> Result<(Command, Origins), String> {
+    fn merge(&self) -> Result<(Command, Origins)> {
         let name = self.command.get_name();
         let mut merged = self.base.clone();
         let mut origins = Origins::new();
@@ -135,9 +112,9 @@ impl<'a> Sources<'a> {
             } else if self.is_in_environment(arg) && !self.is_overridden(arg, |other| self.is_typed(other)) {
                 let variable = variable(arg);
                 let value =
-                    std::env::var(&variable).map_err(|_| format!("{variable}: the value is not UTF-8"))?;
+                    std::env::var(&variable).map_err(|_| anyhow!("{variable}: the value is not UTF-8"))?;
                 check_values(self.base, name, arg, std::slice::from_ref(&value))
-                    .map_err(|error| format!("{variable}: {error}"))?;
+                    .map_err(|error| anyhow!("{variable}: {error}"))?;
                 merged = with_default(merged, name, arg, vec![value]);
                 Origin::Environment(variable)
             } else if let Some(entry) = find_entry(&self.file, name, arg)
@@ -171,7 +148,7 @@ impl<'a> Sources<'a> {
 
     /// Rejects options from the environment and the file that exclude each other. Where one source
     /// is stronger, [`Sources::merge`] has dropped the weaker option already.
-    fn check_conflicts(&self, origins: &Origins) -> Result<(), String> {
+    fn check_conflicts(&self, origins: &Origins) -> Result<()> {
         let origin = |arg: &Arg| &origins[arg.get_id().as_str()];
         let is_configured = |arg: &Arg| !matches!(origin(arg), Origin::Default | Origin::CommandLine);
         let describe = |arg: &Arg| format!("{} ({})", key(arg), origin(arg));
@@ -179,7 +156,7 @@ impl<'a> Sources<'a> {
             for &other in &self.args {
                 if is_configured(arg) && is_configured(other) && self.excludes(arg, other) {
                     let (one, other) = (describe(arg), describe(other));
-                    return Err(format!("{one} cannot be used with {other}"));
+                    bail!("{one} cannot be used with {other}");
                 }
             }
         }
@@ -252,7 +229,7 @@ pub fn variable(arg: &Arg) -> String {
 
 /// Reads the file of `--config` or `HARNESS_CONFIG`, else `harness.toml` if it exists. An empty
 /// path means no file.
-fn read_file(typed: &ArgMatches) -> Result<ConfigFile, String> {
+fn read_file(typed: &ArgMatches) -> Result<ConfigFile> {
     let path = typed.get_one::<OsString>("config").cloned();
     let path = path.or_else(|| std::env::var_os("HARNESS_CONFIG"));
     match path {
@@ -275,20 +252,20 @@ fn find_entry<'a>(file: &'a ConfigFile, command: &str, arg: &Arg) -> Option<&'a 
 
 /// Checks the keys and values of all commands, not only of the current one, so that mistakes show
 /// up at once.
-fn check_file(base: &Command, file: &ConfigFile) -> Result<(), String> {
+fn check_file(base: &Command, file: &ConfigFile) -> Result<()> {
     for entry in &file.entries {
-        check_entry(base, entry).map_err(|error| format!("{}:{}: {error}", file.name, entry.line))?;
+        check_entry(base, entry).map_err(|error| anyhow!("{}:{}: {error}", file.name, entry.line))?;
     }
     Ok(())
 }
 
-fn check_entry(base: &Command, entry: &Entry) -> Result<(), String> {
+fn check_entry(base: &Command, entry: &Entry) -> Result<()> {
     let table = entry.table.as_deref();
     if let Some(table) = table
         && !commands(base).any(|command| command.get_name() == table)
     {
         let names = commands(base).map(|command| command.get_name());
-        return Err(suggest::unknown("command", table, names));
+        bail!(suggest::unknown("command", table, names));
     }
     let mut known: Vec<String> = Vec::new();
     let mut is_known = false;
@@ -298,7 +275,7 @@ fn check_entry(base: &Command, entry: &Entry) -> Result<(), String> {
             if key(arg) == entry.key {
                 is_known = true;
                 check_values(base, command.get_name(), arg, &entry.values)
-                    .map_err(|error| format!("{}: {error}", entry.key))?;
+                    .map_err(|error| anyhow!("{}: {error}", entry.key))?;
             }
             known.push(key(arg));
         }
@@ -309,7 +286,7 @@ fn check_entry(base: &Command, entry: &Entry) -> Result<(), String> {
     known.sort();
     known.dedup();
     let kind = table.map_or("key".to_owned(), |table| format!("key of [{table}]"));
-    Err(suggest::unknown(&kind, &entry.key, &known))
+    Err(suggest::unknown(&kind, &entry.key, &known).into())
 }
 
 fn is_switch(arg: &Arg) -> bool {
@@ -317,19 +294,19 @@ fn is_switch(arg: &Arg) -> bool {
 }
 
 /// Checks the values of an argument by parsing a command line with them. Returns clap's message.
-fn check_values(base: &Command, command: &str, arg: &Arg, values: &[String]) -> Result<(), String> {
+fn check_values(base: &Command, command: &str, arg: &Arg, values: &[String]) -> Result<()> {
     let mut words = vec!["harness".to_owned(), command.to_owned()];
     match (arg.get_long(), arg.get_action()) {
         (Some(_), ArgAction::SetTrue) => match values {
             [value] if value == "true" || value == "false" => return Ok(()),
-            _ => return Err("expected true or false".to_owned()),
+            _ => bail!("expected true or false"),
         },
         (Some(_), ArgAction::Count) => match values {
             [value] if value.parse::<u8>().is_ok() => return Ok(()),
-            _ => return Err("expected a number from 0 to 255".to_owned()),
+            _ => bail!("expected a number from 0 to 255"),
         },
         (Some(_), ArgAction::Set) if values.len() != 1 && arg.get_value_delimiter().is_none() => {
-            return Err("expected a single value".to_owned());
+            bail!("expected a single value");
         }
         (Some(long), _) => words.extend(values.iter().map(|value| format!("--{long}={value}"))),
         (None, _) => words.extend(values.iter().cloned()),
@@ -340,7 +317,7 @@ fn check_values(base: &Command, command: &str, arg: &Arg, values: &[String]) -> 
     match error.kind() {
         // These depend on the other arguments, not on this value.
         ErrorKind::MissingRequiredArgument | ErrorKind::ArgumentConflict => Ok(()),
-        _ => Err(super::first_line(&error)),
+        _ => bail!(super::first_line(&error)),
     }
 }
 

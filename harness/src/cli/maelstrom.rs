@@ -3,10 +3,9 @@
 //! Shared options have Maelstrom's names and mostly its defaults. For the others, the error names
 //! an alternative.
 
-use clap::ValueEnum;
+use anyhow::{Result, anyhow};
 use clap::builder::PossibleValuesParser;
-use cluster::maelstrom::Topology;
-use cluster::network::Latency;
+use protocols::maelstrom::Topology;
 use std::ffi::OsString;
 use std::time::Duration;
 
@@ -34,66 +33,30 @@ const SSH: &str = "nodes run as local processes, without ssh; omit the flag";
 const NET: &str = "use --capture to write every message to capture.pcapng, for Wireshark; nodes/n1/stdout.log has the messages that \
                    a node sent";
 
-/// The values of `--latency-dist`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub enum LatencyDistribution {
-    /// The same latency for every message
-    Constant,
-    /// Uniform between zero and twice --latency
-    Uniform,
-    /// Exponential: mostly shorter than --latency, sometimes much longer
-    Exponential,
-}
-
-impl LatencyDistribution {
-    pub fn name(self) -> &'static str {
-        match self {
-            LatencyDistribution::Constant => "constant",
-            LatencyDistribution::Uniform => "uniform",
-            LatencyDistribution::Exponential => "exponential",
-        }
-    }
-
-    /// The distribution with this mean.
-    pub fn with_mean(self, mean: Duration) -> Latency {
-        match self {
-            LatencyDistribution::Constant => Latency::Uniform(mean..=mean),
-            LatencyDistribution::Uniform => Latency::Uniform(Duration::ZERO..=mean * 2),
-            LatencyDistribution::Exponential => Latency::Exponential(mean),
-        }
-    }
-}
-
 const LATENCY_MAX: Duration = Duration::from_secs(60);
 
 /// Parses a latency: milliseconds, or a duration with a unit.
-pub fn parse_latency(text: &str) -> Result<Duration, String> {
+pub fn parse_latency(text: &str) -> Result<Duration> {
     let latency = match text.parse::<f64>() {
         Ok(milliseconds) => Duration::try_from_secs_f64(milliseconds / 1000.0).ok(),
         Err(_) => super::values::parse_duration(text).ok(),
     };
     latency
         .filter(|latency| *latency <= LATENCY_MAX)
-        .ok_or_else(|| "expected milliseconds such as 100, or 100ms; at most a minute".to_owned())
+        .ok_or_else(|| anyhow!("expected milliseconds such as 100, or 100ms; at most a minute"))
 }
 
 /// Parses `total`, or a share of the operations from 0 to 1.
-pub fn parse_availability(text: &str) -> Result<f64, String> {
+pub fn parse_availability(text: &str) -> Result<f64> {
     match (text, text.parse::<f64>()) {
         ("total", _) => Ok(1.0),
         (_, Ok(share)) if (0.0..=1.0).contains(&share) => Ok(share),
-        _ => Err("expected total, or a share such as 0.95".to_owned()),
+        _ => Err(anyhow!("expected total, or a share such as 0.95")),
     }
 }
 
 pub fn topologies() -> PossibleValuesParser {
     PossibleValuesParser::new(Topology::ALL.map(|(name, _)| name))
-}
-
-/// Returns the topology with this name, which the parser has checked.
-pub fn topology(name: &str) -> Topology {
-    let known = Topology::ALL.into_iter().find(|(known, _)| *known == name);
-    known.map_or_else(Topology::default, |(_, topology)| topology)
 }
 
 /// Removes a `--maelstrom` without a value if `--bin` names the program, as in
@@ -140,11 +103,11 @@ mod tests {
     #[test]
     fn a_latency_without_a_unit_is_in_milliseconds() {
         let ms = |text| parse_latency(text).map(|latency| latency.as_millis());
-        assert_eq!((ms("100"), ms("2s"), ms("0")), (Ok(100), Ok(2000), Ok(0)));
+        assert_eq!(["100", "2s", "0"].map(|text| ms(text).unwrap()), [100, 2000, 0]);
         for bad in ["-1", "x", "2h", "NaN"] {
             assert!(ms(bad).is_err(), "{bad}");
         }
-        assert_eq!(parse_availability("total"), Ok(1.0));
+        assert_eq!(parse_availability("total").unwrap(), 1.0);
         assert!(parse_availability("95").is_err());
     }
 }

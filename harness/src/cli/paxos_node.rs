@@ -1,6 +1,7 @@
 //! Options of `harness paxos-node`, which only `harness test` starts.
 
-use super::values::{parse_bug, parse_peer};
+use super::values::parse_peer;
+use crate::plan::config::parse_bug;
 use clap::Args;
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -1,6 +1,7 @@
 //! `--print-config`: the options in effect and their origins, as a valid `harness.toml`.
 
-use super::layers::{self, Layered, Origin};
+use super::layers::{self, Layered};
+use crate::plan::config::Origin;
 use clap::{ArgAction, Command};
 
 /// Renders the options of a command as TOML, with the origin of each as a comment. `defaults` replaces

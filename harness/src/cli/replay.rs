@@ -1,7 +1,8 @@
 //! Options of `harness replay`.
 
-use super::{ListFormat, ProgressKind};
-use crate::replay::Part;
+use super::ListFormat;
+use crate::ui::ProgressKind;
+
 use clap::Args;
 use std::path::PathBuf;
 
@@ -47,6 +48,27 @@ impl ReplayOptions {
             (true, _) => Part::Faults,
             (_, true) => Part::Operations,
             (false, false) => Part::All,
+        }
+    }
+}
+
+/// The part of a run that is repeated.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Part {
+    /// Operations and faults.
+    All,
+    /// Faults only: a new seed generates other operations.
+    Faults,
+    Operations,
+}
+
+impl Part {
+    /// Describes the part as it follows the word "runs".
+    pub fn description(self) -> &'static str {
+        match self {
+            Part::All => "with the same operations and faults",
+            Part::Faults => "with the same faults and other operations",
+            Part::Operations => "with the same operations and without faults",
         }
     }
 }

@@ -1,10 +1,9 @@
 //! Options of `harness scorecard`.
 
-use super::values::{
-    Jobs, Nemesis, parse_bug, parse_concurrency, parse_duration, parse_interval, parse_jobs, parse_nemesis,
-    parse_rate,
-};
-use super::{Concurrency, ProgressKind, RunConfig};
+use super::values::{Jobs, parse_concurrency, parse_duration, parse_interval, parse_jobs, parse_rate};
+use crate::plan::config::{Concurrency, Nemesis, RunConfig, parse_bug, parse_nemesis};
+use crate::ui::ProgressKind;
+use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 use std::time::Duration;
@@ -136,10 +135,10 @@ pub enum ScorecardFormat {
 
 impl ScorecardOptions {
     /// Returns the schedules to compare, without duplicates.
-    pub fn schedules(&self) -> Result<Vec<ScheduleName>, String> {
+    pub fn schedules(&self) -> Result<Vec<ScheduleName>> {
         let has_own = self.nemesis.is_some() || self.nemesis_interval.is_some();
         if self.schedules.contains(&ScheduleName::Own) && !has_own {
-            return Err("--schedules own needs --nemesis or --nemesis-interval".to_owned());
+            bail!("--schedules own needs --nemesis or --nemesis-interval");
         }
         let mut names = match (self.schedules.as_slice(), has_own) {
             ([], true) => vec![ScheduleName::Own],
@@ -205,14 +204,15 @@ mod tests {
     #[test]
     fn own_is_the_only_schedule_unless_others_are_named() {
         use ScheduleName::{Classic, Default, None, Own};
-        assert_eq!(parse(&[]).schedules(), Ok(vec![Default, Classic, None]));
-        assert_eq!(parse(&["--nemesis", "kill"]).schedules(), Ok(vec![Own]));
+        assert_eq!(parse(&[]).schedules().unwrap(), vec![Default, Classic, None]);
+        assert_eq!(parse(&["--nemesis", "kill"]).schedules().unwrap(), vec![Own]);
         let beside = parse(&["--nemesis", "kill", "--schedules", "none,default,none"]);
-        assert_eq!(beside.schedules(), Ok(vec![None, Default, Own]));
+        assert_eq!(beside.schedules().unwrap(), vec![None, Default, Own]);
         assert!(
             parse(&["--schedules", "own"])
                 .schedules()
                 .unwrap_err()
+                .to_string()
                 .contains("--nemesis")
         );
     }

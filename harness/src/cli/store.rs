@@ -1,6 +1,7 @@
 //! Options of the commands for stored runs: `list`, `show`, `report`, `serve`, `gc`.
 
 use super::values::{parse_age, parse_kind, parse_verdict};
+use anyhow::Result;
 use clap::{Args, ValueEnum};
 use results::{Outcome, RunFilter};
 use std::net::IpAddr;
@@ -35,8 +36,10 @@ pub struct PageOptions {
 }
 
 /// Checks a regular expression.
-fn parse_redaction(text: &str) -> Result<String, String> {
-    results::Redaction::parse(text).map(|_| text.to_owned())
+fn parse_redaction(text: &str) -> Result<String> {
+    results::Redaction::parse(text)
+        .map(|_| text.to_owned())
+        .map_err(anyhow::Error::msg)
 }
 
 /// Options of `harness report`.

@@ -1,17 +1,19 @@
-//! Options of `harness test`: the run itself ([`RunConfig`]), and what happens around it.
+//! Options of `harness test`: the run itself ([`RunArgs`]), and what happens around it.
 
-use super::{Format, ProgressKind, RunConfig};
+use super::RunArgs;
+use crate::run::RunOptions;
+use crate::ui::progress::DisplayOptions;
+use crate::ui::{Format, ProgressKind};
 use clap::{Args, ValueEnum};
 use std::path::PathBuf;
 
-/// Options of `harness test`. The plan of a run takes the configuration and completes it, so nobody can
-/// read an outdated one.
+/// Options of `harness test`.
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct TestCommand {
     /// What is tested, and how.
     #[command(flatten)]
-    pub config: RunConfig,
+    pub run: RunArgs,
 
     /// What happens around the run.
     #[command(flatten)]
@@ -118,6 +120,20 @@ Examples:
   harness test ./mydb.toml                  your own system; harness init writes the file";
 
 impl TestOptions {
+    /// The options that a single run needs.
+    pub fn for_run(&self) -> RunOptions {
+        RunOptions {
+            store: self.store.clone(),
+            replay_of: self.replay_of.clone(),
+            shows_stderr: self.log_stderr,
+            display: DisplayOptions {
+                kind: self.progress,
+                series: self.one_of.clone(),
+                is_verbose: self.verbose > 0,
+            },
+        }
+    }
+
     /// Whether several runs were requested, and this process starts them.
     pub fn is_series(&self) -> bool {
         self.one_of.is_none() && (self.test_count > 1 || self.until_invalid)

@@ -1,81 +1,25 @@
 //! Parsers for option values. Their errors name the accepted forms or the nearest known name.
 
-use crate::suggest;
-use nemesis::{Interval, Package, PackageError};
-use std::fmt;
+use crate::plan::config::{Concurrency, Seed};
+use anyhow::{Result, anyhow, bail};
+use descriptor::suggest;
+use nemesis::Interval;
 use std::time::Duration;
 
-/// The number of clients, absolute or per node.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Concurrency {
-    Clients(u32),
-    PerNode(u32),
-}
-
-impl Concurrency {
-    pub fn clients(self, nodes: usize) -> usize {
-        match self {
-            Concurrency::Clients(count) => count as usize,
-            Concurrency::PerNode(count) => count as usize * nodes,
-        }
-    }
-}
-
-impl fmt::Display for Concurrency {
-    /// Writes the value as it is typed: `10`, `2n`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Concurrency::Clients(count) => write!(f, "{count}"),
-            Concurrency::PerNode(count) => write!(f, "{count}n"),
-        }
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Seed {
-    Number(u64),
-    /// The seed of the newest run in the store.
-    Last,
-}
-
-pub fn parse_seed(text: &str) -> Result<Seed, String> {
+pub fn parse_seed(text: &str) -> Result<Seed> {
     match text {
         "last" => Ok(Seed::Last),
         number => number.parse().map(Seed::Number).map_err(|_| {
-            "expected a number from 0 to 18446744073709551615, or last for the seed of the newest run"
-                .to_owned()
+            anyhow!(
+                "expected a number from 0 to 18446744073709551615, or last for the seed of the newest run"
+            )
         }),
     }
 }
 
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Nemesis {
-    pub text: String,
-    /// The parsed kinds of fault with their variants.
-    pub packages: Vec<Package>,
-}
-
-impl Nemesis {
-    /// Whether the value is `all`, which means all faults that the network supports.
-    pub fn is_all(&self) -> bool {
-        self.text.trim() == "all"
-    }
-
-    /// Creates the value that would parse as these packages.
-    pub fn from_packages(packages: Vec<Package>) -> Nemesis {
-        let names: Vec<String> = packages.iter().map(Package::to_string).collect();
-        let text = if names.is_empty() {
-            "none".to_owned()
-        } else {
-            names.join(",")
-        };
-        Nemesis { text, packages }
-    }
-}
-
 /// Parses a duration of up to a week: `60`, `90s`, `5m`, `500ms`.
-pub fn parse_duration(text: &str) -> Result<Duration, String> {
-    let refuse = || format!("`{text}` is not a duration; write 60, 90s, 5m or 500ms");
+pub fn parse_duration(text: &str) -> Result<Duration> {
+    let refuse = || anyhow!("`{text}` is not a duration; write 60, 90s, 5m or 500ms");
     // Stored runs have seconds such as `1.5470000000000002s`, with more digits than jiff accepts.
     let seconds = match text.strip_suffix('s').unwrap_or(text).parse::<f64>() {
         Ok(seconds) => seconds,
@@ -85,9 +29,9 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
             .as_secs_f64(),
     };
     match Duration::try_from_secs_f64(seconds) {
-        Ok(duration) if duration.is_zero() => Err("must be greater than zero".to_owned()),
+        Ok(duration) if duration.is_zero() => Err(anyhow!("must be greater than zero")),
         Ok(duration) if duration > Duration::from_secs(7 * 24 * 3600) => {
-            Err("must be at most a week".to_owned())
+            Err(anyhow!("must be at most a week"))
         }
         Ok(duration) => Ok(duration),
         Err(_) => Err(refuse()),
@@ -95,7 +39,7 @@ pub fn parse_duration(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses the lease of a lock, which may be zero.
-pub fn parse_lease(text: &str) -> Result<Duration, String> {
+pub fn parse_lease(text: &str) -> Result<Duration> {
     match text.trim_end_matches(|unit: char| unit.is_ascii_alphabetic()) {
         "0" => Ok(Duration::ZERO),
         _ => parse_duration(text),
@@ -103,7 +47,7 @@ pub fn parse_lease(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses the time between changes: a mean (`500ms`) or a distribution (`exponential:500ms`).
-pub fn parse_interval(text: &str) -> Result<Interval, String> {
+pub fn parse_interval(text: &str) -> Result<Interval> {
     let Some((name, times)) = text.split_once(':') else {
         return parse_duration(text).map(Interval::Mean);
     };
@@ -111,11 +55,11 @@ pub fn parse_interval(text: &str) -> Result<Interval, String> {
         "fixed" => parse_duration(times).map(Interval::Fixed),
         "exponential" => parse_duration(times).map(Interval::Exponential),
         "uniform" => {
-            let refuse = || format!("`{text}` is not a range; write uniform:100ms..2s");
+            let refuse = || anyhow!("`{text}` is not a range; write uniform:100ms..2s");
             let (min, max) = times.split_once("..").ok_or_else(refuse)?;
             match (parse_duration(min)?, parse_duration(max)?) {
                 (min, max) if min <= max => Ok(Interval::Uniform(min, max)),
-                _ => Err(format!(
+                _ => Err(anyhow!(
                     "the range in `{text}` is reversed; write uniform:100ms..2s"
                 )),
             }
@@ -123,7 +67,7 @@ pub fn parse_interval(text: &str) -> Result<Interval, String> {
         unknown => {
             let known = nemesis::interval::DISTRIBUTIONS;
             let error = suggest::unknown("distribution", unknown, known.map(|(name, _)| name));
-            Err(format!(
+            Err(anyhow!(
                 "{error}; write 500ms, {}",
                 known.map(|(_, example)| example).join(", ")
             ))
@@ -132,15 +76,17 @@ pub fn parse_interval(text: &str) -> Result<Interval, String> {
 }
 
 /// Parses a rate in operations per second; 0 means no limit.
-pub fn parse_rate(text: &str) -> Result<f64, String> {
+pub fn parse_rate(text: &str) -> Result<f64> {
     match text.parse::<f64>() {
         Ok(rate) if rate.is_finite() && (0.0..=1e6).contains(&rate) => Ok(rate),
-        _ => Err("expected operations per second, from 0 (no limit) to 1000000".to_owned()),
+        _ => Err(anyhow!(
+            "expected operations per second, from 0 (no limit) to 1000000"
+        )),
     }
 }
 
 /// Parses a number of clients (`10`) or of clients per node (`2n`).
-pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
+pub fn parse_concurrency(text: &str) -> Result<Concurrency> {
     let (digits, variant): (&str, fn(u32) -> Concurrency) = match text.strip_suffix('n') {
         Some("") => ("1", Concurrency::PerNode),
         Some(digits) => (digits, Concurrency::PerNode),
@@ -148,15 +94,14 @@ pub fn parse_concurrency(text: &str) -> Result<Concurrency, String> {
     };
     match digits.parse() {
         Ok(count) if (1..=1000).contains(&count) => Ok(variant(count)),
-        _ => Err(
+        _ => Err(anyhow!(
             "expected a number of clients such as 10, or clients per node such as 2n; at most 1000"
-                .to_owned(),
-        ),
+        )),
     }
 }
 
 /// Parses the number of clients that only read, which may be zero.
-pub fn parse_readers(text: &str) -> Result<Concurrency, String> {
+pub fn parse_readers(text: &str) -> Result<Concurrency> {
     match text {
         "0" => Ok(Concurrency::Clients(0)),
         _ => parse_concurrency(text),
@@ -173,107 +118,55 @@ pub enum Jobs {
     Number(usize),
 }
 
-pub fn parse_jobs(text: &str) -> Result<Jobs, String> {
+pub fn parse_jobs(text: &str) -> Result<Jobs> {
     match (text, text.parse::<usize>()) {
         ("auto", _) => Ok(Jobs::Auto),
         (_, Ok(number)) if (1..=JOBS_MAX).contains(&number) => Ok(Jobs::Number(number)),
-        _ => Err(format!("expected auto, or a number from 1 to {JOBS_MAX}")),
+        _ => Err(anyhow!("expected auto, or a number from 1 to {JOBS_MAX}")),
     }
 }
 
 /// Parses a share between none and all: `0.9`, `90%`.
-pub fn parse_share(text: &str) -> Result<f64, String> {
+pub fn parse_share(text: &str) -> Result<f64> {
     let (number, whole) = match text.strip_suffix('%') {
         Some(percent) => (percent, 100.0),
         None => (text, 1.0),
     };
     match number.parse::<f64>() {
         Ok(number) if 0.0 < number && number < whole => Ok(number / whole),
-        _ => Err("expected a share between 0 and 1, such as 0.9 or 90%".to_owned()),
+        _ => Err(anyhow!("expected a share between 0 and 1, such as 0.9 or 90%")),
     }
 }
 
-pub fn parse_nemesis(text: &str) -> Result<Nemesis, String> {
-    let packages = nemesis::parse(text).map_err(|error| match error {
-        PackageError::Unknown { what, name, known } => suggest::unknown(&what, &name, known),
-        other => other.to_string(),
-    })?;
-    Ok(Nemesis {
-        text: text.to_owned(),
-        packages,
-    })
+pub fn parse_workload(text: &str) -> Result<String> {
+    let known = crate::plan::workload::ALL.map(|kind| kind.name);
+    Ok(suggest::find("workload", text, &known, |name| name)?.to_owned())
 }
 
-/// A model, and its name as the user typed it.
-#[derive(Clone, Copy, Debug)]
-pub struct NamedModel {
-    pub model: checker::Model,
-    /// Whether the name is that of a counter that only grows. The model also has the others.
-    pub only_grows: bool,
-}
-
-impl NamedModel {
-    pub fn parse(text: &str) -> Result<NamedModel, String> {
-        Ok(NamedModel {
-            model: parse_model(text)?,
-            only_grows: text == "g-counter",
-        })
-    }
-}
-
-pub fn parse_model(text: &str) -> Result<checker::Model, String> {
-    let names = checker::Model::ALL.map(checker::Model::name);
-    checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, names))
-}
-
-/// Parses an isolation level, or what a product calls it: `postgres:repeatable-read`.
-pub fn parse_isolation(text: &str) -> Result<isolation::Level, String> {
-    isolation::Level::from_name(text).ok_or_else(|| {
-        let product = text.split_once(':').map_or("", |(product, _)| product);
-        let names: Vec<String> = isolation::Level::product_names()
-            .map(|(name, _)| name)
-            .filter(|name| name.split_once(':').is_some_and(|(known, _)| known == product))
-            .collect();
-        if !names.is_empty() {
-            return suggest::unknown("isolation level", text, &names);
-        }
-        let levels = isolation::Level::ALL.map(isolation::Level::name);
-        let unknown = suggest::unknown("isolation level", text, levels);
-        format!("{unknown}, or the name that a product has for it, such as postgres:repeatable-read")
-    })
-}
-
-pub fn parse_workload(text: &str) -> Result<String, String> {
-    let known = crate::workload::ALL.map(|kind| kind.name);
-    suggest::find("workload", text, &known, |name| name).map(str::to_owned)
-}
-
-pub fn parse_bug(text: &str) -> Result<paxos::Bug, String> {
-    suggest::find("bug", text, &paxos::Bug::ALL, paxos::Bug::name)
-}
-
-pub fn parse_verdict(text: &str) -> Result<results::Outcome, String> {
+pub fn parse_verdict(text: &str) -> Result<results::Outcome> {
     let known = ["valid", "invalid", "unknown", "error"];
-    results::Outcome::from_name(text).ok_or_else(|| suggest::unknown("verdict", text, known))
+    results::Outcome::from_name(text).ok_or_else(|| suggest::unknown("verdict", text, known).into())
 }
 
 /// Checks the name of a kind of fault, or `none`.
-pub fn parse_kind(text: &str) -> Result<String, String> {
+pub fn parse_kind(text: &str) -> Result<String> {
     let mut known: Vec<&str> = nemesis::package::KINDS.iter().map(|kind| kind.name).collect();
     known.push("none");
-    suggest::find("nemesis", text, &known, |name| name).map(str::to_owned)
+    Ok(suggest::find("nemesis", text, &known, |name| name)?.to_owned())
 }
 
-pub fn parse_folder_name(text: &str) -> Result<String, String> {
+pub fn parse_folder_name(text: &str) -> Result<String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     match !text.is_empty() && text.len() <= 60 && text.chars().all(is_plain) {
         true => Ok(text.to_owned()),
-        false => Err("a directory name here may have up to 60 letters, digits, - and _".to_owned()),
+        false => Err(anyhow!(
+            "a directory name here may have up to 60 letters, digits, - and _"
+        )),
     }
 }
 
 /// Parses an amount of memory and returns it in bytes: `512MiB`, `2GiB`, `1GB`, `1000000`.
-pub fn parse_size(text: &str) -> Result<usize, String> {
+pub fn parse_size(text: &str) -> Result<usize> {
     const UNITS: [(&str, u64); 6] = [
         ("KiB", 1 << 10),
         ("MiB", 1 << 20),
@@ -282,7 +175,7 @@ pub fn parse_size(text: &str) -> Result<usize, String> {
         ("MB", 1_000_000),
         ("GB", 1_000_000_000),
     ];
-    let refuse = || format!("`{text}` is not an amount of memory; write 512MiB, 2GiB or a number of bytes");
+    let refuse = || anyhow!("`{text}` is not an amount of memory; write 512MiB, 2GiB or a number of bytes");
     let unit = UNITS
         .iter()
         .find_map(|(unit, bytes)| Some((text.strip_suffix(unit)?, *bytes)));
@@ -296,14 +189,14 @@ pub fn parse_size(text: &str) -> Result<usize, String> {
         .and_then(|size| usize::try_from(size).ok())
         .ok_or_else(refuse)?;
     if size == 0 {
-        return Err("must be greater than zero".to_owned());
+        bail!("must be greater than zero");
     }
     Ok(size)
 }
 
 /// Parses an age: `30d`, `12h`, `2w`.
-pub fn parse_age(text: &str) -> Result<Duration, String> {
-    let refuse = || format!("`{text}` is not an age; write 30d, 12h or 2w");
+pub fn parse_age(text: &str) -> Result<Duration> {
+    let refuse = || anyhow!("`{text}` is not an age; write 30d, 12h or 2w");
     let span = text.parse::<jiff::Span>().map_err(|_| refuse())?;
     // Daylight saving time does not matter here.
     let relative = jiff::SpanRelativeTo::days_are_24_hours();
@@ -312,8 +205,8 @@ pub fn parse_age(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses the name and the address of a node.
-pub fn parse_peer(text: &str) -> Result<(String, std::net::SocketAddr), String> {
-    let refuse = || format!("`{text}` is not a node and its address; write n1=10.0.0.1:7000");
+pub fn parse_peer(text: &str) -> Result<(String, std::net::SocketAddr)> {
+    let refuse = || anyhow!("`{text}` is not a node and its address; write n1=10.0.0.1:7000");
     let (id, address) = text.split_once('=').ok_or_else(refuse)?;
     Ok((id.to_owned(), address.parse().map_err(|_| refuse())?))
 }
@@ -321,30 +214,33 @@ pub fn parse_peer(text: &str) -> Result<(String, std::net::SocketAddr), String> 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::config::*;
 
     #[test]
     fn an_unknown_isolation_level_is_refused_with_those_of_the_same_product() {
         let error = |text| parse_isolation(text).unwrap_err();
         let postgres = error("postgres:snapshot");
         assert!(
-            postgres.contains("postgres:serializable") && !postgres.contains("mysql:"),
+            postgres.to_string().contains("postgres:serializable")
+                && !postgres.to_string().contains("mysql:"),
             "{postgres}"
         );
         let other = error("snapsot");
         assert!(
-            other.contains("did you mean `snapshot-isolation`?") && !other.contains("mysql:"),
+            other.to_string().contains("did you mean `snapshot-isolation`?")
+                && !other.to_string().contains("mysql:"),
             "{other}"
         );
     }
 
     #[test]
     fn durations_are_seconds_or_have_a_unit() {
-        assert_eq!(parse_duration("60"), Ok(Duration::from_secs(60)));
-        assert_eq!(parse_duration("0.5"), Ok(Duration::from_millis(500)));
-        assert_eq!(parse_duration("250ms"), Ok(Duration::from_millis(250)));
-        assert_eq!(parse_duration("5m"), Ok(Duration::from_secs(300)));
+        assert_eq!(parse_duration("60").unwrap(), Duration::from_secs(60));
+        assert_eq!(parse_duration("0.5").unwrap(), Duration::from_millis(500));
+        assert_eq!(parse_duration("250ms").unwrap(), Duration::from_millis(250));
+        assert_eq!(parse_duration("5m").unwrap(), Duration::from_secs(300));
         for seconds in ["1.5470000000000002s", "1.5469999999999999s"] {
-            assert_eq!(parse_duration(seconds), Ok(Duration::from_millis(1_547)));
+            assert_eq!(parse_duration(seconds).unwrap(), Duration::from_millis(1_547));
         }
         for bad in ["", "s", "0s", "fast", "-1", "0", "1e300", "NaN", "inf", "99w"] {
             assert!(parse_duration(bad).is_err(), "{bad}");
@@ -370,9 +266,9 @@ mod tests {
                 "uniform:0.1s..2s",
             ),
         ] {
-            assert_eq!(parse_interval(text), Ok(interval));
+            assert_eq!(parse_interval(text).unwrap(), interval);
             assert_eq!(interval.to_string(), canonical);
-            assert_eq!(parse_interval(canonical), Ok(interval));
+            assert_eq!(parse_interval(canonical).unwrap(), interval);
         }
         for (bad, message) in [
             ("fixd:2s", "unknown distribution `fixd`: did you mean `fixed`?"),
@@ -384,7 +280,7 @@ mod tests {
             ("500ms..2s", "is not a duration"),
         ] {
             let error = parse_interval(bad).unwrap_err();
-            assert!(error.contains(message), "{bad}: {error}");
+            assert!(error.to_string().contains(message), "{bad}: {error}");
         }
     }
 
@@ -400,9 +296,9 @@ mod tests {
 
     #[test]
     fn all_clients_may_write_but_a_share_of_reads_leaves_some_of_both() {
-        assert_eq!(parse_readers("0"), Ok(Concurrency::Clients(0)));
+        assert_eq!(parse_readers("0").unwrap(), Concurrency::Clients(0));
         assert_eq!(parse_readers("2n").unwrap().to_string(), "2n");
-        assert_eq!((parse_share("0.9"), parse_share("5%")), (Ok(0.9), Ok(0.05)));
+        assert_eq!(["0.9", "5%"].map(|text| parse_share(text).unwrap()), [0.9, 0.05]);
         for bad in ["0", "1", "100%", "90", "-0.1", "NaN", "%", ""] {
             assert!(parse_share(bad).is_err(), "{bad}");
         }
@@ -410,15 +306,15 @@ mod tests {
 
     #[test]
     fn sizes_and_ages_have_units() {
-        assert_eq!(parse_size("2GiB"), Ok(2 << 30));
-        assert_eq!(parse_size("1000000"), Ok(1_000_000));
-        assert_eq!(parse_size("3 MB"), Ok(3_000_000));
+        assert_eq!(parse_size("2GiB").unwrap(), 2 << 30);
+        assert_eq!(parse_size("1000000").unwrap(), 1_000_000);
+        assert_eq!(parse_size("3 MB").unwrap(), 3_000_000);
         for bad in ["", "0", "GiB", "-1", "1TiB", "1.5GiB", "99999999999999GiB"] {
             assert!(parse_size(bad).is_err(), "{bad}");
         }
-        assert_eq!(parse_age("30d"), Ok(Duration::from_secs(30 * 86_400)));
-        assert_eq!(parse_age("2w"), Ok(Duration::from_secs(14 * 86_400)));
-        assert_eq!(parse_age("12h"), Ok(Duration::from_secs(12 * 3600)));
+        assert_eq!(parse_age("30d").unwrap(), Duration::from_secs(30 * 86_400));
+        assert_eq!(parse_age("2w").unwrap(), Duration::from_secs(14 * 86_400));
+        assert_eq!(parse_age("12h").unwrap(), Duration::from_secs(12 * 3600));
         for bad in ["", "30", "-1d", "soon", "1y"] {
             assert!(parse_age(bad).is_err(), "{bad}");
         }
@@ -428,7 +324,7 @@ mod tests {
     fn a_misspelt_nemesis_gets_a_suggestion() {
         let error = parse_nemesis("partiton").unwrap_err();
         assert_eq!(
-            error,
+            error.to_string(),
             "unknown nemesis `partiton`: did you mean `partition`? expected one of partition, kill, pause, packet, disk, clock, terminate, member, client-pause, client-kill, upgrade, all, none"
         );
     }

@@ -1,10 +1,10 @@
 //! `harness bench`: the speed of the built-in Paxos, its limits, and a comparison with etcd.
 
-use super::{bench_checker, error_text, json, print_text, refuse};
-use crate::bench::{self, Document, text};
+use super::{bench_checker, json, print_text, refuse};
+use crate::batch::bench::{self, Document, text};
 use crate::cli::{BenchCommand, BenchFormat, BenchOptions};
-use crate::exit;
-use crate::stop::Stop;
+use crate::process::stop::Stop;
+use crate::process::{error_text, exit};
 use anyhow::{Context, Result};
 use std::process::ExitCode;
 

@@ -1,12 +1,12 @@
 //! `harness bench checker`: the speed of the checker, compared with decoding the same file.
 
-use super::{error_text, json, print, print_text, refuse};
-use crate::bench::checker::cases::Case;
-use crate::bench::checker::document::Document;
-use crate::bench::checker::{self as bench, measure, table};
+use super::{json, print, print_text, refuse};
+use crate::batch::bench::checker::cases::Case;
+use crate::batch::bench::checker::document::Document;
+use crate::batch::bench::checker::{self as bench, measure, table};
 use crate::cli::{CheckerBenchFormat, CheckerBenchOptions, MeasuredCheckOptions};
-use crate::stop::Stop;
-use crate::{exit, parent_death};
+use crate::process::stop::Stop;
+use crate::process::{error_text, exit, parent_death};
 use anyhow::{Context, Result};
 use checker::{Limits, Options};
 use std::process::ExitCode;

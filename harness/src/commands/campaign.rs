@@ -1,15 +1,17 @@
 //! `harness campaign`: starts, continues or merges a campaign, and reports its distinct violations.
-//! Read next: `crate::campaign`.
+//! Read next: `crate::batch::campaign`.
 
-use super::{error_text, json, print, refuse};
-use crate::campaign::document::{Campaign, FILE};
-use crate::campaign::merge::merge;
-use crate::campaign::plan::{self, Refusal};
-use crate::campaign::{junit, page, summary, workers};
-use crate::cli::{CampaignFormat, CampaignOptions, ProgressKind, UnknownIs};
-use crate::series::capacity::Capacity;
-use crate::series::display::Display;
-use crate::{child, ci, exit, redaction, replay};
+use super::{json, print, refuse};
+use crate::batch::campaign::document::{Campaign, FILE};
+use crate::batch::campaign::merge::merge;
+use crate::batch::campaign::plan::{self, Refusal};
+use crate::batch::campaign::{junit, page, summary, workers};
+use crate::batch::series::capacity::Capacity;
+use crate::batch::series::display::Display;
+use crate::batch::{child, replay};
+use crate::cli::{CampaignFormat, CampaignOptions, UnknownIs};
+use crate::process::{error_text, exit, redaction};
+use crate::ui::{ProgressKind, ci};
 use anyhow::{Context, Result, ensure};
 use results::RunDir;
 use results::store::RunLock;

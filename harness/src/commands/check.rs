@@ -5,12 +5,12 @@
 mod stream;
 
 use super::{find_history, print_results};
-use crate::ci;
 use crate::cli::CheckOptions;
-use crate::events::{Event, Events};
-use crate::heartbeat::with_heartbeat;
-use crate::progress::check_line;
 use crate::run::analysis::{self, RunAnalysis};
+use crate::ui::ci;
+use crate::ui::events::{Event, Events};
+use crate::ui::heartbeat::with_heartbeat;
+use crate::ui::progress::check_line;
 use anyhow::Result;
 use checker::Watch;
 use evidence::Writer;
@@ -48,9 +48,9 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
 
 /// Whether the user asked for another model than that of the run, or for other promises.
 fn is_another_question(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
-    let settings = &options.settings;
+    let settings = &options.settings.to_settings();
     let has_other_model = settings.model().is_some() && settings.model() != analysis.stored_model();
-    has_other_model || settings.isolation.is_some() || !settings.promises.promises().is_default()
+    has_other_model || settings.isolation.is_some() || !settings.promises.is_default()
 }
 
 /// Checks the history. The verdict of a whole run is saved in its directory.
@@ -61,7 +61,7 @@ fn analyse(options: &CheckOptions, watch: &Watch) -> Result<RunAnalysis> {
         None => options.input.import()?,
         Some(_) => Import::default(),
     };
-    let settings = &options.settings;
+    let settings = &options.settings.to_settings();
     if let Some(key) = &options.key {
         return analysis::check_key(&file, &import, key, settings, watch);
     }

@@ -1,7 +1,7 @@
 //! `harness tied`: becomes another program, which dies with the process that started this one.
 
 use crate::cli::DieWithParentOptions;
-use crate::{exit, parent_death};
+use crate::process::{exit, parent_death};
 use anyhow::{Error, Result};
 use std::os::unix::process::CommandExt;
 use std::process::{Command, ExitCode};

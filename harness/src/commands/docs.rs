@@ -1,7 +1,7 @@
 //! `harness docs`: the documentation, embedded in the program.
 
 use super::{print_text, refuse};
-use crate::suggest;
+use descriptor::suggest;
 use std::process::ExitCode;
 
 macro_rules! pages {
@@ -65,7 +65,7 @@ fn index() -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::systems::BUILT_IN;
+    use crate::plan::systems::BUILT_IN;
     use std::path::Path;
 
     #[test]

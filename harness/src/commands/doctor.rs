@@ -10,8 +10,8 @@ mod system;
 
 use super::print;
 use crate::cli::DoctorOptions;
-use crate::exit;
-use crate::network::Decision;
+use crate::plan::network::Decision;
+use crate::process::exit;
 use anyhow::Result;
 use cluster::probe::Capability;
 use std::process::ExitCode;
@@ -73,8 +73,7 @@ fn describe(capabilities: &[Capability], proxies: &Capability) -> String {
     text += "\nFaults:\n";
     for kind in &nemesis::package::KINDS {
         let (kind, summary) = (kind.name, kind.summary);
-        let packages = nemesis::parse(kind).expect("the name of a kind is a valid list");
-        let supported = nemesis::feasible::check_packages(&packages, decision.backend);
+        let supported = nemesis::availability::check_kind(kind, decision.backend.info());
         let need = NEEDS
             .iter()
             .find(|(fault, _)| *fault == kind)

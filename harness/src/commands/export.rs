@@ -4,8 +4,8 @@
 
 mod issue;
 
-use crate::cli::{CheckSettings, ExportFormat, ExportOptions};
-use crate::run::analysis::{self, RunAnalysis};
+use crate::cli::{ExportFormat, ExportOptions};
+use crate::run::analysis::{self, CheckSettings, RunAnalysis};
 use anyhow::{Context, Result, bail};
 use checker::Watch;
 use history::{History, Import};
@@ -70,12 +70,13 @@ impl Source {
             Source::Run(run) => analysis::check_again(run),
             Source::File(path, import) => {
                 // An export is worth any time.
-                let mut settings = CheckSettings {
-                    checker_timeout: UNLIMITED,
-                    checker_memory: usize::MAX,
+                let settings = CheckSettings {
+                    shrink: checker::ShrinkBudget::Time(UNLIMITED),
+                    timeout: UNLIMITED,
+                    memory_bytes: usize::MAX,
                     ..CheckSettings::default()
                 };
-                settings.shrink.shrink_budget = Some(UNLIMITED);
+
                 analysis::check_file(path, import, &settings, &Watch::default())
             }
         }

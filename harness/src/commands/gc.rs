@@ -5,7 +5,7 @@ mod images;
 
 use super::{print, refuse};
 use crate::cli::GcOptions;
-use crate::terminal;
+use crate::process::terminal;
 use anyhow::{Result, bail};
 use results::Store;
 use results::store::{DeletionPlan, Retention};

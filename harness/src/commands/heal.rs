@@ -1,8 +1,10 @@
 //! `harness heal`: removes from other machines what runs have left there, and proves it.
 
 use super::print;
-use crate::{exit, hosts};
+use crate::plan::placement::load_hosts;
+use crate::process::{self, exit};
 use anyhow::Result;
+use cluster::Hosts;
 use results::text::visible;
 use std::process::ExitCode;
 
@@ -10,15 +12,14 @@ use std::process::ExitCode;
 const CHARS_MAX: usize = 400;
 
 pub fn heal(option: &str) -> Result<ExitCode> {
-    let list = hosts::load(option)?;
+    let list = load_hosts(option)?;
     let nodes: Vec<String> = list.hosts.iter().map(|host| host.node.clone()).collect();
-    cluster::reaper::start()?;
-    let connected = hosts::connect(&list, &nodes, &[], false)?;
+    let connected = Hosts::connect(&list, &nodes, &[], &process::program()?, false)?;
     let mut is_healed = true;
     for (node, healed) in connected.heal() {
         let (removed, left) = match healed {
             Ok(healed) => (healed.removed, healed.left),
-            Err(reason) => (Vec::new(), vec![reason]),
+            Err(reason) => (Vec::new(), vec![reason.to_string()]),
         };
         is_healed &= left.is_empty();
         let line = match (removed.as_slice(), left.as_slice()) {

@@ -13,7 +13,7 @@ mod questions;
 
 use super::{print, refuse};
 use crate::cli::InitOptions;
-use crate::terminal;
+use crate::process::terminal;
 use anyhow::{Context, Result, bail};
 use std::fs::{File, Permissions};
 use std::io::{ErrorKind, Write, stderr, stdin};

@@ -2,7 +2,7 @@
 
 use super::{json, print_text, refuse};
 use crate::cli::{ListFormat, ListOptions, Listing};
-use crate::{systems, workload};
+use crate::plan::{systems, workload};
 use checker::Model;
 use comfy_table::{Table, presets};
 use results::text::visible;

@@ -2,7 +2,7 @@
 //! `systems/paxos.toml`.
 
 use crate::cli::PaxosNodeOptions;
-use crate::exit;
+use crate::process::exit;
 use paxos::{Format, NodeOptions};
 use std::process::ExitCode;
 use tracing_subscriber::filter::{LevelFilter, Targets};

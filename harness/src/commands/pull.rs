@@ -1,7 +1,7 @@
 //! `harness pull`: fetches container images, for runs without a network or with a newer version.
 
 use super::print;
-use crate::systems;
+use crate::plan::systems;
 use anyhow::Result;
 use results::text::visible;
 use std::process::ExitCode;

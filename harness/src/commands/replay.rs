@@ -3,14 +3,16 @@
 //! Each replay is a separate run in the store. Its result is also recorded in the original run,
 //! whose documents and report are then written again.
 //!
-//! Read next: `crate::replay` for the command line of a replay, `results::replays` for the counts.
+//! Read next: `crate::batch::replay` for the command line of a replay, `results::replays` for the counts.
 
 use super::{fail, json, print};
-use crate::cli::{Format, ListFormat, ReplayOptions, TestOptions};
-use crate::replay::Part;
+use crate::batch::child;
+use crate::batch::series::Tally;
+use crate::cli::{ListFormat, Part, ReplayOptions, TestOptions};
+use crate::plan::systems;
+use crate::process::{exit, redaction};
 use crate::run::analysis;
-use crate::series::Tally;
-use crate::{child, exit, hosts, redaction, systems};
+use crate::ui::{Format, confirmation};
 use anyhow::{Context, Result, bail};
 use checker::is_same_bug;
 use clap::ValueEnum;
@@ -58,8 +60,8 @@ fn repeat(options: &ReplayOptions, format: Option<ListFormat>) -> Result<u8> {
         format!("cannot replay {shown}: it has no verdict yet; check it with: harness check")
     })?;
     let part = options.part();
-    let mut arguments = crate::replay::arguments(&run, &info, part)?;
-    hosts::confirm_repetition(&arguments, options.yes)?;
+    let mut arguments = crate::batch::replay::arguments(&run, &info, part)?;
+    confirmation::confirm_repetition(&arguments, options.yes)?;
     let note = check_system(&run, &mut arguments);
     let is_verbose = format == Some(ListFormat::Human);
     if is_verbose {
@@ -113,7 +115,7 @@ pub fn find_original(store: &Store, name: &str) -> Result<(RunDir, RunInfo)> {
 /// longer exists, replaces it in the command line by the run's own copy.
 pub fn check_system(run: &RunDir, arguments: &mut [String]) -> Option<String> {
     let copy = run.file(systems::DESCRIPTOR);
-    let (index, name) = crate::replay::system(arguments)?;
+    let (index, name) = crate::batch::replay::system(arguments)?;
     let is_path = name.contains('/') || name.ends_with(".toml");
     if is_path && !Path::new(name).exists() && copy.is_file() {
         let note = format!(

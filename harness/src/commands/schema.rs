@@ -8,11 +8,11 @@ pub fn schema(format: SchemaFormat) -> ExitCode {
     let schema = match format {
         SchemaFormat::Results => results::schema(),
         SchemaFormat::History => history::schema(),
-        SchemaFormat::Events => crate::events::schema(),
-        SchemaFormat::Descriptor => cluster::system::schema(),
-        SchemaFormat::Campaign => crate::campaign::document::schema(),
-        SchemaFormat::Scorecard => crate::scorecard::document::schema(),
-        SchemaFormat::Shrink => crate::shrink::document::schema(),
+        SchemaFormat::Events => crate::ui::events::schema(),
+        SchemaFormat::Descriptor => descriptor::schema(),
+        SchemaFormat::Campaign => crate::batch::campaign::document::schema(),
+        SchemaFormat::Scorecard => crate::batch::scorecard::document::schema(),
+        SchemaFormat::Shrink => crate::batch::shrink::document::schema(),
         SchemaFormat::Schedule => nemesis::schedule::schema(),
         SchemaFormat::Config => crate::cli::config_schema(),
     };

@@ -1,15 +1,16 @@
 //! `harness scorecard`: measures how many planted bugs the harness finds, and how soon. Read next:
-//! `crate::scorecard`.
+//! `crate::batch::scorecard`.
 
-use super::{error_text, json, print, refuse};
+use super::{json, print, refuse};
+use crate::batch::child;
+use crate::batch::scorecard::document::Scorecard;
+use crate::batch::scorecard::retention::Retention;
+use crate::batch::scorecard::{self, Job, table, workers};
+use crate::batch::series::capacity::Capacity;
+use crate::batch::series::display::Display;
+use crate::batch::series::jobs;
 use crate::cli::{ScorecardFormat, ScorecardOptions};
-use crate::scorecard::document::Scorecard;
-use crate::scorecard::retention::Retention;
-use crate::scorecard::{self, Job, table, workers};
-use crate::series::capacity::Capacity;
-use crate::series::display::Display;
-use crate::series::jobs;
-use crate::{child, exit};
+use crate::process::{error_text, exit};
 use anyhow::{Context, Result, bail};
 use results::RunDir;
 use std::fs::File;

@@ -1,11 +1,13 @@
-//! `harness serve`: runs the web server of `crate::serve` until Ctrl-C.
+//! `harness serve`: runs the web server of `crate::commands::serve::routes` until Ctrl-C.
+
+mod routes;
 
 use super::print;
-use crate::browser;
 use crate::cli::ServeOptions;
-use crate::exit;
-use crate::serve::Server;
-use crate::stop::Stop;
+use crate::commands::serve::routes::Server;
+use crate::process::exit;
+use crate::process::stop::Stop;
+use crate::ui::browser;
 use anyhow::{Context, Result};
 use std::net::SocketAddr;
 use std::process::ExitCode;

@@ -1,9 +1,9 @@
 //! `harness show` and `harness report`: the summary and the report of a stored run.
 
 use super::{print, print_results};
-use crate::browser;
-use crate::cli::{Format, PageOptions, ReportOptions, RunOptions};
+use crate::cli::{PageOptions, ReportOptions, RunOptions};
 use crate::run::analysis;
+use crate::ui::{Format, browser};
 use anyhow::{Context, Result};
 use results::{Outcome, Redaction, Results, RunInfo, Store};
 use std::process::ExitCode;

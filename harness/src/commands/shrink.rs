@@ -1,21 +1,22 @@
 //! `harness shrink`: the smallest faults and load with which a run still fails.
 //!
-//! This file finds the original run, and writes and prints the result. Read next: `crate::shrink`
+//! This file finds the original run, and writes and prints the result. Read next: `crate::batch::shrink`
 //! for the search.
 
 use super::replay::{check_system, find_original};
-use super::{error_text, json, print, refuse};
-use crate::cli::{ListFormat, ShrinkRunOptions};
-use crate::replay::Part;
-use crate::shrink::case::Case;
-use crate::shrink::command_line::CommandLine;
-use crate::shrink::document::{CaseRow, Document, OtherRow, SCHEMA, SmallestRow};
-use crate::shrink::failure::{Failure, Hints};
-use crate::shrink::publish::publish;
-use crate::shrink::runs::{Runs, SCHEDULE, Setup};
-use crate::shrink::search::{self, Shrunk};
-use crate::shrink::sentence;
-use crate::{child, exit, hosts, redaction};
+use super::{json, print, refuse};
+use crate::batch::child;
+use crate::batch::shrink::case::Case;
+use crate::batch::shrink::command_line::CommandLine;
+use crate::batch::shrink::document::{CaseRow, Document, OtherRow, SCHEMA, SmallestRow};
+use crate::batch::shrink::failure::{Failure, Hints};
+use crate::batch::shrink::publish::publish;
+use crate::batch::shrink::runs::{Runs, SCHEDULE, Setup};
+use crate::batch::shrink::search::{self, Shrunk};
+use crate::batch::shrink::sentence;
+use crate::cli::{ListFormat, Part, ShrinkRunOptions};
+use crate::process::{error_text, exit, redaction};
+use crate::ui::confirmation;
 use anyhow::{Context, Result};
 use results::text::{line, visible};
 use results::{Replay, Results, RunDir, Store};
@@ -46,8 +47,8 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
         Some(path) => path.clone(),
         None => beside(&run)?,
     };
-    let mut arguments = crate::replay::arguments(&run, &info, Part::All)?;
-    hosts::confirm_repetition(&arguments, options.yes)?;
+    let mut arguments = crate::batch::replay::arguments(&run, &info, Part::All)?;
+    confirmation::confirm_repetition(&arguments, options.yes)?;
     let note = check_system(&run, &mut arguments);
     let hints = Hints::new(&results, &failure);
     let (command, case) = CommandLine::new(&arguments, hints.stops_early)?;

@@ -5,53 +5,61 @@
 
 mod series;
 
-use super::{error_text, fail, print_results, refuse, replay, sandbox_error};
-use crate::ci;
-use crate::cli::{Format, ProgressKind, RunConfig, Seed, TestCommand, TestOptions, UnknownIs};
-use crate::events::Events;
-use crate::interrupt::Interrupt;
-use crate::network::{self, Decision};
-use crate::run::{self, FailedRun, Plan, PortForwards, analysis, machine, open_files};
-use crate::{browser, exit, hosts, log, parent_death, redaction, systems, terminal};
-use anyhow::{Context, Result, anyhow, bail};
-use cluster::{Backend, Side};
+use super::{fail, print_results, refuse, replay};
+use crate::cli::{TestCommand, TestOptions, UnknownIs};
+use crate::plan::Plan;
+use crate::plan::config::{RunConfig, Seed};
+use crate::plan::network::{self, Decision};
+use crate::process::{error_text, exit, parent_death, redaction};
+use crate::run::interrupt::Interrupt;
+use crate::run::{self, FailedRun, PortForwards, RunContext, analysis, open_files, site};
+use crate::ui::events::Events;
+use crate::ui::{Format, ProgressKind, browser, ci, confirmation, log};
+use anyhow::{Context, Result, bail};
+use cluster::Site;
+use nemesis::availability::Unsupported;
 use results::text::visible;
 use results::{Redaction, Results, Store};
 use std::process::ExitCode;
-use std::sync::Arc;
 
 pub fn test(test: TestCommand) -> Result<ExitCode> {
-    let TestCommand { config, options } = test;
-    redaction::configure(Redaction::requested(config.page.redact.as_deref()));
+    let (config, options) = (test.run.into_config(), test.options);
+    redaction::configure(Redaction::requested(config.redact.as_deref()));
     if let Some(parent) = options.die_with
         && !parent_death::die_with_parent(parent)?
     {
         return Ok(ExitCode::from(exit::TERMINATED));
     }
-    let code = match plan(config, &options) {
-        Err(error) => return Ok(refuse(error_text(&error))),
+    let network = network::decide(config.network)?;
+    let code = match plan(config, &options, &network) {
+        Err(error) => {
+            let code = refuse(error_text(&error));
+            // The user has not chosen the network whose limits the error may name.
+            if network.fallback.is_some() && (error.is::<Unsupported>() || error.is::<cluster::Error>()) {
+                eprintln!("{network}");
+            }
+            return Ok(code);
+        }
         Ok((_, seed)) if options.is_series() => series::series(&options, seed)?,
-        Ok((plan, _)) => run_once(plan, &options),
+        Ok((plan, _)) => run_once(plan, &options, &network),
     };
     Ok(ExitCode::from(finish(&options, code)))
 }
 
 /// Checks the options before anything starts. Returns the plan, and the seed if the user has chosen one.
-fn plan(mut config: RunConfig, options: &TestOptions) -> Result<(Plan, Option<u64>)> {
+fn plan(mut config: RunConfig, options: &TestOptions, network: &Decision) -> Result<(Plan, Option<u64>)> {
     if config.seed == Some(Seed::Last) {
         config.seed = Some(Seed::Number(last_seed(options).context("--seed last")?));
     }
     let seed = config.seed_number();
-    let plan = Plan::new(config)?;
+    let plan = Plan::new(config, network.backend)?;
     ci::check_output_path("junit", options.junit.as_deref())?;
     ci::check_output_path("markdown", options.markdown.as_deref())?;
-    if options.is_series() {
-        // A series asks once, and not in each of its runs.
-        hosts::confirm(&plan, options.yes)?;
-        if plan.config.leave_db_running {
-            bail!("--leave-db-running works only with a single run; omit --test-count and --until-invalid");
-        }
+    if options.is_series() && plan.config.leave_db_running {
+        bail!("--leave-db-running works only with a single run; omit --test-count and --until-invalid");
     }
+    // A series asks once, and not in each of its runs.
+    confirmation::confirm(&plan, options.yes)?;
     Ok((plan, seed))
 }
 
@@ -86,57 +94,30 @@ fn finish(options: &TestOptions, code: u8) -> u8 {
     exit::with_expectations(code, options.expect_invalid, options.unknown == UnknownIs::Pass)
 }
 
-/// Runs the plan once, on the best network that this machine supports. Returns the exit code.
-fn run_once(mut plan: Plan, options: &TestOptions) -> u8 {
-    let network = match network::decide(plan.network_choice()) {
-        Ok(network) => network,
-        Err(error) => return failed(&error),
-    };
-    if let Err(error) = plan.set_network(network.backend) {
-        eprintln!("error: {}", error_text(&error));
-        if network.fallback.is_some() {
-            eprintln!("{network}");
-        }
-        return exit::BAD_ARGUMENTS;
-    }
-    if let Err(error) = hosts::confirm(&plan, options.yes) {
-        eprintln!("error: {}", error_text(&error));
-        return exit::BAD_ARGUMENTS;
-    }
-    if plan.is_keyless {
-        eprintln!("note: no request contains {{key}}, so all operations use one object");
-    }
-    match open_files::reserve(&plan).and_then(|()| machine::check_faults(&mut plan)) {
-        Ok(note) => note.iter().for_each(|note| eprintln!("note: {note}")),
+/// Prepares the machines and runs the plan once. Returns the exit code.
+fn run_once(plan: Plan, options: &TestOptions, network: &Decision) -> u8 {
+    let fitted = open_files::reserve(&plan)
+        .and_then(|()| site::open(&plan))
+        .and_then(|site| Ok((plan.fitted_to(&site)?, site)));
+    let (plan, site) = match fitted {
+        Ok(fitted) => fitted,
         Err(error) => return report_error(options, &error.into(), &Events::begin(options.format)),
-    }
-    match network.backend {
-        Backend::Switch => run_in_sandbox(plan, options),
-        Backend::Proxy | Backend::Messages => run_without_sandbox(plan, options, &network),
-        Backend::Hosts => run_on_hosts(plan, options),
-    }
-}
-
-/// Connects to the hosts, and runs the plan there.
-fn run_on_hosts(mut plan: Plan, options: &TestOptions) -> u8 {
-    terminal::save();
-    let code = match connect_to_hosts(&mut plan) {
-        Ok(()) => run_and_report(plan, options, None),
-        Err(error) => report_error(options, &error.into(), &Events::begin(options.format)),
     };
-    terminal::restore();
-    code
-}
-
-fn connect_to_hosts(plan: &mut Plan) -> Result<()> {
-    cluster::reaper::start()?;
-    let list = plan.hosts.as_ref().context("there are no hosts")?;
-    let ports = &plan.system.node.ports;
-    let hosts = hosts::connect(list, &plan.nodes, ports, hosts::needs_devices(plan))?;
-    let note = hosts::check_faults(plan, &hosts)?;
-    note.iter().for_each(|note| eprintln!("note: {note}"));
-    plan.agents = Some(Arc::new(hosts));
-    Ok(())
+    plan.notes.iter().for_each(|note| eprintln!("note: {note}"));
+    let backend = network.backend.info();
+    if backend.limits.is_some() && (options.progress != ProgressKind::None || network.fallback.is_some()) {
+        eprintln!("{network}");
+    }
+    // Inside the sandbox it is no longer possible to listen on the machine's own network.
+    let needs_forwards = plan.config.leave_db_running && backend.needs_sandbox;
+    let forwards = needs_forwards.then(|| PortForwards::bind(&plan.nodes, &plan.system.node.ports));
+    let code = forwards.transpose().context("cannot open ports for --leave-db-running").and_then(|forwards| {
+        let run = || run_and_report(&plan, &site, options, forwards);
+        site::enter(&site, &plan.system.node, run, |signal| {
+            format!("the run was killed by signal {signal}; to check its history so far: harness check current")
+        })
+    });
+    code.unwrap_or_else(|error| failed(&error))
 }
 
 fn failed(error: &anyhow::Error) -> u8 {
@@ -144,53 +125,8 @@ fn failed(error: &anyhow::Error) -> u8 {
     exit::ERROR
 }
 
-fn run_in_sandbox(plan: Plan, options: &TestOptions) -> u8 {
-    // Inside the sandbox it is no longer possible to listen on the machine's own network.
-    let forwards = match plan.config.leave_db_running {
-        true => PortForwards::bind(&plan.nodes, &plan.system.node.ports).map(Some),
-        false => Ok(None),
-    };
-    let forwards = match forwards.context("cannot open ports for --leave-db-running") {
-        Ok(forwards) => forwards,
-        Err(error) => return failed(&error),
-    };
-    terminal::save();
-    // From here on there are two processes: one in the sandbox, and this one, which waits for it.
-    match systems::image::enter_sandbox(&plan.system) {
-        Ok(Side::Inside) => {
-            let code = run_and_report(plan, options, forwards);
-            std::process::exit(code.into())
-        }
-        // The run has ended. What follows it, such as `--open`, happens outside.
-        Ok(Side::Outside { exit_code }) => {
-            terminal::restore();
-            exit::of_sandbox(exit_code, |signal| {
-                format!(
-                    "the run was killed by signal {signal}; to check its history so far: harness check current"
-                )
-            })
-        }
-        Err(error) => failed(&sandbox_error(error)),
-    }
-}
-
-fn run_without_sandbox(plan: Plan, options: &TestOptions, decision: &Decision) -> u8 {
-    if options.progress != ProgressKind::None || decision.fallback.is_some() {
-        eprintln!("{decision}");
-    }
-    terminal::save();
-    match cluster::reaper::start() {
-        Ok(()) => {
-            let code = run_and_report(plan, options, None);
-            terminal::restore();
-            code
-        }
-        Err(error) => failed(&anyhow!(error)),
-    }
-}
-
 /// Runs the plan, and prints and stores its results. Returns the exit code.
-fn run_and_report(plan: Plan, options: &TestOptions, forwards: Option<PortForwards>) -> u8 {
+fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Option<PortForwards>) -> u8 {
     log::install(options.logging_json, options.verbose);
     let events = Events::begin(options.format);
     let runtime = tokio::runtime::Builder::new_multi_thread()
@@ -200,12 +136,18 @@ fn run_and_report(plan: Plan, options: &TestOptions, forwards: Option<PortForwar
     let code = runtime.and_then(|runtime| {
         runtime.block_on(async {
             let interrupt = Interrupt::listen().context("cannot listen for signals")?;
-            Ok(match run::run(plan, options, interrupt.clone(), &events).await {
+            let context = RunContext {
+                options: options.for_run(),
+                site,
+                interrupt,
+                events: &events,
+            };
+            Ok(match run::run(plan, &context).await {
                 Ok(finished) => {
                     let analysis = &finished.analysis;
                     let code = publish(&analysis.results, analysis.directory.as_deref(), options, &events);
                     if let Some(detached) = finished.detached
-                        && let Err(error) = detached.run(forwards, interrupt).await
+                        && let Err(error) = detached.run(forwards, context.interrupt).await
                     {
                         // The verdict stands, so this does not change the exit code.
                         fail(&error);

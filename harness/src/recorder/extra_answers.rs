@@ -1,7 +1,7 @@
 //! Records which answers may belong to earlier requests, because the system has sent an extra one.
 
 use super::Recorder;
-use crate::mutex::lock;
+use crate::process::mutex::lock;
 use history::Note;
 use nemesis::Journal;
 use std::collections::BTreeMap;

@@ -3,8 +3,8 @@
 //! Subscriptions do not count as operations on the display: they last for many of them.
 
 use super::{Recorder, invocation};
-use crate::mutex::lock;
-use cluster::system::ReceivedEvent;
+use crate::process::mutex::lock;
+use descriptor::ReceivedEvent;
 use history::{Event, EventType, WatchLine};
 use serde_json::{Value, json};
 use std::collections::HashMap;

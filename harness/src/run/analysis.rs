@@ -5,8 +5,10 @@
 
 mod model_choice;
 mod odd_responses;
+mod settings;
 
-use crate::cli::{CheckSettings, Evidence};
+pub use settings::CheckSettings;
+
 use anyhow::{Context, Result, bail};
 use checker::{Analysis, CheckError, Model, ShrinkBudget, Verdict, Watch};
 use evidence::coverage::Coverage;
@@ -131,7 +133,7 @@ pub fn check_key(
         .notes
         .retain(|(_, note)| !matches!(note, Note::Exit { .. }));
     let settings = CheckSettings {
-        evidence: Some(Evidence::Off),
+        evidence: Some(Strictness::Off),
         ..settings.clone()
     };
     check_foreign(path, imported, &settings, watch)
@@ -182,7 +184,7 @@ fn check(
     let settings = question.checker();
     check_promises(&settings.promises, model)?;
     if let (None, Some(name)) = (question.isolation, &history.promises.isolation) {
-        crate::cli::parse_isolation(name)
+        crate::plan::config::parse_isolation(name)
             .map_err(anyhow::Error::msg)
             .context("the header of the history")?;
     }
@@ -207,7 +209,7 @@ fn check(
     )?);
     let coverage = Coverage::new(&history);
     let strictness = match (question.evidence, &info, &history.header) {
-        (Some(evidence), ..) => evidence.strictness(),
+        (Some(evidence), ..) => evidence,
         (None, Some(info), _) => info.strictness(),
         (None, None, Some(_)) => Strictness::Strict,
         // The harness does not know what the run behind a foreign history tested.
@@ -233,7 +235,7 @@ fn check(
 /// history.
 fn model_of_history(history: &History) -> Result<Model> {
     if let Some(header) = &history.header {
-        return crate::cli::parse_model(&header.model).map_err(anyhow::Error::msg);
+        return crate::plan::config::parse_model(&header.model).map_err(anyhow::Error::msg);
     }
     if let Some(model) = model_choice::of_transactions(history) {
         return Ok(model);
@@ -341,7 +343,7 @@ impl RunAnalysis {
     pub fn save(&self, store: &Store, directory: &RunDir) -> Result<()> {
         self.write_proof(directory)?;
         directory.write_json("results.json", &self.results)?;
-        crate::ci::write_files(&self.results, directory)?;
+        crate::ui::ci::write_files(&self.results, directory)?;
         if let Some(drawing) = self.counterexample_svg() {
             directory.write("counterexample.svg", drawing.as_bytes())?;
         }
@@ -356,9 +358,9 @@ impl RunAnalysis {
     /// the verdict, but the results then no longer refer to files.
     pub fn save_or_warn(&mut self, store: &Store, directory: &RunDir) {
         if let Err(error) = self.save(store, directory) {
-            crate::log::println_always(&format!(
+            crate::ui::log::println_always(&format!(
                 "note: the verdict could not be saved: {}",
-                crate::commands::error_text(&error)
+                crate::process::error_text(&error)
             ));
             self.forget_files();
         }

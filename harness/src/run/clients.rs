@@ -3,13 +3,13 @@
 //! Client `i` belongs to node `i % nodes`. Read next: `load` for the main phase, `final_ops` for
 //! the final operations.
 
-use super::plan::Plan;
-use crate::client::{Client, ClientSpec, KeyShift};
+use crate::plan::Plan;
+use crate::plan::workload::{self, Argument, PlannedOperation, Workload};
 use crate::recorder::Recorder;
-use crate::workload::{Argument, PlannedOperation, Workload};
+use crate::run::client::{Client, ClientSpec, KeyShift, Resources};
 use anyhow::{Context, Result};
 use cluster::Cluster;
-use cluster::system::{Operations, ServedBy};
+use descriptor::{Operations, ServedBy, System};
 use history::EventType;
 use nemesis::Journal;
 use std::collections::BTreeSet;
@@ -26,20 +26,22 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
 const PROBE_PAUSE: Duration = Duration::from_millis(20);
 
 /// What the clients of a run share. `dir` is for client programs.
-pub fn spec(plan: &Plan, recorder: &Arc<Recorder>, dir: PathBuf) -> ClientSpec {
+pub fn spec(plan: &Plan, system: &System, recorder: &Arc<Recorder>, dir: PathBuf) -> ClientSpec {
+    let has_jobs = workload::JOBS.iter().any(|kind| kind.name == plan.kind.name);
+    let work = plan.config.hold.unwrap_or(workload::jobs::WORK);
     ClientSpec {
         operations: Arc::clone(&plan.operations),
         recorder: Arc::clone(recorder),
         clients: plan.all_clients(),
         timeout: plan.config.client_timeout,
         dir,
-        descriptor_dir: plan.system.dir.clone(),
+        descriptor_dir: system.dir.clone(),
         workload: plan.section.clone(),
         keeps_exchanges: false,
         backlog: Arc::default(),
-        resources: plan.resources().map(Arc::new),
+        resources: has_jobs.then(|| Arc::new(Resources::new(plan.kind.name == "fenced-jobs", work))),
         model: Some(plan.kind.model),
-        keys: match plan.has_service() {
+        keys: match plan.may_have_old_data() {
             true => KeyShift::unused(plan.kind.has_isolation()),
             false => KeyShift::default(),
         },
@@ -215,7 +217,7 @@ impl UpdateProbes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::{Kind, ReadShare};
+    use crate::plan::workload::{Kind, ReadShare};
 
     fn workload(name: &str) -> Arc<dyn Workload> {
         Kind::find(name).unwrap().make(5, 12, 8, &|_| true)

@@ -6,10 +6,10 @@
 //! the nodes. Listeners, nodes and namespaces all end with the harness.
 
 use super::disks::Disks;
-use crate::interrupt::Interrupt;
+use crate::run::interrupt::Interrupt;
 use anyhow::{Context, Result};
-use cluster::system::ReadyProbe;
-use cluster::{Backend, Cluster, NodeState, System};
+use cluster::{Cluster, NodeState};
+use descriptor::ReadyProbe;
 use results::text::visible;
 use results::{RunDir, Store};
 use std::collections::BTreeSet;
@@ -50,7 +50,7 @@ impl PortForwards {
 /// The nodes of a finished run, which are still running.
 pub struct DetachedCluster {
     pub cluster: Arc<Cluster>,
-    pub system: System,
+
     pub directory: RunDir,
     pub store: Store,
     /// What happens to the nodes' disks when they stop.
@@ -119,7 +119,10 @@ impl DetachedCluster {
 
     /// Ports at which a node accepts connections from others. Those in its descriptor come first.
     async fn open_ports(&self, node: &str) -> Vec<u16> {
-        let (ip, named) = (IpAddr::V4(self.cluster.ip(node)), &self.system.node.ports);
+        let (ip, named) = (
+            IpAddr::V4(self.cluster.ip(node)),
+            &self.cluster.system().node.ports,
+        );
         let listening = self.cluster.listening(node).await;
         let is_reachable = |address: &&SocketAddr| address.ip() == ip || address.ip().is_unspecified();
         let open: BTreeSet<u16> = listening
@@ -149,10 +152,10 @@ impl DetachedCluster {
 
     /// Ports of a node without a namespace, which this machine reaches directly.
     fn local_ports(&self, node: &str) -> Vec<Forward> {
-        if self.cluster.network().backend() != Backend::Proxy || self.cluster.state(node) != NodeState::Up {
+        if self.cluster.state(node) != NodeState::Up {
             return Vec::new();
         }
-        let ports = self.system.node.ports.iter();
+        let ports = self.cluster.system().node.ports.iter();
         let forward = |port: &u16| Forward {
             port: *port,
             local: SocketAddrV4::new(self.cluster.ip(node), *port),
@@ -179,10 +182,10 @@ impl DetachedCluster {
                 cli.into_iter().chain(words.iter().cloned()).collect()
             }
             ReadyProbe::Sql { url, question } => {
-                let address = cluster::sql::address(url);
+                let address = protocols::sql::address(url);
                 let is_server = |forward: &&Forward| address == format!("{ip}:{}", forward.port);
                 let forward = forwards.iter().find(is_server)?;
-                cluster::sql::shell_command(url, forward.local, question)?
+                protocols::sql::shell_command(url, forward.local, question)?
             }
             // A program gets the addresses in the sandbox.
             ReadyProbe::Text { .. }

@@ -2,7 +2,7 @@
 //!
 //! A run that was killed cannot tidy up, so the next one does it.
 
-use crate::cli::RunConfig;
+use crate::plan::config::RunConfig;
 use results::store::RunLock;
 use results::{Outcome, RunDir, Store};
 use tokio::sync::oneshot;

@@ -5,10 +5,10 @@
 //! the whole history. This module only decides when to stop. The verdict still comes from the whole
 //! file.
 
-use crate::events::{Event, Events};
-use crate::progress::Console;
 use crate::recorder::Recorder;
 use crate::run::analysis::complete_settings;
+use crate::ui::events::{Event, Events};
+use crate::ui::progress::Console;
 use anyhow::{Context, Result};
 use checker::{Model, Settings};
 use evidence::coverage::Coverage;
@@ -61,7 +61,7 @@ impl ViolationWatcher {
         if let Some(code) = finding.code {
             self.events.emit(Event::Violation {
                 code: code.to_owned(),
-                sentence: results::text::line(&crate::redaction::apply(sentence)),
+                sentence: results::text::line(&crate::process::redaction::apply(sentence)),
                 whole: false,
             });
         }

@@ -9,22 +9,17 @@
 
 mod unserved;
 
-use super::plan::Plan;
-use crate::client::{Backlog, Client, ClientSpec};
-use crate::workload::{FinalOps, PlannedOperation, Repeat};
-use cluster::system::ServedBy;
+use crate::plan::Plan;
+use crate::plan::final_limits::{MORE_TIME, MORE_TIMES_MAX, TIMEOUT};
+use crate::plan::workload::{FinalOps, PlannedOperation, Repeat};
+use crate::run::client::{Backlog, Client, ClientSpec};
+use descriptor::ServedBy;
 use history::EventType;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::task::JoinSet;
 use unserved::{Action, Unserved};
-
-/// Time limit of all final operations.
-const TIMEOUT: Duration = Duration::from_secs(20);
-/// Additional time while queues still deliver missing messages, and how often it is granted.
-const MORE_TIME: Duration = Duration::from_secs(5);
-const MORE_TIMES_MAX: u32 = 60;
 
 const REPEATS_MAX: usize = 10_000;
 /// Number of failures in a row after which the other queues come first.
@@ -50,11 +45,6 @@ enum Response {
     Refused,
     /// They failed or timed out, and have to be repeated through this node.
     Missing,
-}
-
-/// The longest time in which queues are emptied.
-pub fn drain_time_max(redelivered_within: Duration) -> Duration {
-    TIMEOUT.max(redelivered_within) + MORE_TIME * MORE_TIMES_MAX
 }
 
 /// Performs the final operations on all keys that the first `operations` operations have used. Clients

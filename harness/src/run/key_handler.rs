@@ -3,8 +3,8 @@
 //! The history shows their effects: operations stop while the load is paused, and faults that are
 //! healed early end early. So no key can make a verdict wrong.
 
-use crate::interrupt::Interrupt;
-use crate::progress::{Console, HELP, Key};
+use crate::run::interrupt::Interrupt;
+use crate::ui::progress::{Console, HELP, Key};
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};

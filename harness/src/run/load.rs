@@ -20,8 +20,8 @@ pub use pacer::Pacer;
 pub use rereads::Rereads;
 
 use super::clients::run_each;
-use crate::client::{Client, ClientSwitches};
-use crate::workload::PlannedOperation;
+use crate::plan::workload::PlannedOperation;
+use crate::run::client::{Client, ClientSwitches};
 use around_primary::Route;
 use history::EventType;
 use pacer::Slot;

@@ -1,6 +1,6 @@
 //! Load average of the machine during a run.
 
-use crate::mutex::lock;
+use crate::process::mutex::lock;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::task::JoinHandle;

@@ -2,7 +2,8 @@
 //!
 //! Read next: `results::observations` for the advice that follows from them.
 
-use super::plan::Plan;
+use crate::plan::Plan;
+use crate::plan::systems::image;
 use cluster::{Cluster, NodeState};
 use futures_util::future::join_all;
 use results::observations::{Observations, ProbeFailure, Storage};
@@ -25,7 +26,7 @@ pub async fn collect(plan: &Plan, cluster: &Cluster, has_had_primary: bool) -> O
 /// On other machines, network faults affect only the ports of the descriptor.
 async fn unlisted_ports(plan: &Plan, cluster: &Cluster) -> Vec<u16> {
     let is_network_fault = |kind: &String| kind == "partition" || kind == "packet";
-    if plan.hosts.is_none() || !plan.kinds().iter().any(is_network_fault) {
+    if !plan.placement.backend().info().misses_unlisted_ports || !plan.kinds().iter().any(is_network_fault) {
         return Vec::new();
     }
     let addresses = join_all(plan.nodes.iter().map(|node| cluster.listening(node))).await;
@@ -40,12 +41,11 @@ fn reachable_ports(addresses: impl Iterator<Item = SocketAddr>, listed: &[u16]) 
 }
 
 fn unused_storage(plan: &Plan, cluster: &Cluster) -> Option<Storage> {
-    let is_unused = |node: &String| cluster.disk(node).is_some_and(|disk| !disk.has_been_written());
-    let storage = match plan.system.node.image {
-        Some(_) => Storage::Volumes,
-        None => Storage::DataDirectory,
-    };
-    plan.nodes.iter().all(is_unused).then_some(storage)
+    let is_unused = |node: &String| cluster.disk(node).is_ok_and(|disk| disk.is_unused());
+    plan.nodes
+        .iter()
+        .all(is_unused)
+        .then(|| image::storage(&plan.system))
 }
 
 async fn probe_primary(plan: &Plan, cluster: &Cluster) -> Option<ProbeFailure> {

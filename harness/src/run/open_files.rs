@@ -1,9 +1,9 @@
 //! The limit on open files (`ulimit -n`). A harness that runs out of them cannot restart nodes or connect
 //! clients, which would look like a failure of the system under test.
 
-use super::plan::Plan;
+use crate::plan::Plan;
 use anyhow::{Context, Result, ensure};
-use cluster::system::Operations;
+use descriptor::Operations;
 use nix::sys::resource::{Resource, getrlimit, setrlimit};
 
 /// Files of the harness itself, including the pipes during the start of a node.

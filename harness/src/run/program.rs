@@ -3,16 +3,15 @@
 //! Anything that cannot be determined is left out. If the program is missing, the start of the
 //! nodes reports it.
 
-use super::machine;
-use super::plan::Plan;
-use crate::child;
-use cluster::system::CommandLine;
+use crate::plan::Plan;
+use crate::plan::systems::image;
+use crate::process;
+use cluster::digest;
+use descriptor::CommandLine;
 use results::ProgramFile;
 use results::text::visible;
-use sha2::{Digest, Sha256};
 use std::ffi::OsString;
 use std::fs::File;
-use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
@@ -25,27 +24,18 @@ const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum length of its output in bytes. The rest is ignored.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 const VERSION_CHARS_MAX: usize = 120;
-/// Size of the buffer for reading the file.
-const CHUNK_BYTES: usize = 1 << 20;
 
 /// Identifies the program of the nodes in the background. The checksum of a large program takes
 /// longer than its start.
 pub fn identify(plan: &Plan) -> JoinHandle<Option<ProgramFile>> {
-    if let Some(image) = plan.system.node.image.clone() {
-        return tokio::spawn(async move {
-            Some(ProgramFile {
-                path: image.pinned.clone(),
-                bytes: 0,
-                sha256: image.sha256.clone(),
-                version: Some(visible(&image.name, VERSION_CHARS_MAX)),
-            })
-        });
+    if let Some(identity) = image::identity(&plan.system) {
+        return tokio::spawn(async { Some(identity) });
     }
-    let commands = machine::commands_of_first_node(plan).unwrap_or_default();
-    let own = child::program().ok();
+    let commands = plan.sample_commands().unwrap_or_default();
+    let own = process::program().ok();
     // Hosts have programs of their own, except that this one is copied there.
     let is_here = |command: &CommandLine| {
-        plan.hosts.is_none()
+        plan.placement.runs_installed_programs(&plan.system.node)
             || own
                 .as_ref()
                 .is_some_and(|own| *own == Path::new(&command.argv[0]))
@@ -83,31 +73,11 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
             Some(path) => OsString::from(path),
             None => std::env::var_os("PATH")?,
         };
-        crate::systems::find_in_folders(program, &path)?
+        crate::plan::systems::find_in_folders(program, &path)?
     } else {
         return None;
     };
     file.canonicalize().ok().filter(|file| file.is_file())
-}
-
-/// Returns the size of a file in bytes, and its SHA-256.
-pub fn digest(mut file: File) -> std::io::Result<(u64, String)> {
-    let mut chunk = vec![0; CHUNK_BYTES];
-    let (mut digest, mut bytes) = (Sha256::new(), 0);
-    loop {
-        let read = file.read(&mut chunk)?;
-        if read == 0 {
-            break;
-        }
-        digest.update(&chunk[..read]);
-        bytes += read as u64;
-    }
-    let hexadecimal = digest
-        .finalize()
-        .iter()
-        .map(|byte| format!("{byte:02x}"))
-        .collect();
-    Ok((bytes, hexadecimal))
 }
 
 /// Runs a program with its version arguments, and returns the first line of its output that is not

@@ -1,6 +1,6 @@
 //! `--log-stderr`: prints what the nodes write to stderr, as their log files grow.
 
-use crate::progress::Console;
+use crate::ui::progress::Console;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
 use std::path::{Path, PathBuf};
@@ -57,7 +57,7 @@ impl LogTail {
             // The first word is the time.
             let text = line.split_once(' ').map_or("", |(_, text)| text.trim_end());
             if !text.starts_with(HARNESS_MARK) {
-                let text = crate::redaction::apply(text);
+                let text = crate::process::redaction::apply(text);
                 let text = results::text::visible(&text, LINE_CHARS_MAX);
                 console.println(&format!("{}  {text}", self.node));
             }

@@ -8,12 +8,12 @@
 
 mod habits;
 
-use super::plan::Plan;
-use crate::client::{ClientProgram, ClientSpec, Ended, Subscription, SubscriptionSource};
+use crate::plan::Plan;
 use crate::recorder::PendingSubscription;
+use crate::run::client::{ClientProgram, ClientSpec, Ended, Subscription, SubscriptionSource};
 use anyhow::Result;
 use cluster::Cluster;
-use cluster::system::{Operations, RequestVariables};
+use descriptor::{Operations, RequestVariables};
 use habits::{Habits, Session};
 use history::EventType;
 use serde_json::json;
@@ -23,7 +23,6 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-pub const PER_NODE: usize = 2;
 /// Pause after a subscription that could not begin.
 const PAUSE: Duration = Duration::from_millis(300);
 /// How often a subscriber that waits for the latest change looks whether it has come.

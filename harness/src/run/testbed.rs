@@ -5,23 +5,22 @@
 //! for `--fail-fast`.
 
 use super::fail_fast::ViolationWatcher;
+use super::files::RunFiles;
 use super::key_handler::KeyHandler;
 use super::load::{self, Load, Pacer, PrimaryView, Rereads};
-use super::plan::Plan;
 use super::subscribers::Subscribers;
-use super::{clients, final_ops, observations, primary_watch, stderr_tail};
-use crate::child;
-use crate::cli::TestOptions;
-use crate::client::{Client, ClientSpec, ClientSwitches};
-use crate::events::Events;
-use crate::hosts;
-use crate::interrupt::Interrupt;
-use crate::log;
-use crate::progress::Progress;
+use super::{RunContext, RunOptions, clients, final_ops, observations, primary_watch, stderr_tail};
+use crate::plan::Plan;
+use crate::process;
 use crate::recorder::Recorder;
+use crate::run::client::{Client, ClientSpec, ClientSwitches};
+use crate::run::interrupt::Interrupt;
+use crate::ui::events::Events;
+use crate::ui::log;
+use crate::ui::progress::Progress;
 use anyhow::{Context, Result, bail};
 use cluster::network::Capture;
-use cluster::{Cluster, ClusterSpec, Hosts, NodeState};
+use cluster::{Cluster, ClusterSpec, NodeState, Site};
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
 use nemesis::{Journal, Schedule};
@@ -69,14 +68,14 @@ struct Controls {
 
 impl Testbed {
     /// Creates the network and the clients, starts the nodes and waits until all are ready.
-    pub async fn set_up(
-        options: &TestOptions,
-        plan: &Plan,
-        header: &Header,
-        directory: &Path,
-        interrupt: Interrupt,
-        events: &Events,
-    ) -> Result<Testbed> {
+    pub async fn set_up(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Testbed> {
+        let RunContext {
+            options,
+            site,
+            interrupt,
+            events,
+        } = context;
+        let (directory, header) = (files.directory.path(), &plan.header(&files.info));
         let history = directory.join("history.jsonl");
         let (note_sender, notes) = mpsc::unbounded_channel();
         let promises = plan.history_promises();
@@ -86,17 +85,15 @@ impl Testbed {
         recorder.enter(Phase::SetUp);
         let mut progress = start_display(options, plan, header);
         log::set_console(progress.console());
-        let cluster = Arc::new(create_cluster(plan, directory, events.epoch())?);
+        let cluster = Arc::new(create_cluster(plan, files, site, events.epoch())?);
         let controls = Controls::default();
         let mut tasks = vec![
             record_exits(&cluster, &recorder),
             forward(recorder.failed(), controls.stop.clone()),
             forward_interrupt(interrupt.clone(), Arc::clone(&recorder), controls.stop.clone()),
             forward(controls.stop.subscribe(), controls.heal.clone()),
+            stop_on_lost_machine(Site::clone(site), controls.stop.clone()),
         ];
-        if let Some(hosts) = plan.agents.clone() {
-            tasks.push(stop_without_hosts(hosts, controls.stop.clone()));
-        }
         let notes = events.follow(&recorder, &cluster, notes);
         progress.follow(&recorder, &cluster, controls.paused.subscribe(), notes);
         if let Some(keys) = progress.keys() {
@@ -104,7 +101,7 @@ impl Testbed {
                 console: progress.console(),
                 paused: controls.paused.clone(),
                 heal: controls.heal.clone(),
-                interrupt,
+                interrupt: interrupt.clone(),
                 logs: directory.join("nodes"),
                 nodes: plan.nodes.clone(),
             };
@@ -114,14 +111,14 @@ impl Testbed {
         if let Some(pattern) = plan.system.node.primary.as_ref().and_then(|it| it.log.as_ref()) {
             tasks.push(primary_watch::record_log_lines(&cluster, &recorder, pattern));
         }
-        if options.log_stderr {
+        if options.shows_stderr {
             tasks.push(stderr_tail::start(directory, &plan.nodes, progress.console()));
         }
         let capture = match plan.config.capture {
             true => Some(start_capture(&cluster, directory, recorder.epoch())?),
             false => None,
         };
-        let client_spec = clients::spec(plan, &recorder, directory.join("clients"));
+        let client_spec = clients::spec(plan, &files.system, &recorder, directory.join("clients"));
         let clients = clients::create(plan, &cluster, &client_spec)?;
         let mut testbed = Testbed {
             cluster,
@@ -133,7 +130,7 @@ impl Testbed {
             violation_seen: Arc::default(),
             tasks,
             progress,
-            events: events.clone(),
+            events: Events::clone(events),
             operations: 0,
             capture,
             primary: None,
@@ -336,21 +333,22 @@ impl Testbed {
         self.tasks.iter().for_each(JoinHandle::abort);
     }
 
-    /// Stops the nodes and makes the history durable. Returns the display for the rest of the run.
-    pub async fn tear_down(self) -> Progress {
+    /// Makes the history durable, and stops the nodes unless they keep running. Returns the display for the rest of
+    /// the run, and the nodes that keep running.
+    pub async fn tear_down(self, keeps_running: bool) -> (Progress, Option<Arc<Cluster>>) {
         self.end_recording();
-        self.progress.phase(Phase::TearDown.name(), None);
-        self.cluster.stop_all().await;
-        if let Some(hosts) = self.cluster.network().machines() {
-            hosts::leave(Arc::clone(hosts)).await;
+        if !keeps_running {
+            self.progress.phase(Phase::TearDown.name(), None);
+            self.cluster.stop_all().await;
+            for (node, left) in self.cluster.site().leave().await {
+                log::println_always(&format!(
+                    "warning: {node} may not be as before: {}; check it with `harness heal --hosts`",
+                    results::text::visible(&left, 400)
+                ));
+            }
         }
-        self.finish().0
-    }
-
-    /// Makes the history durable and leaves the nodes running.
-    pub fn detach(self) -> (Progress, Arc<Cluster>) {
-        self.end_recording();
-        self.finish()
+        let (progress, cluster) = self.finish();
+        (progress, keeps_running.then_some(cluster))
     }
 
     fn finish(mut self) -> (Progress, Arc<Cluster>) {
@@ -385,28 +383,27 @@ impl Testbed {
     }
 }
 
-fn start_display(options: &TestOptions, plan: &Plan, header: &Header) -> Progress {
+fn start_display(options: &RunOptions, plan: &Plan, header: &Header) -> Progress {
     let faults = match &plan.config.schedule {
         Some(file) => results::text::visible(&file.display().to_string(), 60),
         None => plan.config.nemesis.text.clone(),
     };
     let title = format!("{} · {} · {faults}", plan.system.name, header.workload);
-    Progress::new(options, &title, plan.seed)
+    Progress::new(&options.display, &title, plan.seed)
 }
 
-fn create_cluster(plan: &Plan, directory: &Path, epoch: Instant) -> Result<Cluster> {
+fn create_cluster(plan: &Plan, files: &RunFiles, site: &Site, epoch: Instant) -> Result<Cluster> {
     let cluster = Cluster::new(ClusterSpec {
-        system: plan.system.clone(),
+        system: files.system.clone(),
         nodes: plan.nodes.clone(),
-        dir: directory.to_owned(),
+        dir: files.directory.path().to_owned(),
         disks: plan.disks(),
         epoch,
-        harness: child::program()?,
+        harness: process::program()?,
         seed: plan.seed,
         extra_args: plan.extra_args.clone(),
         clocks: plan.clocks(),
-        network: plan.config.network.backend(),
-        hosts: plan.agents.clone(),
+        site: site.clone(),
     })?;
     if let Some(latency) = plan.config.latency {
         let latency = plan.config.latency_dist.with_mean(latency);
@@ -440,10 +437,9 @@ fn record_exits(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinHandle<
 
 /// Heals all hosts and ends the load when the connection to a host is lost: what happens there is unknown
 /// from then on.
-fn stop_without_hosts(hosts: Arc<Hosts>, stop: watch::Sender<bool>) -> JoinHandle<()> {
+fn stop_on_lost_machine(site: Site, stop: watch::Sender<bool>) -> JoinHandle<()> {
     tokio::spawn(async move {
-        hosts.lost().await;
-        hosts.close();
+        site.wait_for_loss().await;
         stop.send_replace(true);
     })
 }

@@ -199,7 +199,7 @@ fn several_are_hit_in_turn() {
 fn where_nobody_says_so_nothing_is_done_and_the_run_is_not_called_valid() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    // Answers that mean no are in cluster/tests/descriptor/primary.rs.
+    // Answers that mean no are in cluster/descriptor/tests/descriptor/primary.rs.
     for (primary, said) in [
         ("command = [\"false\"]", "n1: exit status 1; n2: exit status 1"),
         (

@@ -177,9 +177,9 @@ fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_do
             NO_CLOCKS,
             "clock",
             "kill,clock",
-            "clock faults: /no/such/library.so cannot be preloaded",
+            "/no/such/library.so cannot be preloaded",
         ),
-        (NO_DISKS, "disk", "kill,disk:slow", "disk faults: "),
+        (NO_DISKS, "disk", "kill,disk:slow", "FUSE"),
     ] {
         let doctor = without(what, &["doctor"]);
         let told = String::from_utf8_lossy(&doctor.stdout).into_owned();
@@ -201,7 +201,7 @@ fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_do
         let told = String::from_utf8_lossy(&output.stderr).into_owned();
         assert_eq!(output.status.code(), Some(255), "{told}");
         assert!(
-            told.contains("cannot start a test with") && told.contains(words),
+            told.contains(&format!("{kind} is not supported here: ")) && told.contains(words),
             "{told}"
         );
         assert!(!place.store().exists(), "{kind}: nothing was started");

@@ -47,7 +47,7 @@ fn an_irreversible_fault_is_refused_however_it_is_requested() {
     ] {
         let error = refusal(&place, command);
         assert!(
-            error.contains(&format!("{fault} is not allowed with `attach`")),
+            error.contains(&format!("{fault} is not supported with `attach`")),
             "{command}: {error}"
         );
     }

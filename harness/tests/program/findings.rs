@@ -1,7 +1,6 @@
 //! Excerpts of real runs, one for each planted bug and each finding in a real system.
 //!
-//! `tests/findings/README.md` describes the table and how to add a row. `UPDATE_SENTENCES=1` rewrites the
-//! expected first lines, but never a verdict or a code.
+//! `tests/findings/README.md` describes the table and how to add a row.
 
 use crate::place::{Place, ROOT, err, out};
 use serde_json::Value;
@@ -10,7 +9,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 const TABLE: &str = "findings.tsv";
-const COLUMNS: &str = "name\tverdict\tcode\tfirst line\tversion\tharness test";
+const COLUMNS: &str = "name\tverdict\tcode\tversion\tharness test";
 const HISTORY_BYTES_MAX: usize = 30_000;
 
 /// A row of the table.
@@ -18,32 +17,15 @@ struct Finding {
     name: String,
     verdict: String,
     code: String,
-    first_line: String,
-    version: String,
-    arguments: String,
 }
 
 impl Finding {
     fn parse(row: &str) -> Finding {
         let cells: Vec<String> = row.split('\t').map(str::to_owned).collect();
-        let Ok([name, verdict, code, first_line, version, arguments]) = <[String; 6]>::try_from(cells) else {
+        let Ok([name, verdict, code, _version, _arguments]) = <[String; 5]>::try_from(cells) else {
             panic!("{TABLE}: {row:?} does not have the columns {COLUMNS:?}");
         };
-        Finding {
-            name,
-            verdict,
-            code,
-            first_line,
-            version,
-            arguments,
-        }
-    }
-
-    fn row(&self) -> String {
-        format!(
-            "{}\t{}\t{}\t{}\t{}\t{}\n",
-            self.name, self.verdict, self.code, self.first_line, self.version, self.arguments
-        )
+        Finding { name, verdict, code }
     }
 
     fn history(&self) -> PathBuf {
@@ -81,9 +63,8 @@ fn files(directory: &Path, extension: &str) -> BTreeSet<PathBuf> {
 #[test]
 fn every_history_has_its_verdict_and_first_line() {
     let place = Place::new();
-    let mut findings = findings();
-    let mut changes = Vec::new();
-    for finding in &mut findings {
+    let mut first_lines = String::new();
+    for finding in findings() {
         let history = finding.history();
         let output = place.run(&["check", history.to_str().unwrap(), "--format", "json"]);
         let context = format!("{}: {}{}", finding.name, err(&output), out(&output));
@@ -91,27 +72,11 @@ fn every_history_has_its_verdict_and_first_line() {
         let results: Value = serde_json::from_slice(&output.stdout).unwrap();
         assert_eq!(results["reason"]["code"], finding.code, "{context}");
         let first_line = results["reason"]["sentence"].as_str().unwrap();
-        if first_line != finding.first_line {
-            changes.push(format!(
-                "{}\n- {}\n+ {first_line}",
-                finding.name, finding.first_line
-            ));
-            finding.first_line = first_line.to_owned();
-        }
+        first_lines += &format!("{}: {first_line}\n", finding.name);
     }
-    if std::env::var_os("UPDATE_SENTENCES").is_some() {
-        // Other tests read the table meanwhile, so it is replaced atomically.
-        let rows: String = findings.iter().map(Finding::row).collect();
-        let updated = directory().join(format!("{TABLE}.new"));
-        fs::write(&updated, format!("{COLUMNS}\n{rows}")).unwrap();
-        fs::rename(updated, directory().join(TABLE)).unwrap();
-    } else {
-        let changes = changes.join("\n");
-        assert!(
-            changes.is_empty(),
-            "{changes}\nUPDATE_SENTENCES=1 accepts these lines"
-        );
-    }
+    insta::with_settings!({ snapshot_path => directory(), prepend_module_to_snapshot => false, omit_expression => true }, {
+        insta::assert_snapshot!("first-lines", first_lines);
+    });
 }
 
 #[test]

@@ -119,7 +119,10 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
     }
     let mut all = lab.harness("test --hosts hosts.toml --yes --nemesis all --time-limit 1 --rate 100");
     let told = err(&all.output().unwrap());
-    assert!(told.contains("note: the faults leave out kill (n1: "), "{told}");
+    assert!(
+        told.contains("note: --nemesis all leaves out kill and terminate (n1: "),
+        "{told}"
+    );
 
     // With a command to start them, they can be killed, and run at the end, however the run ends.
     lab.write_hosts(&format!(

@@ -1,7 +1,7 @@
 //! Coordination between the faults of a run: which fault restarts a node, and which nodes others
 //! keep from starting.
 
-use super::nodes;
+use super::{StepError, nodes};
 use cluster::Cluster;
 use history::SlowStart;
 use std::collections::{BTreeMap, BTreeSet};
@@ -119,7 +119,7 @@ impl FaultCoordinator {
         cluster: &Cluster,
         nodes: &[String],
         slow_start: Option<SlowStart>,
-    ) -> Result<String, String> {
+    ) -> Result<String, StepError> {
         let mut evidence = Vec::new();
         for _ in 0..STARTS_MAX {
             let down = nodes::down(cluster, nodes);
@@ -133,7 +133,8 @@ impl FaultCoordinator {
                     return Ok(evidence.join("; "));
                 }
                 Err(reason) if is_excused(&obstacles.borrow()) => {
-                    let first_line = reason.lines().next().unwrap_or_default();
+                    let message = reason.to_string();
+                    let first_line = message.lines().next().unwrap_or_default();
                     evidence.push(format!("{first_line}, during another fault"));
                     let healed = obstacles.wait_for(|obstacles| !obstacles.is_any_hindered(&down));
                     if tokio::time::timeout(OBSTACLE_MAX, healed).await.is_err() {
@@ -143,6 +144,6 @@ impl FaultCoordinator {
                 Err(reason) => return Err(reason),
             }
         }
-        Err(evidence.join("; "))
+        Err(StepError::Other(evidence.join("; ")))
     }
 }

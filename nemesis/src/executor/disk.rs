@@ -1,8 +1,8 @@
 //! Disk faults other than power failures, which are kills.
 
-use super::Task;
-use cluster::DiskFaultCounters;
-use cluster::log::compile_pattern;
+use super::{StepError, Task};
+use descriptor::compile_pattern;
+use disk::DiskFaultCounters;
 use futures_util::future::join_all;
 use history::fault::DiskEffect;
 use history::{Fault, FaultStep};
@@ -16,20 +16,23 @@ impl Task {
         let cluster = Arc::clone(&self.cluster);
         let files = match self.planned.files.as_deref().map(compile_pattern).transpose() {
             Ok(files) => files,
-            Err(error) => return self.step(FaultStep::Failed, fault, None, Some(error)),
+            Err(error) => return self.step(FaultStep::Failed, fault, None, Some(error.to_string())),
         };
         self.coordinator.hinder_starts(nodes);
         let mut installed = Vec::new();
         for node in nodes {
-            match cluster.install_disk_fault(node, effect, files.as_ref()) {
-                Ok(id) => installed.push((node, id)),
+            match cluster
+                .disk(node)
+                .and_then(|disk| Ok((disk, disk.install(effect, files.as_ref())?)))
+            {
+                Ok((disk, id)) => installed.push((node, disk, id)),
                 Err(reason) => {
-                    for (node, id) in installed {
+                    for (_, disk, id) in installed {
                         // A host that does not answer heals itself.
-                        let _ = cluster.heal_disk_fault(node, id);
+                        let _ = disk.heal(id);
                     }
                     self.coordinator.allow_starts(nodes);
-                    return self.step(FaultStep::Failed, fault, None, Some(reason));
+                    return self.step(FaultStep::Failed, fault, None, Some(reason.to_string()));
                 }
             }
         }
@@ -39,9 +42,9 @@ impl Task {
         self.step(FaultStep::Healing, fault, None, None);
         let mut evidence = Vec::new();
         let mut affected = Vec::new();
-        for (node, id) in installed {
+        for (node, disk, id) in installed {
             // It is installed, so this fails only if a host is lost, which ends the run.
-            let counters = cluster.heal_disk_fault(node, id).unwrap_or_default();
+            let counters = disk.heal(id).unwrap_or_default();
             evidence.push(format!("{node}: {}", describe(effect, &counters)));
             if counters.affected > 0 {
                 affected.push(node.clone());
@@ -56,7 +59,7 @@ impl Task {
                 Ok(started) => evidence.push(started),
                 Err(reason) => {
                     step = FaultStep::Failed;
-                    evidence.push(reason);
+                    evidence.push(reason.to_string());
                 }
             }
         }
@@ -65,7 +68,7 @@ impl Task {
 
     /// Kills those of the nodes that still run, and starts all of them. Nodes that another fault
     /// has stopped follow when that fault ends. Returns the evidence.
-    async fn restart_affected(&self, nodes: &[String]) -> Result<String, String> {
+    async fn restart_affected(&self, nodes: &[String]) -> Result<String, StepError> {
         join_all(nodes.iter().map(|node| async move {
             self.coordinator.claim_when_free(node).await;
             // An error means that the node has ended already.

@@ -14,7 +14,7 @@
 //! therefore come last, and slowly: else the receiver reads all of their messages at once.
 
 use super::links::{delivered, may_be_idle, observed, on_links};
-use super::{Task, effect};
+use super::{StepError, Task, effect};
 use cluster::network::{Network, RuleCounters, RuleId};
 use history::fault::{Link, PacketEffect, PacketMatch};
 use history::{Fault, FaultStep};
@@ -46,7 +46,7 @@ impl Task {
         let first = steps.next().unwrap_or_default();
         let mut held = match hold(network, &first, matching) {
             Ok(held) => held,
-            Err(reason) => return self.step(FaultStep::Failed, fault, None, Some(reason)),
+            Err(reason) => return self.step(FaultStep::Failed, fault, None, Some(reason.to_string())),
         };
         self.step(FaultStep::Installed, fault, None, Some(on_links(links.len())));
         for links in steps {
@@ -99,7 +99,7 @@ fn hold(
     network: &Network,
     links: &[Link],
     matching: Option<&PacketMatch>,
-) -> Result<Vec<(Link, RuleId)>, String> {
+) -> Result<Vec<(Link, RuleId)>, StepError> {
     let mut held = Vec::new();
     for link in links {
         match network.install(&effect::hold_messages(link.clone(), matching)) {
@@ -108,7 +108,7 @@ fn hold(
                 for (_, rule) in held {
                     network.heal(rule);
                 }
-                return Err(error.to_string());
+                return Err(error.into());
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use super::flapping::{Flapping, Switch};
 use super::{Task, effect};
-use cluster::network::{Backend, CLIENT, LinkCounters, LinkRule, Network, RuleCounters};
+use cluster::network::{CLIENT, LinkCounters, LinkRule, Network, RuleCounters};
 use history::fault::{Link, PacketEffect, PacketMatch};
 use history::{Fault, FaultStep};
 use std::sync::Arc;
@@ -112,7 +112,7 @@ pub(super) fn may_be_idle(network: &Network) -> bool {
     let is_between_nodes = |link: &LinkCounters| link.from != CLIENT && link.to != CLIENT;
     let is_used = |link: &LinkCounters| link.packets > 0 || link.dropped > 0;
     let mut links = network.links().into_iter();
-    network.backend() == Backend::Messages || links.any(|link| is_between_nodes(&link) && is_used(&link))
+    !network.backend().info().has_connections || links.any(|link| is_between_nodes(&link) && is_used(&link))
 }
 
 /// The number of packets that these links have delivered since the start of the run.

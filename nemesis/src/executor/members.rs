@@ -12,7 +12,8 @@
 //!
 //! An upgrade can replace nodes in the same way: they return with another version.
 
-use super::{Task, milliseconds, on_nodes};
+use super::error::step_error;
+use super::{StepError, Task, milliseconds, on_nodes};
 use cluster::{Cluster, NodeState};
 use futures_util::future::join_all;
 use history::{Fault, FaultStep};
@@ -215,7 +216,11 @@ impl Task {
 
     /// Adds a node as a new member, perhaps with another version, and starts it. Both are tried until they
     /// succeed.
-    async fn return_member(&self, removed: &RemovedMember, version: Option<&str>) -> Result<String, String> {
+    async fn return_member(
+        &self,
+        removed: &RemovedMember,
+        version: Option<&str>,
+    ) -> Result<String, StepError> {
         let node = &removed.node;
         let nodes = std::slice::from_ref(node);
         if let Some(version) = version {
@@ -224,7 +229,7 @@ impl Task {
         self.cluster.allow_exit(node, false);
         self.cluster.count_join(node);
         let deadline = Instant::now() + CHANGE_MAX;
-        let mut error = "no node could be asked to add it".to_owned();
+        let mut error = step_error!("no node could be asked to add it");
         let mut joined = None;
         while Instant::now() < deadline {
             if joined.is_none() {
@@ -247,10 +252,10 @@ impl Task {
 
     /// Adds a node as a new member, and empties its disk. This must succeed only once: later data
     /// belongs to the new member.
-    async fn join_anew(&self, removed: &RemovedMember) -> Result<String, String> {
+    async fn join_anew(&self, removed: &RemovedMember) -> Result<String, StepError> {
         let (members, evidence) = self.add_member(&removed.node, &removed.ids).await?;
         let emptied = self.cluster.reset_as_new_member(&removed.node, members).await;
-        emptied.map_err(|error| error.to_string())?;
+        emptied?;
         Ok(evidence)
     }
 
@@ -260,8 +265,8 @@ impl Task {
         &self,
         node: &str,
         old_ids: &BTreeSet<String>,
-    ) -> Result<(Vec<String>, String), String> {
-        let mut last_error = "no other node is up".to_owned();
+    ) -> Result<(Vec<String>, String), StepError> {
+        let mut last_error = step_error!("no other node is up");
         let confirmation = |other: &str, members: &BTreeMap<String, String>| {
             let id = members.get(node).filter(|id| !old_ids.contains(*id))?;
             let evidence = format!("{other} lists {} members, {node} with id {id}", members.len());
@@ -275,12 +280,12 @@ impl Task {
                     }
                 }
                 Err(error) => {
-                    last_error = error.to_string();
+                    last_error = error.into();
                     continue;
                 }
             }
             if let Err(error) = self.cluster.add_member(&other, node).await {
-                last_error = error.to_string();
+                last_error = error.into();
             }
             if let Ok(members) = self.cluster.members(&other).await
                 && let Some(confirmed) = confirmation(&other, &members)

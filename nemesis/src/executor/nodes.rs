@@ -1,8 +1,10 @@
 //! Faults of processes: kills, power failures and terminations with their restarts, and pauses.
 
+use super::error::step_error;
 use super::flapping::{Flapping, Switch};
-use super::{Task, milliseconds, on_nodes};
-use cluster::{Cluster, EndedBy, Killed, LossPolicy, Lost, NodeState, Terminated};
+use super::{StepError, Task, milliseconds, on_nodes};
+use cluster::{Cluster, EndedBy, Killed, NodeState, Terminated};
+use disk::{LossPolicy, Lost};
 use futures_util::future::join_all;
 use history::{Fault, FaultStep, Flap, SlowStart};
 use std::time::Duration;
@@ -66,7 +68,7 @@ impl Task {
         let (step, evidence) = match started {
             Ok(evidence) if times > 1 => (FaultStep::Healed, format!("killed {times} times; {evidence}")),
             Ok(evidence) => (FaultStep::Healed, evidence),
-            Err(reason) => (FaultStep::Failed, reason),
+            Err(reason) => (FaultStep::Failed, reason.to_string()),
         };
         stopped.iter().for_each(|node| self.coordinator.release(node));
         self.step(step, &fault, None, Some(evidence));
@@ -99,16 +101,16 @@ impl Task {
 
     /// Stops a node, unless its state does not allow that or another fault has it. Returns the
     /// evidence, or the reason.
-    async fn claim_and_stop(&self, node: &str, method: StopMethod) -> Result<String, String> {
+    async fn claim_and_stop(&self, node: &str, method: StopMethod) -> Result<String, StepError> {
         let state = self.cluster.state(node);
         if !can_stop(state, method) || !self.coordinator.claim(node) {
-            return Err(format!("{state}, skipped"));
+            return Err(step_error!("{state}, skipped"));
         }
         let outcome = self.stop_node(node, method).await;
         if outcome.is_err() {
             self.coordinator.release(node);
         }
-        outcome.map_err(|error| error.to_string())
+        Ok(outcome?)
     }
 
     async fn stop_node(&self, node: &str, method: StopMethod) -> Result<String, cluster::Error> {
@@ -239,7 +241,7 @@ pub async fn start_all(
     cluster: &Cluster,
     nodes: &[String],
     slow_start: Option<SlowStart>,
-) -> Result<String, String> {
+) -> Result<String, StepError> {
     let interruption = slow_start.map(|slow_start| cluster::SlowStart {
         after: Duration::from_millis(slow_start.after_ms),
         stopped: Duration::from_millis(slow_start.stopped_ms),
@@ -264,13 +266,11 @@ pub async fn start_all(
                 let took = milliseconds(started.took);
                 evidence.push(format!("{node} answering after {took}{interrupted}"));
             }
-            Err(error) => errors.push(error.to_string()),
+            Err(error) => errors.push(error),
         }
     }
     if errors.is_empty() {
         return Ok(evidence.join("; "));
     }
-    // Errors that quote the node's output have several lines.
-    let has_lines = errors.iter().any(|error| error.contains('\n'));
-    Err(errors.join(if has_lines { "\n" } else { "; " }))
+    Err(StepError::Start(errors))
 }

@@ -129,7 +129,7 @@ mod tests {
         ]
         .map(|(node, says)| PrimaryAnswer {
             node: node.to_owned(),
-            answer: says,
+            answer: says.map_err(cluster::NotPrimary::Denied),
         });
         assert_eq!(describe_refusals(&answers), "n1: down; n2: status 503");
     }

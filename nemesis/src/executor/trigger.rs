@@ -2,10 +2,10 @@
 
 use super::{Task, effect, milliseconds};
 use crate::Trigger;
-use cluster::disk::Progress;
-use cluster::log::compile_pattern;
 use cluster::network::RuleId;
 use cluster::{NodeBreakpoint, NodeState};
+use descriptor::compile_pattern;
+use disk::Progress;
 use std::time::Duration;
 use tokio::time::sleep;
 
@@ -20,7 +20,7 @@ pub(super) enum Hold {
     /// The rule that noticed the packet, and holds it if requested.
     Packet(RuleId),
     /// The disk, frozen if requested.
-    Disk(NodeBreakpoint),
+    Disk(Box<dyn NodeBreakpoint>),
     /// Further updates of the clients.
     Updates,
 }
@@ -43,7 +43,8 @@ impl Task {
                 Ok(format!("after {} operations", self.journal.operations()))
             }
             Trigger::Log { node, line } => {
-                let pattern = compile_pattern(line).map_err(NoEvent::Impossible)?;
+                let pattern =
+                    compile_pattern(line).map_err(|error| NoEvent::Impossible(error.to_string()))?;
                 let watch = self.cluster.watch_log(node, pattern);
                 let matched = self.unless_stopped(watch.matched()).await?;
                 let line = matched.ok_or(NoEvent::Stopped)?.line;
@@ -92,8 +93,11 @@ impl Task {
     ) -> Result<String, NoEvent> {
         // Changes during a start do not count: most faults are impossible then.
         let moment = loop {
-            let moment = self.cluster.set_breakpoint(node, then_requests, held);
-            let moment = moment.map_err(NoEvent::Impossible)?;
+            let moment = self
+                .cluster
+                .disk(node)
+                .and_then(|disk| disk.breakpoint(then_requests, held));
+            let moment = moment.map_err(|error| NoEvent::Impossible(error.to_string()))?;
             self.unless_stopped(moment.wait_for(Progress::Begun)).await?;
             if self.cluster.state(node) == NodeState::Up {
                 break moment;

@@ -4,9 +4,10 @@
 //! other faults have stopped, because every node should have the new version in the end. If a node does not start
 //! with it, the node returns to the old version, and the others keep theirs. So they do if it exits by itself later.
 
+use super::error::step_error;
 use super::nodes::{describe_termination, down};
-use super::{Task, milliseconds, on_nodes};
-use cluster::NodeState;
+use super::{StepError, Task, milliseconds, on_nodes};
+use cluster::{NodeState, StartError};
 use futures_util::future::join_all;
 use history::{Fault, FaultStep};
 use std::sync::Arc;
@@ -36,10 +37,10 @@ impl Task {
     }
 
     /// Makes the nodes start with this version from now on.
-    pub(super) async fn change_versions(&self, nodes: &[String], version: &str) -> Result<(), String> {
+    pub(super) async fn change_versions(&self, nodes: &[String], version: &str) -> Result<(), StepError> {
         for node in nodes {
             let changed = self.cluster.change_version(node, version).await;
-            changed.map_err(|error| error.to_string())?;
+            changed?;
         }
         Ok(())
     }
@@ -55,11 +56,11 @@ impl Task {
         };
         let Some(_turn) = turn else {
             let reason = "the run ended during another upgrade".to_owned();
-            return self.step(FaultStep::Skipped, fault, None, Some(reason));
+            return self.step(FaultStep::Skipped, fault, None, Some(reason.to_string()));
         };
         if let Some(node) = coordinator.refused_by(to).or_else(|| self.crashed_with(to)) {
             let reason = format!("{node} does not run with {to}");
-            return self.step(FaultStep::Skipped, fault, None, Some(reason));
+            return self.step(FaultStep::Skipped, fault, None, Some(reason.to_string()));
         }
         let mut evidence = Vec::new();
         let mut claimed = Vec::new();
@@ -75,7 +76,12 @@ impl Task {
             && let Err(reason) = self.prepare(to).await
         {
             claimed.iter().for_each(|node| coordinator.release(node));
-            return self.step(FaultStep::Failed, &on_nodes(fault, &claimed), None, Some(reason));
+            return self.step(
+                FaultStep::Failed,
+                &on_nodes(fault, &claimed),
+                None,
+                Some(reason.to_string()),
+            );
         }
         let stops = claimed.iter().map(|node| self.cluster.terminate(node, STOP_MAX));
         let mut stopped = Vec::new();
@@ -107,7 +113,7 @@ impl Task {
                 if !down(&self.cluster, &stopped).is_empty() {
                     coordinator.refuse_version(to, &stopped);
                 }
-                self.step(FaultStep::Failed, &fault, None, Some(reason));
+                self.step(FaultStep::Failed, &fault, None, Some(reason.to_string()));
                 if let Ok(evidence) = self.return_to_old_version(&stopped, from, to).await {
                     self.step(FaultStep::Healed, &fault, None, Some(evidence));
                 }
@@ -117,10 +123,10 @@ impl Task {
     }
 
     /// Executes what the descriptor has to be done before the first node changes, unless the run ends.
-    async fn prepare(&mut self, version: &str) -> Result<(), String> {
+    async fn prepare(&mut self, version: &str) -> Result<(), StepError> {
         tokio::select! {
-            prepared = self.cluster.prepare_version(version) => prepared.map_err(|error| error.to_string()),
-            _ = self.stop.wait_for(|stop| *stop) => Err("the run ended before the upgrade".to_owned()),
+            prepared = self.cluster.prepare_version(version) => Ok(prepared?),
+            _ = self.stop.wait_for(|stop| *stop) => Err(step_error!("the run ended before the upgrade")),
         }
     }
 
@@ -130,8 +136,8 @@ impl Task {
         nodes: &[String],
         from: Option<String>,
         to: &str,
-    ) -> Result<String, String> {
-        let from = from.ok_or("the old version is not known")?;
+    ) -> Result<String, StepError> {
+        let from = from.ok_or_else(|| step_error!("the old version is not known"))?;
         let down = down(&self.cluster, nodes);
         if down.is_empty() {
             return Ok(format!("running with {to}"));
@@ -152,18 +158,18 @@ impl Task {
     }
 
     /// Claims a node as soon as it runs and no other fault has it.
-    async fn claim_running(&mut self, node: &str) -> Result<(), String> {
+    async fn claim_running(&mut self, node: &str) -> Result<(), StepError> {
         let deadline = Instant::now() + DOWN_MAX;
         while self.cluster.state(node) != NodeState::Up || !self.coordinator.claim(node) {
             let next = Instant::now() + LOOK_EVERY;
             if next >= deadline || self.stopped_before(next).await {
-                return Err(format!("{}, skipped", self.cluster.state(node)));
+                return Err(step_error!("{}, skipped", self.cluster.state(node)));
             }
         }
         Ok(())
     }
 
-    async fn start_with_version(&self, nodes: &[String], to: &str) -> Result<String, String> {
+    async fn start_with_version(&self, nodes: &[String], to: &str) -> Result<String, StepError> {
         let cluster = &self.cluster;
         self.change_versions(nodes, to).await?;
         let mut evidence = Vec::new();
@@ -175,33 +181,51 @@ impl Task {
             let after = Duration::from_millis(after_ms);
             let killed = join_all(nodes.iter().map(|node| cluster.start_and_kill(node, after))).await;
             for result in killed {
-                result.map_err(|error| error.to_string())?;
+                result.map_err(|error| StepError::Start(vec![error]))?;
             }
             evidence.push(format!("killed {} after the start", milliseconds(after)));
         }
         let started = self.coordinator.start(cluster, nodes, None).await;
         evidence.push(started.map_err(|reason| refusal(&reason, to))?);
         let finished = cluster.finish_version(to).await;
-        finished.map_err(|error| error.to_string())?;
+        finished?;
         Ok(evidence.join("; "))
     }
 }
 
-/// The error of a start with a version, and the last words of the node:
+/// The error of a start with a version, and the last line of the node's output:
 /// `n1 did not start with 2.12: exit status 1 after 5 ms: unknown format`.
-fn refusal(error: &str, version: &str) -> String {
-    let first = error.lines().next().unwrap_or_default();
-    let first = match first.split_once(" ended during the start: ") {
-        Some((node, status)) => format!("{node} did not start with {version}: {status}"),
-        None => format!("{first}; it ran {version}"),
+fn refusal(error: &StepError, version: &str) -> StepError {
+    let errors = match error {
+        StepError::Start(errors) => errors.as_slice(),
+        _ => &[],
     };
-    let mut quoted = error
-        .lines()
-        .filter_map(|line| line.trim_start().strip_prefix("| "));
-    match quoted.next_back() {
+    let summary = match errors.first() {
+        Some(StartError::Exited {
+            node,
+            companion,
+            status,
+            after,
+            ..
+        }) => {
+            let companion = companion
+                .as_ref()
+                .map(|name| format!("{name} ended: "))
+                .unwrap_or_default();
+            format!(
+                "{node} did not start with {version}: {companion}{status} after {} ms",
+                after.as_millis()
+            )
+        }
+        _ => format!(
+            "{}; it ran {version}",
+            error.to_string().lines().next().unwrap_or_default()
+        ),
+    };
+    match errors.first().and_then(|error| error.output().last()) {
         // The verdict continues the sentence.
-        Some(last) => format!("{first}: {}", last.trim_end_matches('.')),
-        None => first,
+        Some(last) => step_error!("{summary}: {}", last.trim_end_matches('.')),
+        None => StepError::Other(summary),
     }
 }
 
@@ -211,13 +235,19 @@ mod tests {
 
     #[test]
     fn a_refused_start_is_told_with_the_last_words_of_the_node() {
-        let error = "n1 ended during the start: exit status 3 after 5 ms\nits last lines:\n  | reading\n  | unknown format.";
+        let error = StepError::Start(vec![StartError::Exited {
+            node: "n1".to_owned(),
+            companion: None,
+            status: "exit status 3".to_owned(),
+            after: Duration::from_millis(5),
+            stderr: vec!["reading".to_owned(), "unknown format.".to_owned()],
+        }]);
         assert_eq!(
-            refusal(error, "2.12"),
+            refusal(&error, "2.12").to_string(),
             "n1 did not start with 2.12: exit status 3 after 5 ms: unknown format"
         );
         assert_eq!(
-            refusal("n1 was not ready", "2.12"),
+            refusal(&step_error!("n1 was not ready"), "2.12").to_string(),
             "n1 was not ready; it ran 2.12"
         );
     }

@@ -2,8 +2,8 @@
 //! monotonic clock.
 
 use super::{Form, check_range};
-use crate::Target;
 use crate::random::log_uniform;
+use crate::{Error, Target};
 use history::Fault;
 use history::fault::ClockEffect;
 use rand::{Rng, RngExt};
@@ -54,7 +54,7 @@ fn draw(effect: ClockEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
 const CLOCK_MS_MAX: i64 = 366 * 24 * 3600 * 1000;
 
 /// Checks the numbers of a handwritten schedule.
-pub fn check(effect: ClockEffect) -> Result<(), String> {
+pub fn check(effect: ClockEffect) -> Result<(), Error> {
     match effect {
         ClockEffect::Offset { ms } => check_range("ms", ms, -CLOCK_MS_MAX, CLOCK_MS_MAX),
         ClockEffect::Strobe { ms, period_ms } => {

@@ -4,8 +4,8 @@
 //! failure.
 
 use super::{Form, check_range};
-use crate::Target;
 use crate::random::log_uniform;
+use crate::{Error, Target};
 use history::Fault;
 use history::fault::DiskEffect;
 use rand::Rng;
@@ -82,7 +82,7 @@ fn percent(rng: &mut impl Rng) -> u8 {
 }
 
 /// Checks the numbers of a handwritten schedule.
-pub fn check(effect: DiskEffect) -> Result<(), String> {
+pub fn check(effect: DiskEffect) -> Result<(), Error> {
     match effect {
         DiskEffect::Slow { mean_ms } => check_range("mean_ms", mean_ms, 1, 60_000),
         DiskEffect::Full => Ok(()),

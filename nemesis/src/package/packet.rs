@@ -3,6 +3,7 @@
 
 use super::shape::{self, all_links};
 use super::{Form, check_range};
+use crate::Error;
 use crate::random::log_uniform;
 use history::Fault;
 use history::fault::{Distribution, Link, PacketEffect};
@@ -223,7 +224,7 @@ fn links_of_one_node(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
 pub const PERIOD_MS_MAX: u64 = 60_000;
 
 /// Checks the numbers of a handwritten schedule.
-pub fn check(effect: PacketEffect) -> Result<(), String> {
+pub fn check(effect: PacketEffect) -> Result<(), Error> {
     match effect {
         PacketEffect::Delay {
             mean_ms, jitter_ms, ..

@@ -8,8 +8,8 @@
 mod check;
 
 use super::{PlannedFault, SCHEMA, Schedule, repeat};
-use crate::Error;
 use crate::role::{self, ANOTHER, OTHERS, PRIMARY, REST};
+use crate::{Error, invalid};
 use check::check;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -79,9 +79,9 @@ impl Schedule {
                 fault.id = number;
             }
             let id = fault.id;
-            let fault_error = |reason: String| Error(format!("line {line}: fault {id}: {reason}"));
+            let fault_error = |reason: Error| invalid!("line {line}: fault {id}: {reason}");
             if !ids.insert(id) {
-                return Err(fault_error("another fault has this id".to_owned()));
+                return Err(fault_error(invalid!("another fault has this id")));
             }
             check(&fault, nodes, &names).map_err(fault_error)?;
             faults.push(fault);

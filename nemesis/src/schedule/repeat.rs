@@ -1,6 +1,7 @@
 //! Schedules that repeat: a few handwritten faults for a run of any length.
 
 use super::PlannedFault;
+use crate::{Error, invalid};
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -8,10 +9,10 @@ use std::time::Duration;
 ///
 /// # Errors
 /// If the faults would begin again before all of them have ended.
-pub fn count(time_limit: Duration, every_ms: u64, faults: &[PlannedFault]) -> Result<usize, String> {
+pub fn count(time_limit: Duration, every_ms: u64, faults: &[PlannedFault]) -> Result<usize, Error> {
     let end_ms = faults.iter().map(|fault| fault.end_ms).max().unwrap_or(0);
     if every_ms == 0 || every_ms < end_ms {
-        return Err(format!(
+        return Err(invalid!(
             "every_ms is {every_ms}; it must be at least {}, because the last fault ends at {end_ms} ms",
             end_ms.max(1)
         ));
@@ -77,7 +78,9 @@ mod tests {
         let faults = [pause(0, 201)];
         let error = count(Duration::from_secs(9), 200, &faults).unwrap_err();
         assert!(
-            error.starts_with("every_ms is 200; it must be at least 201"),
+            error
+                .to_string()
+                .starts_with("every_ms is 200; it must be at least 201"),
             "{error}"
         );
         assert!(count(Duration::from_secs(9), 0, &[]).is_err());

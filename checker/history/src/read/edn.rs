@@ -3,6 +3,9 @@
 //! [`extent`] finds the end of each top-level form, so that a file of any size is read form by
 //! form. [`operation`] extracts the fields of an event from a map, and [`value`] converts them to
 //! JSON. All other fields may be anything that Clojure prints.
+//!
+//! This is our own code because EDN crates build the tree of a whole document, and a history in one vector can be
+//! larger than memory.
 
 pub mod extent;
 mod number;

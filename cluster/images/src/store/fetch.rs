@@ -5,15 +5,15 @@ use std::path::PathBuf;
 
 use tempfile::TempDir;
 
-use super::records::{ImageRecord, NameRecord};
-use super::{Store, lock, records};
+use super::records::{self, ImageRecord, NameRecord};
+use super::{Store, lock};
 use crate::archive::{Archive, Found};
 use crate::config::ConfigFile;
 use crate::digest::Digest;
 use crate::error::Problem;
 use crate::progress::{Progress, Step};
-use crate::registry::{self, Client};
 use crate::source::{ImagePath, Name};
+use crate::store::registry::{self, Client};
 use crate::unpack::Unpacker;
 use crate::{Image, ImageError, Platform, Source, engine};
 

@@ -66,23 +66,32 @@ fn start(folder: &Path) -> Registry {
 /// Uploads an image as `docker push` does.
 fn push(registry: &Registry, image: &TestImage, layers: &[Vec<u8>]) {
     let server = format!("http://{}", registry.address);
-    let agent: ureq::Agent = ureq::Agent::config_builder().proxy(None).build().into();
+    let (client, runtime) = (
+        test_support::http_client(),
+        tokio::runtime::Runtime::new().unwrap(),
+    );
+    let send = |request: reqwest::RequestBuilder| {
+        runtime
+            .block_on(async { request.send().await?.error_for_status() })
+            .unwrap()
+    };
     for blob in layers.iter().chain([&image.config_file()]) {
-        let upload = agent
-            .post(format!("{server}/v2/some/image/blobs/uploads/"))
-            .send_empty()
-            .unwrap();
-        let place = upload.headers()["location"].to_str().unwrap().to_owned();
+        let upload = send(client.post(format!("{server}/v2/some/image/blobs/uploads/")));
+        let place = upload.headers()["location"].to_str().unwrap();
         let digest = descriptor(blob)["digest"].as_str().unwrap().to_owned();
-        let request = agent
-            .put(place)
-            .query("digest", &digest)
-            .content_type("application/octet-stream");
-        request.send(&blob[..]).unwrap();
+        let request = client.put(place).query(&[("digest", &digest)]);
+        send(
+            request
+                .header("content-type", "application/octet-stream")
+                .body(blob.clone()),
+        );
     }
-    let request = agent.put(format!("{server}/v2/some/image/manifests/1.0"));
-    let request = request.content_type("application/vnd.oci.image.manifest.v1+json");
-    request.send(&image.manifest(layers)[..]).unwrap();
+    let request = client.put(format!("{server}/v2/some/image/manifests/1.0"));
+    send(
+        request
+            .header("content-type", "application/vnd.oci.image.manifest.v1+json")
+            .body(image.manifest(layers)),
+    );
 }
 
 #[test]

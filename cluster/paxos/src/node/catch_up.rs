@@ -12,7 +12,7 @@
 
 use crate::Error;
 use crate::ballot::NodeId;
-use crate::peers::frame::NAMES_MAX;
+use crate::node::peers::frame::NAMES_MAX;
 use crate::storage::table::{PeerProgress, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;

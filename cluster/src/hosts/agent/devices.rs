@@ -4,20 +4,19 @@
 //! the kernel removes them with the agent and its node. The host's own clock is never set.
 
 use crate::clock::{self, Clock, Library};
-use crate::disk::{Breakpoint, Disk, DiskSpec};
+use crate::error::{Context, Error, Missing, failure};
 use crate::hosts::protocol::{Answer, DeviceCall};
-use crate::log::compile_pattern;
-use crate::sandbox::{self, Missing, SHARED_MEMORY};
-use crate::system::CommandLine;
+use crate::sandbox::{self, SHARED_MEMORY};
 use crate::threads::lock;
+use descriptor::{CommandLine, compile_pattern};
+use disk::{Breakpoint, Disk, DiskSpec};
 use std::collections::HashMap;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
+use std::{fs, io};
 
 /// Longest wait for a breakpoint in one call. A breakpoint that was removed meanwhile lasts until its end.
 const WAIT_MAX: Duration = Duration::from_millis(100);
@@ -26,7 +25,7 @@ pub struct Devices {
     /// The folder of the node, with its `data`.
     dir: PathBuf,
     /// Whether the agent has mounts of its own, or why not.
-    mounts: Result<(), String>,
+    mounts: Result<(), Error>,
     library: OnceLock<Result<Arc<Library>, Missing>>,
     clock: OnceLock<Clock>,
     disk: Mutex<Option<Arc<Disk>>>,
@@ -40,12 +39,12 @@ impl Devices {
     pub fn new(dir: PathBuf, is_own_node: bool) -> Devices {
         let mounts = match is_own_node {
             true => sandbox::separate_mounts().map_err(|error| {
-                format!(
+                failure!(
                     "the agent may not mount anything ({error}); log in as root, allow user namespaces, or give the \
                      container the capability SYS_ADMIN"
                 )
             }),
-            false => Err("only a node that the harness starts itself has that; omit `attach`".to_owned()),
+            false => Err(failure!("only a node that the harness starts itself has that; omit `attach`")),
         };
         Devices {
             dir,
@@ -63,7 +62,7 @@ impl Devices {
     }
 
     /// Mounts a disk for a moment.
-    pub fn examine_disk(&self) -> Result<String, String> {
+    pub fn examine_disk(&self) -> Result<String, Error> {
         let spec = DiskSpec {
             seed: 0,
             sync_backing: false,
@@ -73,15 +72,15 @@ impl Devices {
     }
 
     /// Checks that this program, or any if there is none, can have a wrong clock.
-    pub fn examine_clock(&self, argv: Option<&[String]>) -> Result<String, String> {
+    pub fn examine_clock(&self, argv: Option<&[String]>) -> Result<String, Error> {
         let library = self.library()?;
         let checked = argv.map_or(Ok(()), clock::check_program);
-        checked.map_err(|missing| missing.to_string())?;
+        checked?;
         Ok(library.description())
     }
 
     /// Blocks, and has to be called in the context of a runtime.
-    pub fn perform(&self, node: &str, call: DeviceCall) -> Result<Answer, String> {
+    pub fn perform(&self, node: &str, call: DeviceCall) -> Result<Answer, Error> {
         Ok(match call {
             DeviceCall::MountDisk(spec) => {
                 *lock(&self.disk) = Some(Arc::new(self.mount(spec)?));
@@ -103,7 +102,7 @@ impl Devices {
             }
             DeviceCall::AwaitBreakpoint(number, progress) => {
                 let breakpoint = lock(&self.breakpoints).get(&number).cloned();
-                let breakpoint = breakpoint.ok_or("the breakpoint was removed")?;
+                let breakpoint = breakpoint.ok_or_else(|| failure!("the breakpoint was removed"))?;
                 let wait = tokio::time::timeout(WAIT_MAX, breakpoint.wait_for(progress));
                 // The answer tells whether the time was up.
                 let _ = tokio::runtime::Handle::current().block_on(wait);
@@ -119,10 +118,10 @@ impl Devices {
             }
             DeviceCall::LosePower(policy) => Answer::Lost(self.disk()?.lose_power(policy)?),
             DeviceCall::CreateClock => {
-                let clock = Clock::new(node, self.library()?).map_err(|error| error.to_string())?;
+                let clock = Clock::new(node, self.library()?)?;
                 self.clock
                     .set(clock)
-                    .map_err(|_| "the node has a clock already")?;
+                    .map_err(|_| failure!("the node has a clock already"))?;
                 Answer::Done
             }
             DeviceCall::SetClock(effect) => Answer::Jumps(self.clock()?.set(effect)?),
@@ -131,15 +130,15 @@ impl Devices {
     }
 
     /// Lets a program that is about to start see the node's clock, if it has one.
-    pub fn add_clock(&self, command: &mut CommandLine, is_main: bool) -> Result<(), String> {
+    pub fn add_clock(&self, command: &mut CommandLine, is_main: bool) -> Result<(), Error> {
         let Some(clock) = self.clock.get() else {
             return Ok(());
         };
         if is_main {
             let checked = self.library()?.check_command(command, None);
-            checked.map_err(|missing| missing.to_string())?;
+            checked?;
             let prepared = clock.prepare_start(Path::new(SHARED_MEMORY));
-            prepared.map_err(|error| format!("{SHARED_MEMORY}: {error}"))?;
+            prepared.context(format_args!("{SHARED_MEMORY}"))?;
         }
         command.env.extend(clock.environment(command, None));
         Ok(())
@@ -177,28 +176,28 @@ impl Devices {
         lock(&self.disk).take();
     }
 
-    fn mount(&self, spec: DiskSpec) -> Result<Disk, String> {
+    fn mount(&self, spec: DiskSpec) -> Result<Disk, Error> {
         self.mounts.clone()?;
-        fs::create_dir_all(self.data()).map_err(|error| error.to_string())?;
+        fs::create_dir_all(self.data())?;
         Ok(Disk::mount(&self.data(), &self.dir.join("removed"), spec)?)
     }
 
-    fn library(&self) -> Result<Arc<Library>, String> {
+    fn library(&self) -> Result<Arc<Library>, Error> {
         self.mounts.clone()?;
         let library = self.library.get_or_init(|| Library::prepare().map(Arc::new));
-        library.clone().map_err(|missing| missing.to_string())
+        Ok(library.clone()?)
     }
 
-    fn disk(&self) -> Result<Arc<Disk>, &'static str> {
+    fn disk(&self) -> Result<Arc<Disk>, Error> {
         lock(&self.disk)
             .clone()
-            .ok_or("the node has no disk that can fail")
+            .ok_or_else(|| failure!("the node has no disk that can fail"))
     }
 
-    fn clock(&self) -> Result<&Clock, &'static str> {
+    fn clock(&self) -> Result<&Clock, Error> {
         self.clock
             .get()
-            .ok_or("the node has no clock that could be changed")
+            .ok_or_else(|| failure!("the node has no clock that could be changed"))
     }
 }
 

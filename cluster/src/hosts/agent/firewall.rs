@@ -8,6 +8,7 @@
 //! The kernel cuts links and loses packets. For other faults, the rules send packets on a
 //! [detour](crate::network::detour) first.
 
+use crate::error::{Error, failure};
 use crate::hosts::protocol::{Membership, PacketCounts, PacketFault};
 use crate::network::Traffic;
 use crate::network::detour::{Detour, RETURNED};
@@ -41,7 +42,7 @@ impl Firewall {
     ///
     /// # Errors
     /// Why not, with a way out.
-    pub fn create(table: &str, host: &Membership) -> Result<Firewall, String> {
+    pub fn create(table: &str, host: &Membership) -> Result<Firewall, Error> {
         nft(&table_rules(table, host, ssh_port()), &["-f", "-"])?;
         let firewall = Firewall {
             table: table.to_owned(),
@@ -57,7 +58,7 @@ impl Firewall {
     ///
     /// # Errors
     /// As [`Firewall::create`].
-    pub fn examine(host: &Membership) -> Result<(), String> {
+    pub fn examine(host: &Membership) -> Result<(), Error> {
         let table = format!("{TABLE_PREFIX}check");
         nft(&table_rules(&table, host, ssh_port()), &["--check", "-f", "-"]).map(drop)
     }
@@ -66,7 +67,7 @@ impl Firewall {
     ///
     /// # Errors
     /// Why they cannot, with a way out.
-    pub fn examine_detour(host: &Membership) -> Result<(), String> {
+    pub fn examine_detour(host: &Membership) -> Result<(), Error> {
         let table = format!("{TABLE_PREFIX}check");
         let rules = table_rules(&table, host, ssh_port());
         let rule = format!(
@@ -82,7 +83,7 @@ impl Firewall {
     ///
     /// # Errors
     /// Why the kernel does not renew it.
-    pub fn renew_lease(&self) -> Result<(), String> {
+    pub fn renew_lease(&self) -> Result<(), Error> {
         // An element that exists keeps its time, so it is replaced, in one transaction.
         let (table, seconds) = (&self.table, LEASE.as_secs());
         let add =
@@ -95,12 +96,12 @@ impl Firewall {
     ///
     /// # Errors
     /// If the kernel refuses. The caller has to name the earlier faults again.
-    pub fn disturb(&mut self, faults: Vec<PacketFault>, seed: u64) -> Result<PacketCounts, String> {
+    pub fn disturb(&mut self, faults: Vec<PacketFault>, seed: u64) -> Result<PacketCounts, Error> {
         if let Some(fault) = faults
             .iter()
             .find(|fault| !self.host.others.contains_key(&fault.other))
         {
-            return Err(format!("{} is no other host of this run", fault.other));
+            return Err(failure!("{} is no other host of this run", fault.other));
         }
         let is_new = |fault: &&PacketFault| fault.plain_loss().is_none() && !self.faults.contains(fault);
         for fault in faults.iter().filter(is_new) {
@@ -108,7 +109,7 @@ impl Firewall {
                 Some(detour) => detour,
                 none => none.insert(start_detour(&self.host, seed)?),
             };
-            detour.install(fault)?;
+            detour.install(fault.number, &fault.rule(&self.host.node))?;
         }
         nft(&self.rules(&faults), &["-f", "-"])?;
         let mut counts = self.count()?;
@@ -143,7 +144,7 @@ impl Firewall {
     ///
     /// # Errors
     /// If the table is gone.
-    pub fn count(&self) -> Result<PacketCounts, String> {
+    pub fn count(&self) -> Result<PacketCounts, Error> {
         let text = nft("", &["list", "counters", "table", "ip", &self.table])?;
         let mut counts = parse_counters(&text, &self.host.others);
         counts
@@ -195,9 +196,9 @@ impl Firewall {
     }
 }
 
-fn start_detour(host: &Membership, seed: u64) -> Result<Detour, String> {
-    Detour::start(host, seed).map_err(|error| {
-        format!(
+fn start_detour(host: &Membership, seed: u64) -> Result<Detour, Error> {
+    Detour::start(&host.node, host.address, &host.others, seed).map_err(|error| {
+        failure!(
             "the agent cannot take packets from the kernel ({error}); it needs the module nfnetlink_log, and the \
              capabilities NET_ADMIN and NET_RAW"
         )
@@ -324,7 +325,7 @@ pub fn delete(table: &str) {
 ///
 /// # Errors
 /// If they cannot be listed.
-pub fn tables() -> Result<Vec<String>, String> {
+pub fn tables() -> Result<Vec<String>, Error> {
     let text = nft("", &["list", "tables", "ip"])?;
     let names = text
         .lines()
@@ -336,7 +337,7 @@ pub fn tables() -> Result<Vec<String>, String> {
 }
 
 /// Runs `nft` with this input, and returns its output.
-fn nft(input: &str, arguments: &[&str]) -> Result<String, String> {
+fn nft(input: &str, arguments: &[&str]) -> Result<String, Error> {
     // Shells over SSH often have no folders for administrators on their PATH.
     let path = std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/sbin";
     let output = super::run_with_input(
@@ -344,8 +345,8 @@ fn nft(input: &str, arguments: &[&str]) -> Result<String, String> {
         input.as_bytes(),
     );
     let output = output.map_err(|error| match error.kind() {
-        std::io::ErrorKind::NotFound => "nft is missing; install the package nftables there".to_owned(),
-        _ => format!("cannot run nft: {error}"),
+        std::io::ErrorKind::NotFound => failure!("nft is missing; install the package nftables there"),
+        _ => Error::caused_by("cannot run nft", error),
     })?;
     if output.status.success() {
         return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
@@ -353,9 +354,10 @@ fn nft(input: &str, arguments: &[&str]) -> Result<String, String> {
     let error = String::from_utf8_lossy(&output.stderr);
     let line = history::text::visible(error.lines().next().unwrap_or("no reason given"), 200);
     Err(match line.contains("not permitted") {
-        true => "the kernel lets only root change the firewall; log in as root, or end `transport` with sudo"
-            .to_owned(),
-        false => format!("nft: {line}"),
+        true => failure!(
+            "the kernel lets only root change the firewall; log in as root, or end `transport` with sudo"
+        ),
+        false => failure!("nft: {line}"),
     })
 }
 

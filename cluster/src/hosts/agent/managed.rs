@@ -1,7 +1,7 @@
 //! The processes of a service that ran before the test, as long as it is the node of a run.
 
 use super::service::wait_until_gone;
-use crate::process::{End, Exit, Isolation, Process, ProcessId, ProcessTree};
+use crate::process::{Control, End, Exit, Isolation, Process, ProcessId, ProcessTree};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::os::unix::process::ExitStatusExt;
@@ -34,7 +34,7 @@ impl Attached {
         let (exit_sender, exit) = watch::channel(None);
         let (released, release) = std::sync::mpsc::channel();
         let attached = Attached(Arc::new(Inner {
-            process: Process::attached(tree.clone(), exit),
+            process: Process::new(tree.clone(), tree.leader, exit),
             tree,
             roots: Arc::clone(&roots),
             is_killed: AtomicBool::new(false),

@@ -1,8 +1,9 @@
 //! A service that ran before the test: how to find its processes, to watch them, and to start it again.
 
+use crate::error::{Context, Error, failure};
 use crate::hosts::protocol::{FoundBy, Service};
-use crate::process::stat::Stat;
 use crate::process::{Isolation, ProcessId, ProcessTree, listening, marked};
+use crate::procfs::Stat;
 use history::text::visible;
 use nix::unistd::Pid;
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(20);
 ///
 /// # Errors
 /// Why none was found, or why the harness must not touch them.
-pub fn find(service: &Service) -> Result<ProcessTree, String> {
+pub fn find(service: &Service) -> Result<ProcessTree, Error> {
     let place = &service.found_by;
     let roots = match place {
         FoundBy::Unit(unit) => main_process(unit)?,
@@ -27,15 +28,15 @@ pub fn find(service: &Service) -> Result<ProcessTree, String> {
     };
     let roots: Vec<ProcessId> = roots.into_iter().filter_map(ProcessId::of).collect();
     let Some(main) = roots.first() else {
-        return Err(format!("{place} does not run"));
+        return Err(failure!("{place} does not run"));
     };
     let tree = ProcessTree {
         leader: Pid::from_raw(main.pid),
         isolation: Isolation::Service(roots.into()),
     };
-    let members = tree.members().map_err(|error| error.to_string())?;
+    let members = tree.members()?;
     if own_ancestors().iter().any(|pid| members.contains_key(pid)) {
-        return Err(format!(
+        return Err(failure!(
             "{place} carries the connection of the harness, which would cut itself off"
         ));
     }
@@ -55,14 +56,14 @@ pub fn is_protected(tree: &ProcessTree) -> Option<String> {
 ///
 /// # Errors
 /// If there is no command for that, or it does not help.
-pub fn start(service: &Service) -> Result<ProcessTree, String> {
+pub fn start(service: &Service) -> Result<ProcessTree, Error> {
     if let Ok(tree) = find(service) {
         return Ok(tree);
     }
     let command = service
         .start
         .as_ref()
-        .ok_or("nothing says how to start it; add `start` to `attach`")?;
+        .ok_or_else(|| failure!("nothing says how to start it; add `start` to `attach`"))?;
     // A service that stays a child of the shell keeps running, and must not keep our pipes open.
     let child = Command::new(&command[0])
         .args(&command[1..])
@@ -70,7 +71,7 @@ pub fn start(service: &Service) -> Result<ProcessTree, String> {
         .stdout(Stdio::null())
         .stderr(Stdio::null())
         .spawn();
-    let mut child = child.map_err(|error| format!("{}: {error}", command[0]))?;
+    let mut child = child.map_err(|error| failure!("{}: {error}", command[0]))?;
     // Whoever waits for the service to end is reaped here, as long as the agent lives.
     std::thread::spawn(move || child.wait());
     let deadline = Instant::now() + START_MAX;
@@ -79,7 +80,7 @@ pub fn start(service: &Service) -> Result<ProcessTree, String> {
             Ok(tree) => return Ok(tree),
             Err(reason) if Instant::now() > deadline => {
                 let command = visible(&command.join(" "), 200);
-                return Err(format!("{reason} {} s after `{command}`", START_MAX.as_secs()));
+                return Err(failure!("{reason} {} s after `{command}`", START_MAX.as_secs()));
             }
             Err(_) => std::thread::sleep(POLL_INTERVAL),
         }
@@ -93,18 +94,18 @@ pub fn wait_until_gone(processes: &[ProcessId]) {
     }
 }
 
-fn main_process(unit: &str) -> Result<Vec<Pid>, String> {
+fn main_process(unit: &str) -> Result<Vec<Pid>, Error> {
     let output = Command::new("systemctl")
         .args(["show", "--property=MainPID", "--value", "--", unit])
         .output()
-        .map_err(|error| format!("cannot run systemctl: {error}"))?;
+        .context("cannot run systemctl")?;
     let text = String::from_utf8_lossy(&output.stdout);
     match text.trim().parse() {
         Ok(pid @ 1..) => Ok(vec![Pid::from_raw(pid)]),
         Ok(_) => Ok(Vec::new()),
         Err(_) => {
             let error = String::from_utf8_lossy(&output.stderr);
-            Err(format!(
+            Err(failure!(
                 "systemctl names no process of {unit}: {}",
                 visible(error.trim(), 200)
             ))
@@ -112,26 +113,26 @@ fn main_process(unit: &str) -> Result<Vec<Pid>, String> {
     }
 }
 
-fn read_pid_file(file: &str) -> Result<Vec<Pid>, String> {
+fn read_pid_file(file: &str) -> Result<Vec<Pid>, Error> {
     let text = match std::fs::read_to_string(file) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(Vec::new()),
-        Err(error) => return Err(format!("cannot read {file}: {error}")),
+        Err(error) => return Err(failure!("cannot read {file}: {error}")),
     };
     match text.split_whitespace().next().unwrap_or_default().parse() {
         Ok(pid @ 1..) => Ok(vec![Pid::from_raw(pid)]),
-        _ => Err(format!("{file} does not begin with a process ID")),
+        _ => Err(failure!("{file} does not begin with a process ID")),
     }
 }
 
 /// The processes that listen on a port in this network namespace, without those that inherited it from
 /// another one.
-fn listeners(port: u16) -> Result<Vec<Pid>, String> {
-    let network = std::fs::read_link("/proc/self/ns/net").map_err(|error| error.to_string())?;
+fn listeners(port: u16) -> Result<Vec<Pid>, Error> {
+    let network = std::fs::read_link("/proc/self/ns/net")?;
     let all = marked::with_descendants(|_, _, entry| {
         std::fs::read_link(entry.join("ns/net")).is_ok_and(|other| other == network)
     });
-    let all: BTreeMap<Pid, PathBuf> = all.map_err(|error| error.to_string())?;
+    let all: BTreeMap<Pid, PathBuf> = all?;
     let listens = |entry: &PathBuf| {
         let addresses = listening::addresses(std::iter::once(entry.clone()));
         addresses.iter().any(|address| address.port() == port)
@@ -174,7 +175,7 @@ mod tests {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("pid");
         let service = by(FoundBy::PidFile(file.to_str().unwrap().to_owned()));
-        assert!(find(&service).unwrap_err().ends_with("does not run"));
+        assert!(find(&service).unwrap_err().to_string().ends_with("does not run"));
         let mut sleep = Command::new("sleep").arg("1000").spawn().unwrap();
         std::fs::write(&file, format!("{}\n", sleep.id())).unwrap();
         let tree = find(&service).unwrap();
@@ -182,12 +183,13 @@ mod tests {
         assert_eq!(start(&service).unwrap().leader, tree.leader, "it runs already");
         sleep.kill().unwrap();
         sleep.wait().unwrap();
-        assert!(find(&service).unwrap_err().ends_with("does not run"));
-        assert!(start(&service).unwrap_err().contains("add `start`"));
+        assert!(find(&service).unwrap_err().to_string().ends_with("does not run"));
+        assert!(start(&service).unwrap_err().to_string().contains("add `start`"));
         std::fs::write(&file, "none").unwrap();
         assert!(
             find(&service)
                 .unwrap_err()
+                .to_string()
                 .contains("does not begin with a process ID")
         );
     }
@@ -198,6 +200,6 @@ mod tests {
         let file = dir.path().join("pid");
         std::fs::write(&file, Pid::parent().to_string()).unwrap();
         let refused = find(&by(FoundBy::PidFile(file.to_str().unwrap().to_owned()))).unwrap_err();
-        assert!(refused.contains("would cut itself off"), "{refused}");
+        assert!(refused.to_string().contains("would cut itself off"), "{refused}");
     }
 }

@@ -1,20 +1,18 @@
 //! What an agent has done to a host, in a file, and how to undo it.
 //!
 //! Every effect that would last is noted before it begins. Three parties read the file: the agent at the
-//! end of a run, the [`crate::reaper`] when the agent has died for any reason, and `harness heal` when
+//! end of a run, the [`crate::process::reaper`] when the agent has died for any reason, and `harness heal` when
 //! both were killed. Undoing twice does no harm.
 
 use super::{firewall, service};
 use crate::hosts::protocol::{Healed, Service};
-use crate::process::{Isolation, ProcessId, ProcessTree, pause};
-use crate::reaper;
+use crate::process::{Isolation, ProcessId, ProcessTree, pause, reaper};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
+use std::{fs, io};
 
 const FOLDER_PREFIX: &str = "harness-run-";
 const FILE: &str = "undo.json";

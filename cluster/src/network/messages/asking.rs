@@ -4,8 +4,8 @@
 use super::super::HostId;
 use super::super::queue::Link;
 use super::Messages;
-use crate::maelstrom::Message;
 use crate::threads::lock;
+use protocols::maelstrom::Message;
 use serde_json::{Map, Value};
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,14 +1,14 @@
 //! The thread that passes messages through the rules of their link, and delivers them to nodes,
 //! services and clients.
 
-use super::super::address;
 use super::super::capture::Tap;
 use super::super::counters::ActionRecord;
+use super::super::names::address;
 use super::super::pipeline::{PacketSink, Pipeline};
 use super::super::queue::Link;
 use super::super::worker::{Command, Commands};
 use super::{Messages, RouterInput, datagram};
-use crate::maelstrom::{Message, Services, node_not_found};
+use protocols::maelstrom::{Message, Services, node_not_found};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError};

@@ -129,7 +129,7 @@ fn a_held_message_of_any_size_arrives_when_the_rule_is_healed() {
 async fn a_client_receives_only_the_answer_to_its_request() {
     let mut test = TestNetwork::new(&["n1"]);
     let asking = test.network.asking(3).unwrap();
-    let request = crate::maelstrom::object(json!({"type": "read", "key": 1}));
+    let request = protocols::maelstrom::object(json!({"type": "read", "key": 1}));
     let body = request.clone();
     let exchange = tokio::spawn(async move {
         let answer = asking.ask("n1", body, Duration::from_secs(60)).await;
@@ -225,6 +225,6 @@ fn nodes_cannot_have_the_names_of_clients_or_services() {
         let refused = Network::start_messages(&[name.to_owned()], 1)
             .unwrap_err()
             .to_string();
-        assert!(refused.starts_with("invalid node name "), "{refused}");
+        assert!(refused.contains(" is reserved for "), "{refused}");
     }
 }

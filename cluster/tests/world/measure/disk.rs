@@ -2,7 +2,8 @@
 //!
 //! The work is done by a process of its own ([`main`]), as nodes do it.
 
-use cluster::{DirectorySync, Disk, DiskSpec};
+use disk::{Disk, DiskSpec};
+use history::fault::DirectorySync;
 use std::fs::File;
 use std::io::Write;
 use std::os::unix::fs::FileExt;
@@ -170,7 +171,7 @@ fn power_failures() {
             .unwrap();
         assert!(done.status.success());
         let begun = Instant::now();
-        disk.lose_power(cluster::LossPolicy::Everything).unwrap();
+        disk.lose_power(disk::LossPolicy::Everything).unwrap();
         println!(
             "{:<36} {:>9.1} ms",
             format!("power failure, {what}"),

@@ -2,7 +2,8 @@
 //! with the number of operations.
 
 use super::super::{find_history, history_file, print_text, refuse};
-use crate::cli::{CheckOptions, Format};
+use crate::cli::CheckOptions;
+use crate::ui::Format;
 use anyhow::{Context, Result};
 use checker::Model;
 use checker::online::Decrees;
@@ -17,7 +18,12 @@ use std::time::Instant;
 /// Reads the history once. Returns none if the normal check has to read it again: for the proof of
 /// a violation, because a node crashed, or because the run was cut off.
 pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<Option<ExitCode>> {
-    if let Some(model) = options.settings.model().filter(|model| *model != Model::Decree) {
+    if let Some(model) = options
+        .settings
+        .to_settings()
+        .model()
+        .filter(|model| *model != Model::Decree)
+    {
         return Ok(Some(refuse(format!(
             "--stream supports only decrees, not the model {}; omit --stream",
             model.name()

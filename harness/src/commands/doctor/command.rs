@@ -1,13 +1,13 @@
 //! `harness doctor --for "test --nemesis clock"`: checks whether this machine supports a test, with
 //! the same code as `harness test`, but without starting it.
 
-use super::super::{error_text, print, refuse};
+use super::super::{print, refuse};
 use crate::cli::{self, Command, Parsed};
-use crate::exit;
-use crate::network;
-use crate::run::{Plan, machine, open_files};
+use crate::plan::{Plan, network};
+use crate::process::{error_text, exit};
+use crate::run::open_files;
 use anyhow::Result;
-use cluster::Backend;
+use nemesis::availability::Unsupported;
 use results::text::visible;
 use std::process::ExitCode;
 
@@ -24,15 +24,16 @@ pub fn check(command: &str) -> Result<ExitCode> {
         Ok(Parsed::Text(_)) => return Ok(refuse(ONLY_TESTS)),
         Err(error) => return Ok(error.print()),
     };
-    let mut plan = match Plan::new(test.config) {
-        Ok(plan) => plan,
-        Err(error) => return Ok(refuse(error_text(&error))),
+    let config = test.run.into_config();
+    let network = network::decide(config.network)?;
+    let plan = match Plan::new(config, network.backend) {
+        Err(error) if !error.is::<Unsupported>() => return Ok(refuse(error_text(&error))),
+        plan => plan,
     };
-    let network = network::decide(plan.network_choice())?;
     let shown = visible(&words.join(" "), 300);
-    match fit(&mut plan, network.backend) {
-        Ok(note) => {
-            let note = note.map(|note| format!("  {note}\n")).unwrap_or_default();
+    match plan.and_then(fit) {
+        Ok(plan) => {
+            let note: String = plan.notes.iter().map(|note| format!("  {note}\n")).collect();
             print(&format!(
                 "✓ harness {shown}: supported by this machine\n  {network}\n{note}"
             ));
@@ -50,9 +51,8 @@ pub fn check(command: &str) -> Result<ExitCode> {
 
 const ONLY_TESTS: &str = "--for expects the command line of a test: --for \"test --nemesis clock\"";
 
-/// Adapts the plan to this machine, as `harness test` does. Returns a note about omitted faults.
-fn fit(plan: &mut Plan, backend: Backend) -> Result<Option<String>> {
-    plan.set_network(backend)?;
-    open_files::reserve(plan)?;
-    machine::check_faults(plan)
+/// Adapts the plan to this machine, as `harness test` does.
+fn fit(plan: Plan) -> Result<Plan> {
+    open_files::reserve(&plan)?;
+    plan.fitted_without_connections()
 }

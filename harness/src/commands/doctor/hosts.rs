@@ -4,12 +4,14 @@
 use super::super::print;
 use super::OPTIONAL;
 use crate::cli::DoctorOptions;
-use crate::{exit, hosts, systems};
+use crate::plan::placement::load_hosts;
+use crate::plan::systems;
+use crate::process::{self, exit};
 use anyhow::Result;
 use cluster::hosts::AbilityKind;
-use cluster::system::NodeRecipe;
-use cluster::{Backend, Hosts};
-use nemesis::reversible;
+use cluster::{Capabilities, Hosts, Placement, RemoteCapabilities};
+use descriptor::NodeRecipe;
+use nemesis::availability;
 use results::text::visible;
 use std::process::ExitCode;
 
@@ -17,7 +19,7 @@ use std::process::ExitCode;
 const CHARS_MAX: usize = 400;
 
 pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
-    let list = hosts::load(list)?;
+    let list = load_hosts(list)?;
     let find = |name: &String| systems::find_configured(name, None, &options.set);
     let recipe = options
         .subject
@@ -27,9 +29,14 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
         .map(|system| system.node);
     let ports = recipe.as_ref().map(|recipe| recipe.ports.as_slice());
     let nodes: Vec<String> = list.hosts.iter().map(|host| host.node.clone()).collect();
-    cluster::reaper::start()?;
-    let connected = hosts::connect(&list, &nodes, ports.unwrap_or_default(), true)?;
-    let (text, is_usable) = describe(&connected, recipe.as_ref(), list.has_service())?;
+    let connected = Hosts::connect(
+        &list,
+        &nodes,
+        ports.unwrap_or_default(),
+        &process::program()?,
+        true,
+    )?;
+    let (text, is_usable) = describe(&connected, recipe.as_ref(), &Placement::Hosts(list))?;
     print(&text);
     Ok(match is_usable {
         true => ExitCode::SUCCESS,
@@ -38,10 +45,10 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
 }
 
 /// Lists the hosts with their abilities, and then the faults. Also returns whether a test can run.
-fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>, has_service: bool) -> Result<(String, bool)> {
+fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>, placement: &Placement) -> Result<(String, bool)> {
     let (mut text, mut is_usable) = (String::new(), true);
-    let examined = hosts::examine(connected, recipe)?;
-    for (node, abilities) in &examined {
+    let examined = RemoteCapabilities::examine(connected, recipe)?;
+    for (node, abilities) in &examined.0 {
         let address = connected
             .address(node)
             .map_or(String::new(), |address| address.to_string());
@@ -65,16 +72,22 @@ fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>, has_service: bool) -
         }
     }
     text += "\nFaults:\n";
+    let all: [Option<&dyn Capabilities>; 3] = [
+        Some(placement.backend().info()),
+        placement.known_limits(),
+        Some(&examined),
+    ];
     for kind in &nemesis::package::KINDS {
         let packages = nemesis::parse(kind.name).expect("the name of a kind is a valid list");
-        let refusal = nemesis::feasible::check_packages(&packages, Backend::Hosts).err();
-        let refusal = match has_service && !reversible::is_reversible(kind.name) {
-            true => Some(format!("not with `attach`: {}", reversible::REASON)),
-            false => refusal.map(|error| error.to_string()),
+        let obstacle = |capabilities| {
+            availability::select(&packages, capabilities)
+                .unavailable
+                .into_iter()
+                .next()
         };
-        text += &match refusal.or_else(|| hosts::obstacle_to(kind.name, &examined, true)) {
+        text += &match all.into_iter().flatten().find_map(obstacle) {
             None => format!("✓ {}: {}\n", kind.name, kind.summary),
-            Some(reason) => format!("{OPTIONAL} {}: {reason}\n", kind.name),
+            Some((_, reason)) => format!("{OPTIONAL} {}: {reason}\n", kind.name),
         };
     }
     Ok((text, is_usable))

@@ -1,15 +1,17 @@
 //! `harness doctor SYSTEM`: enters the sandbox if the network needs one, and checks how a system is
-//! plugged in. Without `--keep-data`, nothing remains on disk. Read next: [`crate::conformance`] for
+//! plugged in. Without `--keep-data`, nothing remains on disk. Read next: [`crate::doctor`] for
 //! the checks.
 
-use super::super::{error_text, fail, has_color, print, refuse, sandbox_error};
+use super::super::{fail, has_color, print, refuse};
 use crate::cli::DoctorOptions;
-use crate::conformance::{self, Report, Target};
-use crate::network::{self, Decision};
-use crate::stop::Stop;
-use crate::{exit, log, stdout, systems, terminal};
+use crate::doctor::{self, Report, Target};
+use crate::plan::network::{self, Decision};
+use crate::process::stop::Stop;
+use crate::process::{self, error_text, exit, stdout};
+use crate::run::site;
+use crate::ui::log;
 use anyhow::{Context, Result};
-use cluster::{Backend, Side};
+use cluster::{Placement, Site};
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -25,14 +27,11 @@ pub fn check(options: &DoctorOptions) -> Result<ExitCode> {
         return Ok(refuse(MAELSTROM_UNSUPPORTED));
     }
     let name = options.subject.as_deref().unwrap_or_default();
-    let subject = match Target::new(name, options) {
+    let decision = network::decide(options.network.backend())?;
+    let subject = match Target::new(&options.request(name), &Placement::Local(decision.backend)) {
         Ok(subject) => subject,
         Err(error) => return Ok(refuse(printable(&error))),
     };
-    let decision = network::decide(options.network)?;
-    if let Err(error) = subject.check_backend(decision.backend) {
-        return Ok(refuse(printable(&error)));
-    }
     check_in_temporary_directory(subject, &decision, options.keep_data).map(ExitCode::from)
 }
 
@@ -49,51 +48,31 @@ fn check_in_temporary_directory(mut subject: Target, decision: &Decision, keeps_
         .tempdir()
         .context("cannot create a temporary directory for the nodes")?;
     subject.unpack(directory.path())?;
-    let kept = keeps_data.then(|| directory.path().to_owned());
-    match decision.backend {
-        Backend::Switch => {
-            terminal::save();
-            let entered = systems::image::enter_sandbox(subject.system());
-            if let Ok(Side::Outside { .. }) = entered {
-                terminal::restore();
-            }
-            match entered {
-                Ok(Side::Inside) => {
-                    // The process outside deletes the directory when everything in the sandbox has
-                    // ended.
-                    let path = directory.keep();
-                    std::process::exit(run_checks(&subject, &path, decision.backend).into())
-                }
-                Ok(Side::Outside { exit_code }) => {
-                    print_kept(kept.as_deref());
-                    Ok(exit::of_sandbox(exit_code, |signal| {
-                        format!("the checks were killed by signal {signal}")
-                    }))
-                }
-                Err(error) => Err(sandbox_error(error)),
-            }
-        }
-        Backend::Proxy | Backend::Messages | Backend::Hosts => {
-            eprintln!("{decision}");
-            cluster::reaper::start().map_err(anyhow::Error::from)?;
-            let code = run_checks(&subject, directory.path(), decision.backend);
-            print_kept(kept.as_deref());
-            Ok(code)
-        }
+    if decision.backend.info().limits.is_some() {
+        eprintln!("{decision}");
     }
-}
-
-fn print_kept(directory: Option<&Path>) {
-    if let Some(directory) = directory {
+    let recipe = &subject.system().node;
+    let site = Placement::Local(decision.backend).open(
+        subject.nodes(),
+        &recipe.ports,
+        &process::program()?,
+        false,
+    )?;
+    let checks = || run_checks(&subject, directory.path(), &site);
+    let code = site::enter(&site, recipe, checks, |signal| {
+        format!("the checks were killed by signal {signal}")
+    })?;
+    if keeps_data {
         print(&format!(
             "\nThe files of the nodes are in {}\n",
-            directory.display()
+            directory.path().display()
         ));
     }
+    Ok(code)
 }
 
 /// Runs the checks and prints their results. Returns the exit code.
-fn run_checks(subject: &Target, directory: &Path, backend: Backend) -> u8 {
+fn run_checks(subject: &Target, directory: &Path, site: &Site) -> u8 {
     log::install(false, 0);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -105,7 +84,7 @@ fn run_checks(subject: &Target, directory: &Path, backend: Backend) -> u8 {
             let mut report = Report::new(has_color());
             // Dropping the checks stops the nodes.
             tokio::select! {
-                done = conformance::check(subject, &mut report, directory, backend) => {
+                done = doctor::check(subject, &mut report, directory, site) => {
                     done?;
                     Ok(match report.finish(subject.name()) && !stdout::has_failed() {
                         true => 0,

@@ -2,13 +2,13 @@
 //!
 //! If `harness shrink` has found smaller faults for the run, the report is about these.
 
-use crate::client::sql_script;
-use crate::replay::{self, Part};
-use crate::systems::{self, DESCRIPTOR};
-use crate::workload;
+use crate::batch::replay;
+use crate::cli::Part;
+use crate::plan::systems::{self, DESCRIPTOR};
+use crate::plan::workload;
+use crate::run::client::sql_script;
 use anyhow::Result;
-use cluster::System;
-use cluster::system::{Operations, RequestVariables};
+use descriptor::{Operations, RequestVariables, System};
 use results::document::CoreRow;
 use results::export::Repetition;
 use results::text::command;
@@ -195,7 +195,7 @@ fn typed(operations: &Operations, member: &CoreRow, key: &str) -> Option<String>
         }
         Operations::Sql(database, operations) => {
             let request = operations.get(&member.f)?.request(&variables);
-            let address = cluster::sql::address(&database.url(node, node));
+            let address = protocols::sql::address(&database.url(node, node));
             return Some(format!("# at {address}\n{};", sql_script(&request)));
         }
         Operations::Program(_) | Operations::Maelstrom(_) => return None,

@@ -3,7 +3,7 @@
 use super::super::{doctor, print};
 use super::lang;
 use crate::cli::{InitOptions, Language, options_of};
-use crate::systems;
+use crate::plan::systems;
 use anyhow::{Context, Result, bail};
 use results::text::{command, visible};
 use std::path::Path;

@@ -4,7 +4,7 @@
 //! The templates are in `templates/`.
 
 use super::write_new;
-use crate::campaign::plan;
+use crate::batch::campaign::plan;
 use crate::cli::{self, CiServer, Command, InitOptions, Parsed};
 use anyhow::{Context, Result};
 use std::fs;
@@ -77,7 +77,7 @@ fn is_definition(options: &str) -> bool {
     let words = words.into_iter().chain(options.split_whitespace());
     match cli::parse_from(words.map(Into::into).collect()) {
         Ok(Parsed::Command(cli)) => match cli.command {
-            Command::Test(test) => plan::check_origins(&test.config.origins).is_ok(),
+            Command::Test(test) => plan::check_origins(&test.run.origins).is_ok(),
             _ => false,
         },
         _ => false,

@@ -5,10 +5,11 @@
 //! speak HTTP, RESP or SQL need no client program. The templates are in `templates/lang/`.
 
 use super::{protocol, write_new};
-use crate::cli::{InitOptions, Language, Protocol};
-use crate::workload;
+use crate::cli::{InitOptions, Language};
+use crate::plan::workload;
 use anyhow::{Context, Result, bail};
-use cluster::System;
+use descriptor::System;
+use descriptor::compose::Protocol;
 use std::path::{Path, PathBuf};
 
 const DESCRIPTOR: &str = include_str!("../../../templates/lang/system.toml");
@@ -270,7 +271,7 @@ fn port(url: &str) -> Option<u16> {
 /// Returns a name for the system: that of its directory, without special characters.
 pub fn system_name(directory: &Path) -> String {
     let absolute = std::path::absolute(directory).unwrap_or_default();
-    crate::systems::plain_name(absolute.file_name().unwrap_or_default(), "mydb")
+    crate::plan::systems::plain_name(absolute.file_name().unwrap_or_default(), "mydb")
 }
 
 /// Describes the new files, and the commands to run next.

@@ -1,9 +1,9 @@
 //! Workloads for descriptors without a client program: HTTP requests, commands in RESP, the protocol of
 //! Redis, or SQL statements. They are a starting point, which the user adapts to the system.
 
-use crate::cli::Protocol;
-use crate::workload::{self, Kind};
+use crate::plan::workload::{self, Kind};
 use anyhow::{Result, bail};
+use descriptor::compose::Protocol;
 
 /// The requests for the example server.
 const EXAMPLE_HTTP: &str = include_str!("../../../templates/lang/http.toml");

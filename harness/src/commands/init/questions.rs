@@ -2,9 +2,10 @@
 //! the question is repeated, up to a limit.
 
 use crate::cli::{InitOptions, Language, parse_workload};
-use crate::{suggest, workload};
-use anyhow::{Result, bail};
+use crate::plan::workload;
+use anyhow::{Result, anyhow, bail};
 use clap::ValueEnum;
+use descriptor::suggest;
 use std::io::{BufRead, Read, Write};
 
 /// How often a question is asked before giving up.
@@ -31,7 +32,7 @@ pub fn ask_missing(
         languages.join(", ")
     );
     options.lang = Some(ask(&question, "python", answers, screen, |answer| {
-        Language::from_str(answer, true).map_err(|_| suggest::unknown("language", answer, &languages))
+        Language::from_str(answer, true).map_err(|_| suggest::unknown("language", answer, &languages).into())
     })?);
     let question = "Command that starts a node of your system? {ip} is its address, {data} its data directory,\n  {node} its \
                     name, {first} the address of the first node";
@@ -60,7 +61,7 @@ pub fn ask_missing(
     let ready = ask(question, default, answers, screen, |answer| {
         match schemes.iter().any(|scheme| answer.starts_with(scheme)) {
             true => Ok(answer.to_owned()),
-            false => Err(format!(
+            false => Err(anyhow!(
                 "expected a URL that begins with {}",
                 schemes.join(" or ")
             )),
@@ -83,7 +84,7 @@ fn ask<T>(
     default: &str,
     answers: &mut impl BufRead,
     screen: &mut impl Write,
-    parse: impl Fn(&str) -> Result<T, String>,
+    parse: impl Fn(&str) -> Result<T>,
 ) -> Result<T> {
     for _ in 0..ATTEMPTS_MAX {
         write!(screen, "{question} [{default}] ")?;
@@ -99,7 +100,7 @@ fn ask<T>(
         };
         match parse(answer) {
             Ok(answer) => return Ok(answer),
-            Err(error) => writeln!(screen, "  {}", results::text::visible(&error, 400))?,
+            Err(error) => writeln!(screen, "  {}", results::text::visible(&error.to_string(), 400))?,
         }
     }
     bail!("no valid answer; to set the options as flags, see harness init --help")

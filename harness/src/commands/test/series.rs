@@ -2,13 +2,15 @@
 //! sandbox.
 //!
 //! The first Ctrl-C stops the current run, which still reports its results, and ends the series.
-//! The second one ends everything at once. Read next: `crate::series` for the rules.
+//! The second one ends everything at once. Read next: `crate::batch::series` for the rules.
 
-use crate::cli::{Format, TestOptions};
-use crate::run::draw_seed;
-use crate::series::{Crashes, SeriesRules, Tally};
-use crate::stop::Stop;
-use crate::{child, ci, exit};
+use crate::batch::child;
+use crate::batch::series::{Crashes, SeriesRules, Tally};
+use crate::cli::TestOptions;
+use crate::plan::draw_seed;
+use crate::process::exit;
+use crate::process::stop::Stop;
+use crate::ui::{Format, ci};
 use anyhow::Result;
 use history::History;
 use results::{Results, RunDir, Store};

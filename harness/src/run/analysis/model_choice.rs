@@ -1,7 +1,7 @@
 //! The model for transactions, which depends on their data and on `--isolation`.
 
 use super::odd_responses::line_of_event;
-use crate::cli::CheckSettings;
+use crate::run::analysis::CheckSettings;
 use anyhow::{Result, bail};
 use checker::Model;
 use history::{History, Operation, Outcome};

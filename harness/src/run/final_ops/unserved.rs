@@ -4,7 +4,7 @@
 //! from a partition deposes the leader. All nodes then refuse at once, so a single pass over the keys can
 //! end before the election does.
 
-use crate::mutex::lock;
+use crate::process::mutex::lock;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Mutex;
 use std::time::{Duration, Instant};

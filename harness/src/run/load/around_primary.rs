@@ -13,7 +13,7 @@
 //! Half of these reads begin with the latest key, a quarter with the one before, and so on: the later
 //! an update was acknowledged, the fewer nodes may have heard of it.
 
-use crate::client::Client;
+use crate::run::client::Client;
 use crate::run::primary_watch::Claims;
 use history::EventType;
 use std::sync::Arc;

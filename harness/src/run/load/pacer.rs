@@ -4,8 +4,8 @@
 //! There an operation that did not succeed returns its key, and a later one uses it. Otherwise many
 //! keys would never have an acknowledged update.
 
-use crate::mutex::lock;
-use crate::workload::Workload;
+use crate::plan::workload::Workload;
+use crate::process::mutex::lock;
 use nemesis::random::stream;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
@@ -192,7 +192,7 @@ impl Pacer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::workload::Kind;
+    use crate::plan::workload::Kind;
     use std::collections::BTreeMap;
 
     const HOUR: Duration = Duration::from_secs(3600);

@@ -5,7 +5,7 @@
 //! all others. The final reads cover every key.
 
 use super::updates::RecentUpdates;
-use crate::mutex::lock;
+use crate::process::mutex::lock;
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 use tokio::sync::watch;

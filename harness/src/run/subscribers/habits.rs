@@ -1,8 +1,8 @@
 //! What a subscriber does next: which keys it watches, from which revision, through which node, for how
 //! long, and how fast it reads.
 
+use crate::plan::workload::LASTING_KEY;
 use crate::recorder::Revisions;
-use crate::workload::LASTING_KEY;
 use nemesis::random::stream;
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;

@@ -2,9 +2,9 @@
 
 use crate::package::{check_range, clock, disk, packet};
 use crate::role::{self, OTHERS, REST};
-use crate::{PlannedFault, Trigger};
-use cluster::log::compile_pattern;
+use crate::{Error, PlannedFault, Trigger, invalid};
 use cluster::network::CLIENT;
+use descriptor::compile_pattern;
 use history::fault::{ClientSet, DiskEffect, Link, PacketMatch};
 use history::{Fault, Flap};
 
@@ -19,15 +19,15 @@ const STOPPED_MS_MAX: u64 = 10_000;
 const GROUP_MAX: u32 = 100_000;
 
 /// Checks a fault for a cluster of `nodes`; `names` are the valid names, roles included.
-pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Result<(), String> {
+pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Result<(), Error> {
     let PlannedFault { start_ms, end_ms, .. } = planned;
     if start_ms > end_ms {
-        return Err(format!(
+        return Err(invalid!(
             "end_ms is {end_ms}; it must be at least start_ms, {start_ms}"
         ));
     }
     if *end_ms > END_MS_MAX {
-        return Err(format!("end_ms is {end_ms}; the limit is {END_MS_MAX}, a week"));
+        return Err(invalid!("end_ms is {end_ms}; the limit is {END_MS_MAX}, a week"));
     }
     if let Some(group) = planned.group {
         check_range("group", group, 1, GROUP_MAX)?;
@@ -37,20 +37,22 @@ pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Resu
     }
     if planned.give_up && (planned.when.is_none() || planned.patience_ms.is_none()) {
         let reason = "`give_up` skips the fault after `patience_ms` without the event of `when`; add both";
-        return Err(reason.to_owned());
+        return Err(invalid!("{reason}"));
     }
     if let Some(node) = &planned.was_primary {
-        check_nodes(std::slice::from_ref(node), nodes).map_err(|error| format!("was_primary: {error}"))?;
+        check_nodes(std::slice::from_ref(node), nodes).map_err(|error| invalid!("was_primary: {error}"))?;
     }
     if let Some(trigger) = &planned.when {
         check_trigger(trigger, &planned.fault, nodes, names)?;
     }
     if let Some(trigger) = &planned.until {
         if let Trigger::Packet { held: true, .. } | Trigger::DirectoryChange { held: true, .. } = trigger {
-            return Err("`until` cannot have `held`; remove it".to_owned());
+            return Err(invalid!("`until` cannot have `held`; remove it"));
         }
         if *trigger == Trigger::Acknowledged {
-            return Err("`until` cannot be `acknowledged`, which is only for `when`".to_owned());
+            return Err(invalid!(
+                "`until` cannot be `acknowledged`, which is only for `when`"
+            ));
         }
         check_trigger(trigger, &planned.fault, nodes, names)?;
     }
@@ -60,23 +62,23 @@ pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Resu
     check_fault(&planned.fault, nodes, names)
 }
 
-fn check_files(files: &str, fault: &Fault) -> Result<(), String> {
+fn check_files(files: &str, fault: &Fault) -> Result<(), Error> {
     use DiskEffect::{FlipBits, StaleBlocks};
     let Fault::Disk {
         effect: FlipBits { .. } | StaleBlocks { .. },
         ..
     } = fault
     else {
-        return Err(
-            "`files` is only for the disk effects `flip-bits` and `stale-blocks`; remove it".to_owned(),
-        );
+        return Err(invalid!(
+            "`files` is only for the disk effects `flip-bits` and `stale-blocks`; remove it"
+        ));
     };
     compile_pattern(files)
         .map(drop)
-        .map_err(|error| format!("files: {error}"))
+        .map_err(|error| invalid!("files: {error}"))
 }
 
-fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), String> {
+fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), Error> {
     match trigger {
         Trigger::Operations(_) | Trigger::Acknowledged => Ok(()),
         Trigger::NewPrimary { then_ms } => check_range("then_ms", *then_ms, 0, 3_600_000),
@@ -88,7 +90,7 @@ fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[St
             check_single_node(node, nodes, names)?;
             // Any other fault could wait for a process that waits for the frozen disk.
             if *held && !fails_power(fault, node) {
-                return Err(format!(
+                return Err(invalid!(
                     "`held` freezes the disk of {node} until its power fails, so the fault must be a kill of {node} with \
                      `power`"
                 ));
@@ -97,7 +99,7 @@ fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[St
         }
         Trigger::Log { node, line } => {
             check_single_node(node, nodes, names)?;
-            compile_pattern(line).map(drop)
+            compile_pattern(line).map(drop).map_err(Error::from)
         }
         Trigger::Packet {
             from, to, matching, ..
@@ -110,7 +112,7 @@ fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[St
     }
 }
 
-fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), String> {
+fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), Error> {
     check_flap(fault.flap())?;
     match fault {
         Fault::Partition { cut, sides, .. } => {
@@ -129,7 +131,7 @@ fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), 
         }
         Fault::ClientPause { clients } | Fault::ClientKill { clients } => {
             return match *clients == ClientSet::Numbers(Vec::new()) {
-                true => Err("the list of clients is empty".to_owned()),
+                true => Err(invalid!("the list of clients is empty")),
                 false => Ok(()),
             };
         }
@@ -145,7 +147,7 @@ fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), 
             check_range("stopped_ms", slow_start.stopped_ms, 1, STOPPED_MS_MAX)?;
             check_range("after_ms", slow_start.after_ms, 0, STOPPED_MS_MAX)
         }
-        Fault::Upgrade { to, .. } if to.is_empty() => Err("`to` is empty; name a version".to_owned()),
+        Fault::Upgrade { to, .. } if to.is_empty() => Err(invalid!("`to` is empty; name a version")),
         Fault::Upgrade {
             killed_after_ms: Some(after_ms),
             ..
@@ -154,7 +156,7 @@ fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), 
             let is_minority = 2 * targets.len() < nodes.len();
             match is_minority && targets.iter().all(|name| !is_several(name, nodes)) {
                 true => Ok(()),
-                false => Err(format!(
+                false => Err(invalid!(
                     "at most a minority of the {} nodes can leave the membership, not {}",
                     nodes.len(),
                     targets.join(" ")
@@ -167,7 +169,7 @@ fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), 
     }
 }
 
-fn check_flap(flap: Option<Flap>) -> Result<(), String> {
+fn check_flap(flap: Option<Flap>) -> Result<(), Error> {
     let Some(Flap { cut_ms, whole_ms }) = flap else {
         return Ok(());
     };
@@ -184,38 +186,38 @@ fn is_several(name: &str, nodes: &[String]) -> bool {
     role::is_role(name, nodes) && (name == OTHERS || name == REST && nodes.len() > 3)
 }
 
-fn refuse_several(name: &str, nodes: &[String]) -> Result<(), String> {
+fn refuse_several(name: &str, nodes: &[String]) -> Result<(), Error> {
     match is_several(name, nodes) {
-        true => Err(format!(
+        true => Err(invalid!(
             "a trigger needs a single node, but `{name}` is several nodes"
         )),
         false => Ok(()),
     }
 }
 
-fn check_single_node(name: &String, nodes: &[String], names: &[String]) -> Result<(), String> {
+fn check_single_node(name: &String, nodes: &[String], names: &[String]) -> Result<(), Error> {
     refuse_several(name, nodes)?;
     check_nodes(std::slice::from_ref(name), names)
 }
 
-fn check_nodes(nodes: &[String], names: &[String]) -> Result<(), String> {
+fn check_nodes(nodes: &[String], names: &[String]) -> Result<(), Error> {
     if nodes.is_empty() {
-        return Err("the list of nodes is empty".to_owned());
+        return Err(invalid!("the list of nodes is empty"));
     }
     match nodes.iter().find(|node| !names.contains(node)) {
-        Some(unknown) => Err(format!("unknown node {unknown:?}; known: {}", names.join(", "))),
+        Some(unknown) => Err(invalid!("unknown node {unknown:?}; known: {}", names.join(", "))),
         None => Ok(()),
     }
 }
 
-fn check_links(links: &[Link], names: &[String]) -> Result<(), String> {
+fn check_links(links: &[Link], names: &[String]) -> Result<(), Error> {
     if links.is_empty() {
-        return Err("the list of links is empty".to_owned());
+        return Err(invalid!("the list of links is empty"));
     }
     for (from, to) in links {
         // `others` to `others` means the links between them.
         if from == to && from != OTHERS && from != REST {
-            return Err(format!("a link from {from:?} to itself has no packets"));
+            return Err(invalid!("a link from {from:?} to itself has no packets"));
         }
         for host in [from, to] {
             if host != CLIENT {
@@ -226,9 +228,9 @@ fn check_links(links: &[Link], names: &[String]) -> Result<(), String> {
     Ok(())
 }
 
-fn check_match(matching: &PacketMatch) -> Result<(), String> {
+fn check_match(matching: &PacketMatch) -> Result<(), Error> {
     if matching.from == 0 {
-        return Err("`from` is 0; packets are numbered from 1".to_owned());
+        return Err(invalid!("`from` is 0; packets are numbered from 1"));
     }
-    compile_pattern(&matching.payload).map(drop)
+    compile_pattern(&matching.payload).map(drop).map_err(Error::from)
 }

@@ -6,7 +6,7 @@ use crate::ballot::NodeId;
 use crate::instance::Input;
 use crate::message::Message;
 use crate::node::catch_up::PageSummary;
-use crate::peers::frame::Frame;
+use crate::node::peers::frame::Frame;
 use std::sync::Arc;
 
 impl Driver {

@@ -10,7 +10,7 @@ use crate::ballot::NodeId;
 use crate::bug::Bug;
 use crate::instance::{Delay, Input, Instance, Outcome, Output};
 use crate::message::Message;
-use crate::peers::frame::{Dialect, Frame};
+use crate::node::peers::frame::{Dialect, Frame};
 use bytes::Bytes;
 use rand::RngExt;
 use std::sync::Arc;

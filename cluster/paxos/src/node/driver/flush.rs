@@ -6,7 +6,7 @@ use super::decrees::StoredIn;
 use super::{Driver, Instant};
 use crate::ballot::NodeId;
 use crate::instance::{DurableState, Input, Outcome};
-use crate::peers::Peers;
+use crate::node::peers::Peers;
 use crate::storage::record::Record;
 use bytes::Bytes;
 use std::sync::Arc;

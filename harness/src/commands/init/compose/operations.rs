@@ -2,36 +2,30 @@
 //! as a commented example.
 
 use super::super::{lang, protocol};
-use super::clients::Guess;
-use super::descriptor;
-use super::recipe::Recipe;
-use crate::cli::{InitOptions, Language, Protocol};
+use crate::cli::{InitOptions, Language};
 use anyhow::Result;
+use descriptor::compose::{ClientSections, Conversion, Guess, Protocol};
 
 /// The name and text of a client program.
 pub type ClientFile = Option<(&'static str, &'static str)>;
 
 /// Returns `[node.database]` for clients that speak SQL.
-fn database(guess: Guess, recipe: &Recipe, image: &str) -> String {
+fn database(guess: Guess, nodes: &Conversion) -> String {
     let tables = guess.database().and_then(protocol::tables).unwrap_or_default();
-    let url = descriptor::string(&guess.url(recipe, image));
+    let url = nodes.database_url(guess);
     format!("# How clients connect, and the tables that they use.\n[node.database]\nurl = {url}\n{tables}\n")
 }
 
-/// The end of the descriptor, with what it needs in `[node.database]`.
-pub struct Operations {
-    pub database: String,
-    pub workloads: String,
-    pub client: ClientFile,
-}
-
 /// Returns the operations in the requested language, or else a commented example in the protocol that fits.
-pub fn operations(options: &InitOptions, recipe: &Recipe, image: &str) -> Result<Operations> {
-    let guess = Guess::new(image, &recipe.ports);
+pub fn operations(options: &InitOptions, nodes: &Conversion) -> Result<(ClientSections, ClientFile)> {
+    let guess = nodes.guess_protocol();
     let workload = options.clients_do.as_deref();
-    let first_port = recipe.ports.first().copied();
+    let first_port = nodes.first_port();
     let Some(language) = options.lang else {
-        return example(guess, first_port, workload.unwrap_or("register"), recipe, image);
+        return Ok((
+            example(guess, first_port, workload.unwrap_or("register"), nodes)?,
+            None,
+        ));
     };
     let wanted = |guess: &Guess| match language {
         Language::Sql => guess.database().is_some(),
@@ -48,30 +42,22 @@ pub fn operations(options: &InitOptions, recipe: &Recipe, image: &str) -> Result
     let database = match (language, port) {
         (Language::Sql, Some(port)) => {
             let protocol = Protocol::Sql;
-            format!(
-                "\n{}",
-                database(guess.unwrap_or(Guess { protocol, port }), recipe, image)
-            )
+            format!("\n{}", database(guess.unwrap_or(Guess { protocol, port }), nodes))
         }
         _ => String::new(),
     };
     let protocol = guess.and_then(Guess::database);
     let (workloads, client) = lang::own_workloads(language, protocol, workload, port)?;
     let workloads = format!("# The operations of the clients.\n{workloads}");
-    Ok(Operations {
-        database,
-        workloads,
-        client,
-    })
+    Ok((ClientSections { database, workloads }, client))
 }
 
 fn example(
     guess: Option<Guess>,
     port: Option<u16>,
     workload: &str,
-    recipe: &Recipe,
-    image: &str,
-) -> Result<Operations> {
+    nodes: &Conversion,
+) -> Result<ClientSections> {
     let (protocol, port) = match guess {
         Some(guess) => (guess.protocol, guess.port),
         None => (Protocol::Http, port.unwrap_or(80)),
@@ -94,14 +80,13 @@ fn example(
     let (_, functions) = text.split_once("\n\n").unwrap_or(("", &text));
     let database = guess
         .filter(|guess| guess.database().is_some())
-        .map(|guess| database(guess, recipe, image));
+        .map(|guess| database(guess, nodes));
     let database = database.map_or(String::new(), |database| format!("{database}\n"));
     let text =
         format!("What is left to write: the operations of the clients.\n{hint}\n\n{database}{functions}");
     let comment = |line: &str| format!("# {line}").trim_end().to_owned() + "\n";
-    Ok(Operations {
+    Ok(ClientSections {
         database: String::new(),
         workloads: text.lines().map(comment).collect(),
-        client: None,
     })
 }

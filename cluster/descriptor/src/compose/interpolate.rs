@@ -1,0 +1,200 @@
+//! Replaces variables as Compose does: `$A`, `${A}`, `${A:-default}`, `${A:?message}`, and `$$` for a
+//! dollar sign. Their values come from the environment, or else from `.env` beside the file.
+
+use super::env_file::Variables;
+use super::file::{Value, Yaml, at};
+use super::remarks::Remarks;
+use crate::Invalid;
+use crate::error::invalid;
+use anyhow::Result;
+
+/// Maximum number of defaults inside each other.
+const DEPTH_MAX: usize = 10;
+/// The maximum size of a text with its variables in bytes.
+const TEXT_BYTES_MAX: usize = 1 << 20;
+/// The maximum size of all such texts of a file in bytes.
+const TEXTS_BYTES_MAX: usize = 4 << 20;
+
+impl Variables {
+    /// Replaces the variables in all values. Keys stay as they are.
+    pub fn fill(&self, yaml: &mut Yaml, remarks: &mut Remarks) -> Result<()> {
+        self.fill_value(yaml, remarks, &mut 0)
+    }
+
+    /// `size` is that of the texts so far.
+    fn fill_value(&self, yaml: &mut Yaml, remarks: &mut Remarks, size: &mut usize) -> Result<()> {
+        let line = yaml.line;
+        match &mut yaml.value {
+            Value::Null => {}
+            Value::Text(text) if !text.contains('$') => {}
+            Value::Text(text) => {
+                let mut unset = Vec::new();
+                *text =
+                    fill(text, &|name| self.get(name), &mut unset, 0).map_err(|reason| at(line, reason))?;
+                *size += text.len();
+                if *size > TEXTS_BYTES_MAX {
+                    return Err(at(line, "the texts with variables have more than 4 MiB together"));
+                }
+                for name in unset {
+                    remarks.add(line, format!("the variable {name} is not set; it becomes empty"));
+                }
+            }
+            Value::List(elements) => elements
+                .iter_mut()
+                .try_for_each(|element| self.fill_value(element, remarks, size))?,
+            Value::Map(entries) => entries
+                .iter_mut()
+                .try_for_each(|(_, value)| self.fill_value(value, remarks, size))?,
+        }
+        Ok(())
+    }
+}
+
+type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// Replaces the variables in a text. Adds the names of those without a value to `unset`.
+pub fn fill(
+    text: &str,
+    value_of: Lookup<'_>,
+    unset: &mut Vec<String>,
+    depth: usize,
+) -> Result<String, Invalid> {
+    const HINT: &str = "write $$ for a dollar sign";
+    if depth > DEPTH_MAX {
+        return Err(invalid!(
+            "more than {DEPTH_MAX} defaults of variables inside each other"
+        ));
+    }
+    let mut filled = String::new();
+    let mut rest = text;
+    while let Some(dollar) = rest.find('$') {
+        if filled.len() > TEXT_BYTES_MAX {
+            return Err(invalid!("a text with its variables has more than 1 MiB"));
+        }
+        filled.push_str(&rest[..dollar]);
+        rest = &rest[dollar + 1..];
+        if let Some(after) = rest.strip_prefix('$') {
+            filled.push('$');
+            rest = after;
+        } else if let Some(inside) = rest.strip_prefix('{') {
+            let end = end_of_braces(inside).ok_or_else(|| invalid!("a variable has no closing brace"))?;
+            filled.push_str(&expression(&inside[..end], value_of, unset, depth)?);
+            rest = &inside[end + 1..];
+        } else {
+            let name = name(rest);
+            if name.is_empty() {
+                return Err(invalid!("a dollar sign without the name of a variable; {HINT}"));
+            }
+            filled.push_str(&expression(name, value_of, unset, depth)?);
+            rest = &rest[name.len()..];
+        }
+    }
+    filled.push_str(rest);
+    Ok(filled)
+}
+
+/// The value of what stands in `${...}`.
+fn expression(
+    inside: &str,
+    value_of: Lookup<'_>,
+    unset: &mut Vec<String>,
+    depth: usize,
+) -> Result<String, Invalid> {
+    let name = name(inside);
+    let operator = &inside[name.len()..];
+    if name.is_empty() {
+        return Err(invalid!(
+            "${{{inside}}} has no name of a variable; write $$ for a dollar sign"
+        ));
+    }
+    let value = value_of(name);
+    // With a colon, an empty value counts as none.
+    let (value, operator) = match operator.strip_prefix(':') {
+        Some(operator) => (value.filter(|value| !value.is_empty()), operator),
+        None => (value, operator),
+    };
+    let mut alternative = |text: &str| fill(text, value_of, unset, depth + 1);
+    match (operator.split_at_checked(1), value) {
+        (None, Some(value)) => Ok(value),
+        (None, None) => {
+            unset.push(name.to_owned());
+            Ok(String::new())
+        }
+        (Some(("-" | "?", _)), Some(value)) => Ok(value),
+        (Some(("-", default)), None) => alternative(default),
+        (Some(("?", message)), None) => Err(invalid!(
+            "the variable {name} is not set: {}",
+            alternative(message)?
+        )),
+        (Some(("+", replacement)), Some(_)) => alternative(replacement),
+        (Some(("+", _)), None) => Ok(String::new()),
+        _ => Err(invalid!(
+            "${{{inside}}} is not a variable; write $$ for a dollar sign"
+        )),
+    }
+}
+
+/// The position of the brace that closes the one before the text.
+fn end_of_braces(text: &str) -> Option<usize> {
+    let mut depth = 0;
+    for (position, c) in text.char_indices() {
+        match c {
+            '{' => depth += 1,
+            '}' if depth == 0 => return Some(position),
+            '}' => depth -= 1,
+            _ => {}
+        }
+    }
+    None
+}
+
+/// The name of a variable at the begin of a text.
+fn name(text: &str) -> &str {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '_';
+    let end = text.find(|c| !is_allowed(c)).unwrap_or(text.len());
+    match text.starts_with(|c: char| c.is_ascii_digit()) {
+        true => "",
+        false => &text[..end],
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn filled(text: &str) -> Result<String, Invalid> {
+        let value_of = |name: &str| match name {
+            "A" => Some("a".to_owned()),
+            "EMPTY" => Some(String::new()),
+            _ => None,
+        };
+        fill(text, &value_of, &mut Vec::new(), 0)
+    }
+
+    #[test]
+    fn variables_have_values_and_defaults() {
+        for (text, expected) in [
+            ("$A.${A}$$A", "a.a$A"),
+            ("${B:-x:${A}y}z", "x:ayz"),
+            ("${EMPTY-x}${EMPTY:-y}${A:+z}${B+no}", "yz"),
+            ("${A:?}$B", "a"),
+        ] {
+            assert_eq!(filled(text).as_deref(), Ok(expected), "{text}");
+        }
+        assert_eq!(
+            filled("${B:?name it}").unwrap_err().to_string(),
+            "the variable B is not set: name it"
+        );
+        for text in ["$", "$(date)", "${A", "${}", "${A!b}", "$1"] {
+            assert!(filled(text).is_err(), "{text}");
+        }
+        assert!(filled(&"${B:-".repeat(99_999)).is_err());
+        let nested = format!("{}x{}", "${B:-".repeat(50), "}".repeat(50));
+        assert!(
+            filled(&nested)
+                .unwrap_err()
+                .to_string()
+                .contains("inside each other")
+        );
+    }
+}

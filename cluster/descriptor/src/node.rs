@@ -1,0 +1,407 @@
+//! The `[node]` part of a descriptor: how to start a node.
+//!
+//! Read next: `descriptor` for its keys, `variables` for the texts in it; beside this file, `image` for
+//! container images, `version` for upgrades, `companion` for further programs of a node, `file` for its initial files, `start` for
+//! the order of the nodes, `readiness` for recognizing that it is ready, `database` for SQL, `primary`
+//! and `member` for what faults need to know.
+
+pub(crate) mod companion;
+mod descriptor;
+pub(crate) mod file;
+pub(crate) mod image;
+pub(crate) mod member;
+pub(crate) mod primary;
+pub(crate) mod readiness;
+pub(crate) mod start;
+mod variables;
+pub(crate) mod version;
+
+pub use descriptor::PORTS_MAX;
+pub(super) use variables::{AddressTemplate, CommandTemplate, CommandVariable, fill_address};
+pub use variables::{NodeVariables, PeerList};
+
+use crate::Invalid;
+use crate::database::Database;
+use crate::error::invalid;
+use crate::node::companion::CompanionRecipe;
+use crate::node::file::{FileRecipe, NodeFilter};
+use crate::node::image::Image;
+use crate::node::member::MemberRecipe;
+use crate::node::primary::{PrimaryProbe, PrimaryRecipe};
+use crate::node::readiness::{Readiness, ReadyProbe};
+use crate::node::start::{FirstNode, OtherNodes, StopSignal};
+use crate::node::version::VersionRecipe;
+use crate::template::Template;
+use descriptor::default_directory_sync;
+use history::fault::DirectorySync;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use variables::joins_of;
+
+/// How to start a node and recognize that it is ready.
+#[derive(Debug, Clone, Default)]
+pub struct NodeRecipe {
+    /// The container image that the descriptor names, as `docker pull` takes it, or a path.
+    pub image_name: Option<String>,
+    /// The container image that the nodes run in, once it is unpacked.
+    pub image: Option<Arc<Image>>,
+    entrypoint: Option<Vec<CommandTemplate>>,
+    command: Vec<CommandTemplate>,
+    /// Further arguments of the version.
+    version_args: Vec<CommandTemplate>,
+    setup: Vec<CommandTemplate>,
+    env: BTreeMap<String, CommandTemplate>,
+    peers: Option<PeerList>,
+    /// Further host names, with the node that each means.
+    pub aliases: BTreeMap<String, String>,
+    companions: Vec<CompanionRecipe>,
+    files: Vec<FileRecipe>,
+    volumes: Vec<String>,
+    working_dir: Option<String>,
+    /// The user that runs its programs, for servers that refuse root.
+    pub user: Option<String>,
+    stop_signal: Option<StopSignal>,
+    /// If set, the first node is ready before the others start.
+    pub first: Option<FirstNode>,
+    others: OtherNodes,
+    /// How clients connect to the node's SQL server, if it is one.
+    pub database: Option<Database>,
+    /// All TCP ports on which a node listens. Only proxies need them.
+    pub ports: Vec<u16>,
+    /// The sync that makes changes of directories durable.
+    pub directory_sync: DirectorySync,
+    /// How to recognize that a node is ready.
+    pub ready: Readiness,
+    /// How to ask a node whether it is the primary, if the system has one.
+    pub primary: Option<PrimaryRecipe>,
+    /// How to remove and add members, if the descriptor defines it.
+    pub member: Option<MemberRecipe>,
+    /// The versions that the descriptor knows, in the order of upgrades.
+    pub versions: Vec<VersionRecipe>,
+}
+
+/// A program with its arguments and environment.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CommandLine {
+    /// The program, then its arguments.
+    pub argv: Vec<String>,
+    /// Environment variables.
+    pub env: BTreeMap<String, String>,
+    /// Whether the program also gets some variables of the harness, such as `PATH`. Programs in an image do
+    /// not.
+    pub inherits: bool,
+}
+
+impl NodeRecipe {
+    /// The recipe for nodes that speak Maelstrom's protocol. `command` is used without variables.
+    pub(super) fn maelstrom(command: &[String]) -> NodeRecipe {
+        NodeRecipe {
+            command: image::literal(command),
+            directory_sync: default_directory_sync(),
+            ready: Readiness::maelstrom(),
+            ..NodeRecipe::default()
+        }
+    }
+
+    /// Takes the nodes for services that run already, so that nothing has to be known about their start.
+    pub fn attach(&mut self) {
+        self.image_name = None;
+        self.user = None;
+        if self.command.is_empty() {
+            self.command = image::literal(&["service".to_owned()]);
+        }
+    }
+
+    /// Runs the nodes in a container image. It provides what the descriptor leaves open.
+    ///
+    /// # Errors
+    /// What neither the image nor the descriptor says.
+    pub fn run_in(&mut self, mut image: Image) -> Result<(), Invalid> {
+        image.add_volumes(&self.volumes);
+        if let Some(folder) = &self.working_dir {
+            image.working_dir = folder.into();
+        }
+        if self.image_name.is_none() {
+            // A command for an installed program is complete.
+            self.entrypoint = Some(Vec::new());
+        }
+        if self.entrypoint.is_none() {
+            self.entrypoint = Some(image::literal(&image.entrypoint));
+            if self.command.is_empty() {
+                self.command = image::literal(&image.command);
+            }
+        }
+        if self.command.is_empty() && self.entrypoint.as_ref().is_none_or(Vec::is_empty) {
+            return Err(invalid!("the image has no command; add `command` to [node]"));
+        }
+        let mut words = self.command.iter().chain(self.entrypoint.iter().flatten());
+        if words.any(|word| word.uses(CommandVariable::Harness)) {
+            return Err(invalid!(
+                "{{harness}} is a program of this machine, which is not in the image"
+            ));
+        }
+        for path in self
+            .files
+            .iter()
+            .map(|file| file.path.to_string())
+            .chain(image.volumes.clone())
+        {
+            image::check_not_reserved(&path)?;
+        }
+        self.ready.complete(image.health.as_ref(), image.port)?;
+        self.stop_signal = self.stop_signal.or(image.stop_signal);
+        self.image = Some(Arc::new(image));
+        Ok(())
+    }
+
+    /// The signal that asks a node to end.
+    pub fn stop_signal(&self) -> StopSignal {
+        self.stop_signal.unwrap_or_default()
+    }
+
+    /// The command that is executed once in the first node, when all nodes have been started. Empty if the
+    /// descriptor has none.
+    pub fn setup(&self, variables: &NodeVariables<'_>) -> CommandLine {
+        self.fill_command(&self.setup, &self.env, variables)
+    }
+
+    /// The words of the command, with variables in braces.
+    pub fn command_words(&self) -> Vec<String> {
+        self.command.iter().map(Template::to_string).collect()
+    }
+
+    /// The words and environment variables of all programs: those of the node, and the probes.
+    fn commands(&self) -> impl Iterator<Item = &CommandTemplate> {
+        let companions = self.companions.iter();
+        self.command
+            .iter()
+            .chain(self.entrypoint.iter().flatten())
+            .chain(&self.setup)
+            .chain(self.env.values())
+            .chain(self.first.iter().flat_map(|first| &first.args))
+            .chain(self.others.args.iter().chain(self.others.env.values()))
+            .chain(companions.flat_map(|companion| companion.command.iter().chain(companion.env.values())))
+            .chain(self.ready.command())
+            .chain(self.primary.iter().flat_map(PrimaryRecipe::command))
+            .chain(self.member.iter().flat_map(MemberRecipe::joins_with))
+            .chain(self.versions.iter().flat_map(VersionRecipe::commands))
+    }
+
+    /// The names and texts of the files that nodes have before their first start, with variables in braces.
+    pub fn file_templates(&self) -> Vec<(String, String)> {
+        let files = self.files.iter();
+        let described = files.map(|file| {
+            let path = file.path.to_string();
+            let name = match file.nodes {
+                NodeFilter::All => path,
+                NodeFilter::First => format!("{path} of the first node"),
+                NodeFilter::Others => format!("{path} of the other nodes"),
+            };
+            (name, file.text.to_string())
+        });
+        described.collect()
+    }
+
+    /// The paths below `{dir}/` that programs get, or that the node's files name.
+    pub(super) fn named_files(&self) -> Vec<String> {
+        let words = self.commands().map(Template::to_string);
+        let named = words.filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned));
+        let of_versions = self.versions.iter().flat_map(VersionRecipe::files);
+        let texts = self
+            .files
+            .iter()
+            .chain(of_versions)
+            .map(|file| file.text.to_string());
+        named.chain(texts.flat_map(|text| file::paths(&text))).collect()
+    }
+
+    /// Replaces the program of the command and keeps the arguments.
+    ///
+    /// # Errors
+    /// If the operating system cannot run a program of this name.
+    pub fn replace_program(&mut self, program: &str) -> Result<(), Invalid> {
+        if self.image_name.is_some() {
+            return Err(invalid!(
+                "the nodes run in a container image; build one with the other program"
+            ));
+        }
+        if program.is_empty() || program.contains('\0') {
+            return Err(invalid!("invalid program name {program:?}"));
+        }
+        self.set_program(Template::literal(program));
+        Ok(())
+    }
+
+    pub(super) fn set_program(&mut self, program: CommandTemplate) {
+        self.command[0] = program;
+    }
+
+    /// Adds what a version has beside its program: arguments, environment variables and files.
+    pub(super) fn differ(
+        &mut self,
+        args: &[CommandTemplate],
+        env: &BTreeMap<String, CommandTemplate>,
+        files: &[FileRecipe],
+    ) {
+        self.version_args = args.to_vec();
+        self.env.extend(env.clone());
+        let path = |file: &FileRecipe| file.path.to_string();
+        self.files
+            .retain(|file| files.iter().all(|other| path(other) != path(file)));
+        self.files.extend_from_slice(files);
+    }
+
+    /// The command of one node.
+    pub fn command_line(&self, variables: &NodeVariables<'_>) -> CommandLine {
+        let command = self
+            .entrypoint
+            .iter()
+            .flatten()
+            .chain(&self.command)
+            .chain(&self.version_args);
+        if variables.index == 1 {
+            return self.fill_command(command, &self.env, variables);
+        }
+        let others = &self.others;
+        let mut env = self.env.clone();
+        env.extend(others.env.clone());
+        self.fill_command(command.chain(&others.args), &env, variables)
+    }
+
+    /// The extra arguments of one node until it has been ready once. Only the first node has any.
+    pub fn first_args(&self, variables: &NodeVariables<'_>) -> Vec<String> {
+        let args = self.first.iter().flat_map(|first| &first.args);
+        match variables.index {
+            1 => self.fill_arguments(args, variables),
+            _ => Vec::new(),
+        }
+    }
+
+    /// The command of a node that starts as a new member. `variables.hosts` are the current
+    /// members.
+    pub fn joining_command_line(&self, variables: &NodeVariables<'_>) -> CommandLine {
+        let mut command = self.command_line(variables);
+        let joins_with = self.member.iter().flat_map(MemberRecipe::joins_with);
+        command.argv.extend(self.fill_arguments(joins_with, variables));
+        command
+    }
+
+    /// The names and commands of one node's companions.
+    pub fn companions(&self, variables: &NodeVariables<'_>) -> Vec<(String, CommandLine)> {
+        self.companions
+            .iter()
+            .map(|companion| {
+                let command = self.fill_command(&companion.command, &companion.env, variables);
+                (companion.name.clone(), command)
+            })
+            .collect()
+    }
+
+    /// The probe that recognizes whether one node is ready. `ip` is the address at which clients reach
+    /// the node.
+    pub fn ready_probe(&self, variables: &NodeVariables<'_>, ip: Ipv4Addr) -> ReadyProbe {
+        let variables = NodeVariables { ip, ..*variables };
+        let fill = |template: &CommandTemplate| self.fill(template, &variables);
+        let fill_in_node = |words: &[CommandTemplate]| self.program(words, &variables);
+        self.ready
+            .probe(variables.node, variables.index, ip, fill, fill_in_node)
+    }
+
+    /// The request that asks one node whether it is the primary, if the descriptor defines one.
+    /// `ip` is the address at which clients reach the node.
+    pub fn primary_probe(&self, variables: &NodeVariables<'_>, ip: Ipv4Addr) -> Option<PrimaryProbe> {
+        let variables = NodeVariables { ip, ..*variables };
+        let fill = |template: &CommandTemplate| self.fill(template, &variables);
+        let primary = self.primary.as_ref()?;
+        Some(primary.probe(variables.node, variables.index, ip, fill))
+    }
+
+    /// The paths and contents of one node's initial files, as its programs see them.
+    pub fn files(&self, variables: &NodeVariables<'_>) -> Vec<(PathBuf, String)> {
+        self.fill_files(&self.files, variables)
+    }
+
+    /// The words of a program that runs in a node.
+    pub(super) fn program(&self, words: &[CommandTemplate], variables: &NodeVariables<'_>) -> Vec<String> {
+        self.fill_command(words, &self.env, variables).argv
+    }
+
+    /// The paths and contents of files, as programs of the node see them.
+    pub(super) fn fill_files(
+        &self,
+        files: &[FileRecipe],
+        variables: &NodeVariables<'_>,
+    ) -> Vec<(PathBuf, String)> {
+        let image = self.image.as_deref();
+        let variables = &image.map_or(*variables, |image| image.variables(variables));
+        files
+            .iter()
+            .filter(|file| file.nodes.selects(variables.index))
+            .map(|file| {
+                let path = self.fill(&file.path, variables);
+                (PathBuf::from(path), self.fill(&file.text, variables))
+            })
+            .collect()
+    }
+
+    /// Fills in the variables of arguments, as their program sees them.
+    fn fill_arguments<'a>(
+        &self,
+        arguments: impl IntoIterator<Item = &'a CommandTemplate>,
+        variables: &NodeVariables<'_>,
+    ) -> Vec<String> {
+        let image = self.image.as_deref();
+        let variables = image.map_or(*variables, |image| image.variables(variables));
+        let fill = |template: &CommandTemplate| self.fill(template, &variables);
+        arguments.into_iter().map(fill).collect()
+    }
+
+    /// Fills in the variables of a whole command, which begins with its program.
+    fn fill_command<'a>(
+        &self,
+        command: impl IntoIterator<Item = &'a CommandTemplate>,
+        env: &BTreeMap<String, CommandTemplate>,
+        variables: &NodeVariables<'_>,
+    ) -> CommandLine {
+        let mut argv = self.fill_arguments(command, variables);
+        let image = self.image.as_deref();
+        let variables = image.map_or(*variables, |image| image.variables(variables));
+        let of_image = image.map(|image| image.environment(variables.node));
+        let own = env
+            .iter()
+            .map(|(name, value)| (name.clone(), self.fill(value, &variables)));
+        if let (Some(image), Some(program)) = (image, argv.first_mut())
+            && program.contains('/')
+        {
+            // Absolute paths stay as they are.
+            *program = image.working_dir.join(&*program).display().to_string();
+        }
+        CommandLine {
+            argv,
+            env: of_image.unwrap_or_default().into_iter().chain(own).collect(),
+            inherits: image.is_none(),
+        }
+    }
+
+    fn fill(&self, template: &CommandTemplate, variables: &NodeVariables<'_>) -> String {
+        template.fill(|variable| match variable {
+            CommandVariable::Node => variables.node.to_owned(),
+            CommandVariable::Index => variables.index.to_string(),
+            CommandVariable::Ip => variables.ip.to_string(),
+            CommandVariable::Data => variables.data.to_owned(),
+            CommandVariable::Dir => variables.dir.to_owned(),
+            CommandVariable::Harness => variables.harness.to_owned(),
+            CommandVariable::First => variables.hosts[0].1.to_string(),
+            CommandVariable::Peers => self
+                .peers
+                .as_ref()
+                .map_or(String::new(), |list| list.fill(variables.hosts, variables.joins)),
+            CommandVariable::Joins => joins_of(variables.joins, variables.node).to_string(),
+            // For text that would be a variable: {brace}name}.
+            CommandVariable::Brace => "{".to_owned(),
+        })
+    }
+}

@@ -1,0 +1,296 @@
+//! The `[node.primary]` part of a descriptor: how to ask a node whether it is the primary (the
+//! leader, the master), and which answer means yes.
+//!
+//! The crate `cluster` asks the nodes. Faults that target the primary are planned in `nemesis`.
+
+use crate::database::Database;
+use crate::error::invalid;
+use crate::node::readiness::{check_not_empty, check_port, check_question, milliseconds};
+use crate::node::{AddressTemplate, CommandTemplate, fill_address};
+use crate::validated::validated;
+use crate::workload::condition::{Body, Conditions, Pointer};
+use crate::workload::http_operation::{HeaderName, HttpRequest, Method, check_header, check_url};
+use crate::workload::reply::ReplySet;
+use crate::workload::status::StatusSet;
+use crate::{Invalid, compile_pattern};
+use protocols::resp::Reply;
+use regex::bytes::Regex;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use std::time::Duration;
+
+/// How to ask a node whether it is the primary.
+#[derive(Debug, Clone)]
+pub struct PrimaryRecipe {
+    template: ProbeTemplate,
+    /// Time limit of an answer. Default: 500 ms.
+    pub timeout: Duration,
+    /// Selects the lines of the nodes' logs that tell of a change.
+    pub log: Option<Regex>,
+    /// Whether the first node stays the primary, whatever happens to it.
+    pub is_fixed: bool,
+}
+
+/// A probe without the address of a node.
+#[derive(Debug, Clone)]
+enum ProbeTemplate {
+    Http {
+        method: Method,
+        url: AddressTemplate,
+        headers: BTreeMap<HeaderName, AddressTemplate>,
+        body: Option<AddressTemplate>,
+        expected: HttpCondition,
+    },
+    Resp {
+        port: u16,
+        words: Vec<CommandTemplate>,
+        expected: RespCondition,
+    },
+    /// The database is `None` only while the descriptor is being read.
+    Sql {
+        database: Option<Database>,
+        question: String,
+    },
+    Program(Vec<CommandTemplate>),
+}
+
+/// What to ask one node, and the answer that means yes.
+#[derive(Debug, Clone)]
+pub enum PrimaryProbe {
+    /// An HTTP request.
+    Http(HttpRequest, HttpCondition),
+    /// A RESP command: its address and its words.
+    Resp(SocketAddrV4, Vec<String>, RespCondition),
+    /// An SQL statement: the URL of the server, and the question. A row without null, false or zero
+    /// means yes.
+    Sql(String, String),
+    /// A program and its arguments. Exit status 0 means yes.
+    Program(Vec<String>),
+}
+
+/// Condition on an HTTP answer.
+#[derive(Debug, Clone)]
+pub struct HttpCondition {
+    status: StatusSet,
+    conditions: Conditions,
+}
+
+/// Condition on a RESP reply.
+#[derive(Debug, Clone)]
+pub struct RespCondition {
+    reply: ReplySet,
+    conditions: Conditions,
+}
+
+impl HttpCondition {
+    /// Checks whether an answer means yes.
+    ///
+    /// # Errors
+    /// Why it does not, in one line without control characters.
+    pub fn check(&self, status: u16, body: &[u8]) -> Result<(), Invalid> {
+        self.status.check(status)?;
+        self.conditions.check(Body::parse(body).document())
+    }
+}
+
+impl RespCondition {
+    /// Checks whether a reply means yes.
+    ///
+    /// # Errors
+    /// Why it does not, in one line without control characters.
+    pub fn check(&self, reply: &Reply) -> Result<(), Invalid> {
+        if !self.reply.contains(reply) {
+            return Err(invalid!("{}, not {}", reply.printable(), self.reply));
+        }
+        self.conditions.check(&reply.to_json())
+    }
+}
+
+/// How to ask a node whether it is the primary: an HTTP request, a RESP command, an SQL
+/// statement, or a program.
+#[derive(Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Primary")]
+struct RawPrimary {
+    /// HTTP: the URL. Variables: {node} {index} {ip}.
+    url: Option<AddressTemplate>,
+    /// HTTP: the method. Default: GET.
+    method: Option<Method>,
+    /// HTTP: names and values of headers.
+    headers: Option<BTreeMap<HeaderName, AddressTemplate>>,
+    /// HTTP: the body of the request.
+    body: Option<AddressTemplate>,
+    /// HTTP: the statuses that mean yes. Default: 2xx.
+    status: Option<StatusSet>,
+    /// RESP: the port to which the command is sent.
+    port: Option<u16>,
+    /// RESP: the words of the command. Without a port: a program, then its arguments. It exits with
+    /// status 0 if the node is the primary.
+    command: Option<Vec<CommandTemplate>>,
+    /// RESP: the replies that mean yes.
+    reply: Option<ReplySet>,
+    /// SQL: a statement, for [node.database]. A row without null, false or zero means yes.
+    sql: Option<String>,
+    /// Further conditions: JSON pointers into the answer, with the expected values or
+    /// { same_as = "/other" }.
+    #[serde(default, rename = "where")]
+    conditions: BTreeMap<Pointer, Value>,
+    /// Time limit of an answer.
+    #[serde(default = "timeout_ms")]
+    timeout_ms: u64,
+    /// A regular expression for the lines of the nodes' logs that tell of a change of the primary, such
+    /// as "became leader". The report always shows them.
+    log: Option<String>,
+    /// Whether the first node is the primary for good. Without it, no operation has to succeed.
+    #[serde(default)]
+    fixed: bool,
+}
+
+fn timeout_ms() -> u64 {
+    500
+}
+
+validated!(PrimaryRecipe from RawPrimary, "a table");
+
+/// The combinations of fields that define a probe.
+const FORMS: &str = "expected `url` (HTTP, with optional `method`, `headers`, `body`, `status` and `where`), or `port`, \
+                     `command` and `reply` (RESP, with an optional `where`), or only `sql`, or only `command` (a program)";
+
+impl TryFrom<RawPrimary> for PrimaryRecipe {
+    type Error = Invalid;
+
+    fn try_from(raw: RawPrimary) -> Result<Self, Invalid> {
+        let has_http_fields =
+            raw.method.is_some() || raw.headers.is_some() || raw.body.is_some() || raw.status.is_some();
+        let conditions = Conditions::try_from(raw.conditions)?;
+        let template = match (raw.url, raw.port, raw.command, raw.reply, raw.sql) {
+            (Some(url), None, None, None, None) => {
+                check_url(&url).map_err(|reason| invalid!("url: {reason}"))?;
+                let headers = raw.headers.unwrap_or_default();
+                check_headers(&headers)?;
+                ProbeTemplate::Http {
+                    method: raw.method.unwrap_or_else(Method::get),
+                    url,
+                    headers,
+                    body: raw.body,
+                    expected: HttpCondition {
+                        status: raw.status.unwrap_or_else(StatusSet::success),
+                        conditions,
+                    },
+                }
+            }
+            (None, Some(port), Some(words), Some(reply), None) if !has_http_fields => {
+                check_port("port", port)?;
+                check_not_empty(&words, "its words, such as [\"ROLE\"]")?;
+                ProbeTemplate::Resp {
+                    port,
+                    words,
+                    expected: RespCondition { reply, conditions },
+                }
+            }
+            (None, None, None, None, Some(question)) if !has_http_fields && conditions.is_empty() => {
+                ProbeTemplate::Sql {
+                    database: None,
+                    question: check_question(&question)?,
+                }
+            }
+            (None, None, Some(words), None, None) if !has_http_fields && conditions.is_empty() => {
+                check_not_empty(&words, "the program, then its arguments")?;
+                ProbeTemplate::Program(words)
+            }
+            _ => return Err(invalid!("{FORMS}")),
+        };
+        let timeout = milliseconds("timeout_ms", raw.timeout_ms, 60_000)?;
+        let log = raw.log.as_deref().map(line_pattern).transpose()?;
+        Ok(PrimaryRecipe {
+            template,
+            timeout,
+            log,
+            is_fixed: raw.fixed,
+        })
+    }
+}
+
+/// Compiles the pattern in `log`. An empty one would match every line.
+fn line_pattern(pattern: &str) -> Result<Regex, Invalid> {
+    if pattern.is_empty() {
+        return Err(invalid!("log is empty; an example is \"became leader\""));
+    }
+    compile_pattern(pattern).map_err(|error| invalid!("log: {error}"))
+}
+
+fn check_headers(headers: &BTreeMap<HeaderName, AddressTemplate>) -> Result<(), Invalid> {
+    headers.iter().try_for_each(|(name, value)| {
+        check_header(&value.to_string()).map_err(|reason| invalid!("headers: {}: {reason}", name.0))
+    })
+}
+
+impl PrimaryRecipe {
+    /// Sets the database for a question in SQL.
+    ///
+    /// # Errors
+    /// If the question needs one, and there is none.
+    pub(crate) fn set_database(&mut self, found: Option<&Database>) -> Result<(), Invalid> {
+        if let ProbeTemplate::Sql { database, .. } = &mut self.template {
+            let found = found.ok_or_else(|| {
+                invalid!("primary.sql needs [node.database], whose `url` tells how to connect")
+            })?;
+            *database = Some(found.clone());
+        }
+        Ok(())
+    }
+
+    /// The probe for one node. `fill` replaces the variables in a command.
+    pub(crate) fn probe(
+        &self,
+        node: &str,
+        index: usize,
+        ip: Ipv4Addr,
+        fill: impl Fn(&CommandTemplate) -> String,
+    ) -> PrimaryProbe {
+        match &self.template {
+            ProbeTemplate::Http {
+                method,
+                url,
+                headers,
+                body,
+                expected,
+            } => {
+                let fill = |template: &AddressTemplate| fill_address(template, node, index, ip);
+                let request = HttpRequest::filled(method, url, headers, body.as_ref(), fill);
+                PrimaryProbe::Http(request, expected.clone())
+            }
+            ProbeTemplate::Resp {
+                port,
+                words,
+                expected,
+            } => PrimaryProbe::Resp(
+                SocketAddrV4::new(ip, *port),
+                words.iter().map(fill).collect(),
+                expected.clone(),
+            ),
+            ProbeTemplate::Sql { database, question } => {
+                let database = database.as_ref();
+                let url = database.map_or(String::new(), |database| database.url(node, &ip.to_string()));
+                PrimaryProbe::Sql(url, question.clone())
+            }
+            ProbeTemplate::Program(words) => PrimaryProbe::Program(words.iter().map(fill).collect()),
+        }
+    }
+
+    /// Whether each question starts a program, which costs more than a request.
+    pub fn is_program(&self) -> bool {
+        matches!(self.template, ProbeTemplate::Program(_))
+    }
+
+    /// The templates of the command. Empty for an HTTP request or SQL.
+    pub(crate) fn command(&self) -> &[CommandTemplate] {
+        match &self.template {
+            ProbeTemplate::Resp { words, .. } | ProbeTemplate::Program(words) => words,
+            ProbeTemplate::Http { .. } | ProbeTemplate::Sql { .. } => &[],
+        }
+    }
+}

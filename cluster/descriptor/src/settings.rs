@@ -1,0 +1,165 @@
+//! `[settings]` of a descriptor: values that stand as `{settings.name}` anywhere in its strings, and
+//! that `--set name=value` replaces.
+//!
+//! The names are replaced in the text, before it is parsed. That is safe because a value cannot end
+//! the string in which it stands, and errors keep their positions.
+
+use crate::Invalid;
+use crate::error::invalid;
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+
+/// Begin of a name in the text.
+const BEGIN: &str = "{settings.";
+
+/// Values that replace those in a descriptor.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Settings(BTreeMap<String, String>);
+
+impl Settings {
+    /// Parses values of the form `name=value`. The last one of a name counts.
+    ///
+    /// # Errors
+    /// Names the first that has another form.
+    pub fn parse(given: &[String]) -> Result<Settings, Invalid> {
+        let parse = |text: &String| -> Result<(String, String), Invalid> {
+            let (name, value) = text
+                .split_once('=')
+                .filter(|(name, _)| is_name(name))
+                .ok_or_else(|| invalid!("{text:?} is not a setting; write name=value"))?;
+            check_value(value).map_err(|reason| invalid!("{name}: {reason}"))?;
+            Ok((name.to_owned(), value.to_owned()))
+        };
+        given
+            .iter()
+            .map(parse)
+            .collect::<Result<_, Invalid>>()
+            .map(Settings)
+    }
+
+    /// Replaces the settings in a descriptor.
+    ///
+    /// # Errors
+    /// The byte offset of an unknown or invalid setting, and what is wrong with it.
+    pub(super) fn fill<'a>(&self, text: &'a str) -> Result<Cow<'a, str>, (usize, String)> {
+        if self.0.is_empty() && !text.contains(BEGIN) {
+            return Ok(Cow::Borrowed(text));
+        }
+        let Some(mut values) = defaults(text) else {
+            // The parser reports this error, with its field.
+            return Ok(Cow::Borrowed(text));
+        };
+        let table = text.find("[settings]").unwrap_or(0);
+        for (name, value) in &self.0 {
+            let Some(default) = values.get_mut(name) else {
+                let known: Vec<&str> = values.keys().map(String::as_str).collect();
+                let known = match known.is_empty() {
+                    true => "the descriptor has none".to_owned(),
+                    false => format!("expected one of {}", known.join(" ")),
+                };
+                return Err((table, format!("unknown setting {name:?}; {known}")));
+            };
+            default.clone_from(value);
+        }
+        if let Some((name, reason)) = values
+            .iter()
+            .find_map(|(name, value)| Some((name, check_value(value).err()?)))
+        {
+            return Err((table, format!("settings.{name}: {reason}")));
+        }
+        replace(text, &values).map(Cow::Owned)
+    }
+}
+
+/// The values in `[settings]`. `None` if the text is not TOML, or one of them is not a string.
+fn defaults(text: &str) -> Option<BTreeMap<String, String>> {
+    let document: toml::Table = text.parse().ok()?;
+    let Some(settings) = document.get("settings") else {
+        return Some(BTreeMap::new());
+    };
+    let string = |(name, value): (&String, &toml::Value)| Some((name.clone(), value.as_str()?.to_owned()));
+    settings.as_table()?.iter().map(string).collect()
+}
+
+fn replace(text: &str, values: &BTreeMap<String, String>) -> Result<String, (usize, String)> {
+    let mut filled = String::new();
+    let mut rest = text;
+    while let Some(begin) = rest.find(BEGIN) {
+        let offset = text.len() - rest.len() + begin;
+        let inside = &rest[begin + BEGIN.len()..];
+        let (name, after) = inside.split_once('}').unwrap_or((inside, ""));
+        let value = values.get(name).ok_or_else(|| {
+            let name: String = name.chars().take_while(|c| !c.is_control()).take(40).collect();
+            (
+                offset,
+                format!("unknown setting {{settings.{name}}}; define it in [settings]"),
+            )
+        })?;
+        filled.push_str(&rest[..begin]);
+        filled.push_str(value);
+        rest = after;
+    }
+    filled.push_str(rest);
+    Ok(filled)
+}
+
+fn is_name(name: &str) -> bool {
+    let is_allowed = |b: u8| b.is_ascii_alphanumeric() || b == b'_' || b == b'-';
+    !name.is_empty() && name.bytes().all(is_allowed)
+}
+
+/// Checks that a value cannot end the string in which it stands.
+fn check_value(value: &str) -> Result<(), Invalid> {
+    match value.contains(|c: char| c.is_control() || "\"'\\".contains(c)) {
+        true => Err(invalid!(
+            "a value cannot contain quotes, backslashes or control characters"
+        )),
+        false => Ok(()),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "command = [\"db\", \"--sync={settings.sync}\"]\n[settings]\nsync = \"off\"\n";
+
+    fn settings(given: &[&str]) -> Settings {
+        let given: Vec<String> = given.iter().map(|text| (*text).to_owned()).collect();
+        Settings::parse(&given).unwrap()
+    }
+
+    #[test]
+    fn a_given_value_replaces_the_default_everywhere() {
+        assert!(settings(&[]).fill(TEXT).unwrap().contains("--sync=off"));
+        let filled = settings(&["sync=on", "sync=2 (*)"]).fill(TEXT).unwrap();
+        assert!(filled.contains("\"--sync=2 (*)\""), "{filled}");
+        assert_eq!(settings(&[]).fill("a = \"{x}\"").unwrap(), "a = \"{x}\"");
+    }
+
+    #[test]
+    fn unknown_settings_are_refused() {
+        let (_, reason) = settings(&["snc=on"]).fill(TEXT).unwrap_err();
+        assert_eq!(reason, "unknown setting \"snc\"; expected one of sync");
+        let (offset, reason) = settings(&[]).fill(&TEXT.replace("gs.sync", "gs.x")).unwrap_err();
+        assert_eq!(
+            (offset, reason.as_str()),
+            (25, "unknown setting {settings.x}; define it in [settings]")
+        );
+    }
+
+    #[test]
+    fn a_value_cannot_end_its_string() {
+        for bad in ["sync=\"", "sync='", "sync=\\", "sync=a\nb", "=x", "sync", "a b=c"] {
+            assert!(Settings::parse(&[bad.to_owned()]).is_err(), "{bad}");
+        }
+        let quoted = TEXT.replace("\"off\"", "'a\"b'");
+        assert!(
+            settings(&[])
+                .fill(&quoted)
+                .unwrap_err()
+                .1
+                .contains("settings.sync: a value cannot")
+        );
+    }
+}

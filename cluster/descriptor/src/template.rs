@@ -1,0 +1,253 @@
+//! Text with `{variables}`.
+//!
+//! A variable is a name in braces, made of lower-case letters, digits and _. All other braces are
+//! plain text, so JSON needs no escaping: `{"value": {value}}`. Every field of a descriptor has its
+//! own set of variables, and parsing refuses unknown ones. `{base64(some/{variable})}` encodes the
+//! text in parentheses after its variables are replaced.
+
+use super::validated::validated;
+use crate::Invalid;
+use crate::error::invalid;
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use protocols::sql::Dialect;
+
+/// Stands for a variable where a template is checked.
+pub const MARK: char = '\0';
+
+/// The set of variables that a field supports.
+pub trait Variable: Copy + PartialEq + 'static {
+    /// All variables, with their names.
+    const ALL: &'static [(&'static str, Self)];
+    /// Whether the field is a word of a command line, which cannot contain a zero byte.
+    const IS_WORD: bool = false;
+}
+
+/// Defines an enum with the name of each variant, and implements [`Variable`] for it.
+macro_rules! variables {
+    ($visibility:vis enum $set:ident { $($variable:ident = $name:literal,)+ } $($constant:item)?) => {
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        $visibility enum $set {
+            $($variable,)+
+        }
+
+        impl crate::template::Variable for $set {
+            const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variable),)+];
+            $($constant)?
+        }
+    };
+}
+pub(super) use variables;
+
+/// A parsed text: literal parts and variables, in order.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Template<V>(Vec<Part<V>>);
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+enum Part<V> {
+    Text(String),
+    Variable(V),
+    /// The base64 encoding of another template. That contains no base64 itself, because the first end mark
+    /// closes the outer part.
+    Base64(Template<V>),
+}
+
+/// Begin and end of a part in base64.
+const BASE64_MARKS: [&str; 2] = ["{base64(", ")}"];
+
+validated!(Template<V: Variable> from String, "a string");
+
+impl<V: Variable> TryFrom<String> for Template<V> {
+    type Error = Invalid;
+
+    fn try_from(text: String) -> Result<Self, Invalid> {
+        if V::IS_WORD && text.contains('\0') {
+            return Err(invalid!("a program cannot get an argument with a zero byte"));
+        }
+        Template::parse(&text)
+    }
+}
+
+impl<V: Variable> std::fmt::Display for Template<V> {
+    /// Writes the source of the template.
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        self.0.iter().try_for_each(|part| match part {
+            Part::Text(text) => f.write_str(text),
+            Part::Variable(variable) => {
+                let name = V::ALL
+                    .iter()
+                    .find(|(_, known)| known == variable)
+                    .map_or("", |(name, _)| name);
+                write!(f, "{{{name}}}")
+            }
+            Part::Base64(inner) => write!(f, "{}{inner}{}", BASE64_MARKS[0], BASE64_MARKS[1]),
+        })
+    }
+}
+
+impl<V: Variable> Template<V> {
+    /// Parses a template.
+    ///
+    /// # Errors
+    /// If the field does not support one of the variables.
+    pub fn parse(text: &str) -> Result<Template<V>, Invalid> {
+        let mut parts = Vec::new();
+        let mut literal = String::new();
+        let mut rest = text;
+        while let Some(brace) = rest.find('{') {
+            let (before, from_brace) = rest.split_at(brace);
+            literal.push_str(before);
+            if let Some((inner, after)) = split_base64(from_brace) {
+                if !literal.is_empty() {
+                    parts.push(Part::Text(std::mem::take(&mut literal)));
+                }
+                parts.push(Part::Base64(Template::parse(inner)?));
+                rest = after;
+                continue;
+            }
+            let Some(name) = variable_name(from_brace) else {
+                literal.push('{');
+                rest = &from_brace[1..];
+                continue;
+            };
+            let Some((_, variable)) = V::ALL.iter().find(|(known, _)| *known == name) else {
+                let known: Vec<_> = V::ALL.iter().map(|(known, _)| format!("{{{known}}}")).collect();
+                let known = known.join(" ");
+                return Err(invalid!("unknown variable {{{name}}}; expected one of {known}"));
+            };
+            if !literal.is_empty() {
+                parts.push(Part::Text(std::mem::take(&mut literal)));
+            }
+            parts.push(Part::Variable(*variable));
+            rest = &from_brace[name.len() + 2..];
+        }
+        literal.push_str(rest);
+        if !literal.is_empty() {
+            parts.push(Part::Text(literal));
+        }
+        Ok(Template(parts))
+    }
+
+    /// A template without variables, whatever braces the text contains.
+    pub fn literal(text: &str) -> Template<V> {
+        Template(vec![Part::Text(text.to_owned())])
+    }
+
+    /// Replaces every variable.
+    pub fn fill(&self, value_of: impl Fn(V) -> String) -> String {
+        self.fill_as(&value_of, &value_of, &|base64| base64)
+    }
+
+    /// Replaces every variable, with different values inside and outside of base64. `escape` is
+    /// applied to the text in base64, which a URL has to encode again.
+    pub fn fill_as(
+        &self,
+        value_of: &dyn Fn(V) -> String,
+        value_in_base64: &dyn Fn(V) -> String,
+        escape: &dyn Fn(String) -> String,
+    ) -> String {
+        let parts = self.0.iter().map(|part| match part {
+            Part::Text(text) => text.clone(),
+            Part::Variable(variable) => value_of(*variable),
+            Part::Base64(inner) => escape(BASE64.encode(inner.fill(value_in_base64))),
+        });
+        parts.collect()
+    }
+
+    /// Replaces every variable by an SQL literal with its value.
+    pub fn fill_sql(&self, dialect: Dialect, value_of: impl Fn(V) -> String) -> String {
+        let quoted = |variable| dialect.quote(&value_of(variable));
+        self.fill_as(&quoted, &value_of, &|base64| dialect.quote(&base64))
+    }
+
+    /// The text with a [`MARK`] in place of every variable.
+    pub fn marked(&self) -> String {
+        let mark = |_| MARK.to_string();
+        self.fill_as(&mark, &mark, &|_| MARK.to_string())
+    }
+
+    /// The variables of the template, in order.
+    pub fn variables(&self) -> Vec<V> {
+        let variables = self.0.iter().flat_map(|part| match part {
+            Part::Text(_) => Vec::new(),
+            Part::Variable(variable) => vec![*variable],
+            Part::Base64(inner) => inner.variables(),
+        });
+        variables.collect()
+    }
+
+    pub fn uses(&self, variable: V) -> bool {
+        self.variables().contains(&variable)
+    }
+}
+
+/// Splits `{base64(inner)}rest` into the inner text and the rest.
+fn split_base64(text: &str) -> Option<(&str, &str)> {
+    text.strip_prefix(BASE64_MARKS[0])?.split_once(BASE64_MARKS[1])
+}
+
+/// The name of the variable at the start of a text, as in `{name}...`.
+fn variable_name(text: &str) -> Option<&str> {
+    let inside = text.strip_prefix('{')?;
+    let name = &inside[..inside.find('}')?];
+    let is_allowed = |b: u8| b.is_ascii_lowercase() || b.is_ascii_digit() || b == b'_';
+    let is_name = name.bytes().all(is_allowed) && name.starts_with(|c: char| c.is_ascii_lowercase());
+    is_name.then_some(name)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug, Clone, Copy, PartialEq)]
+    enum Letter {
+        A,
+        B,
+    }
+
+    impl Variable for Letter {
+        const ALL: &'static [(&'static str, Self)] = &[("a", Letter::A), ("b", Letter::B)];
+    }
+
+    fn fill(text: &str) -> String {
+        Template::<Letter>::parse(text)
+            .unwrap()
+            .fill(|letter| format!("<{letter:?}>"))
+    }
+
+    #[test]
+    fn variables_are_replaced_and_other_braces_kept() {
+        assert_eq!(fill("x{a}y{b}{a}"), "x<A>y<B><A>");
+        assert_eq!(
+            fill(r#"{"value": {a}, "o": {"p": [{b}]}}"#),
+            r#"{"value": <A>, "o": {"p": [<B>]}}"#
+        );
+        assert_eq!(fill("{}{ a }{A}{"), "{}{ a }{A}{");
+        assert_eq!(fill("{{a}}{1}"), "{<A>}{1}");
+        assert_eq!(fill(""), "");
+    }
+
+    #[test]
+    fn base64_applies_after_variables_are_replaced() {
+        // "cy88QT4v" is the output of `printf 's/<A>/' | base64`.
+        assert_eq!(fill("{a}:{base64(s/{a}/)}."), "<A>:cy88QT4v.");
+        assert_eq!(fill("{base64()}{base64(x)"), "{base64(x)");
+        let template = Template::<Letter>::parse("{base64({a}-{b})}{b}").unwrap();
+        assert_eq!(template.to_string(), "{base64({a}-{b})}{b}");
+        assert_eq!(template.variables(), [Letter::A, Letter::B, Letter::B]);
+        let filled = template.fill_as(&|_| "q".to_owned(), &|_| "p".to_owned(), &|base64| {
+            format!("[{base64}]")
+        });
+        assert_eq!(filled, "[cC1w]q");
+        assert!(Template::<Letter>::parse("{base64({peer})}").is_err());
+    }
+
+    #[test]
+    fn the_error_for_an_unknown_variable_lists_the_known_ones() {
+        let error = Template::<Letter>::parse("{a}{peer}").unwrap_err();
+        assert_eq!(
+            error.to_string(),
+            "unknown variable {peer}; expected one of {a} {b}"
+        );
+    }
+}

@@ -1,0 +1,362 @@
+//! The `[workload]` part of a descriptor: how to execute the functions of a workload. Each has an
+//! HTTP request, a RESP command or SQL statements, or a client program executes all of them.
+//!
+//! Read next: `http_operation`, `resp_operation`, `sql_operation`, and `docs/client-programs.md` for the protocol of
+//! client programs.
+
+pub(crate) mod answer;
+pub(crate) mod condition;
+pub(crate) mod http_operation;
+pub(crate) mod isolation;
+pub(crate) mod mysql_error;
+pub(crate) mod promises;
+pub(crate) mod reply;
+pub(crate) mod resp_operation;
+pub(crate) mod result_location;
+pub(crate) mod row_count;
+pub(crate) mod sql_operation;
+pub(crate) mod sqlstate;
+pub(crate) mod status;
+pub(crate) mod steps;
+pub(crate) mod subscription;
+pub(crate) mod variant;
+
+use crate::Invalid;
+use crate::error::invalid;
+use crate::milliseconds::Milliseconds;
+use crate::template::{Template, variables};
+use crate::validated::validated;
+use crate::workload::answer::{AnswerRules, Protocol};
+use crate::workload::http_operation::{
+    HeaderName, HeaderTemplate, HttpCall, HttpOperation, Method, RequestTemplate, UrlTemplate,
+};
+use crate::workload::isolation::Isolation;
+use crate::workload::promises::{DeliveryOrder, Redelivery, WorkloadPromises};
+use crate::workload::resp_operation::RespOperation;
+use crate::workload::sql_operation::{SqlOperation, SqlText};
+use crate::workload::steps::StepTemplates;
+use crate::workload::subscription::SubscriptionRecipe;
+use history::EventPromise;
+use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
+use serde::Deserialize;
+use serde::de::{Deserializer, Error, MapAccess, Visitor};
+use std::borrow::Cow;
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// How to execute a workload.
+#[derive(Debug, Clone, Default)]
+pub struct WorkloadRecipe {
+    /// The client program that executes all functions, if there is one.
+    pub client: Option<ClientCommand>,
+    /// Without a client program: the operations by function.
+    pub operations: BTreeMap<String, Operation>,
+    /// How to subscribe to changes: the functions `watch` and `watch-all`.
+    pub subscriptions: BTreeMap<String, SubscriptionRecipe>,
+    /// What its subscriptions promise. Default: everything that etcd does.
+    pub event_promises: Option<Vec<EventPromise>>,
+    /// The nodes that serve clients.
+    pub served_by: ServedBy,
+    /// What the system promises about its queues, locks, accounts and transactions.
+    pub promises: WorkloadPromises,
+    /// Isolation level of its transactions, by Elle's name or that of a product.
+    pub isolation: Option<String>,
+}
+
+/// The function that subscribes to the changes of a key.
+pub const WATCH: &str = "watch";
+/// The function that subscribes to the changes of all keys.
+pub const WATCH_ALL: &str = "watch-all";
+
+/// The nodes that serve clients.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum ServedBy {
+    /// Every node.
+    #[default]
+    EveryNode,
+    /// Only the primary; the others refuse requests.
+    Primary,
+}
+
+/// How to execute one function.
+#[derive(Debug, Clone)]
+pub enum Operation {
+    /// With an HTTP request.
+    Http(HttpOperation),
+    /// With a RESP command.
+    Resp(RespOperation),
+    /// With SQL statements.
+    Sql(SqlOperation),
+}
+
+/// The command of a client program. Every client runs its own process.
+#[derive(Debug, Clone)]
+pub struct ClientCommand {
+    words: Vec<ClientTemplate>,
+    /// Optional functions of the workload that the program has.
+    functions: Vec<String>,
+}
+
+impl ClientCommand {
+    /// The program, then its arguments. `dir` is the directory of the descriptor, `harness` the
+    /// path of the harness's own program.
+    pub fn argv(&self, dir: &str, harness: &str) -> Vec<String> {
+        let fill = |template: &ClientTemplate| {
+            template.fill(|variable| match variable {
+                ClientVariable::Dir => dir.to_owned(),
+                ClientVariable::Harness => harness.to_owned(),
+            })
+        };
+        self.words.iter().map(fill).collect()
+    }
+
+    /// Whether the program has an optional function of its workload.
+    pub fn has_optional(&self, function: &str) -> bool {
+        self.functions.iter().any(|name| name == function)
+    }
+
+    /// The words of the command, with variables in braces.
+    pub fn words(&self) -> Vec<String> {
+        self.words.iter().map(Template::to_string).collect()
+    }
+}
+
+validated!(ClientCommand from Vec<ClientTemplate>, "a list: the program, then its arguments");
+
+impl TryFrom<Vec<ClientTemplate>> for ClientCommand {
+    type Error = Invalid;
+
+    fn try_from(words: Vec<ClientTemplate>) -> Result<Self, Invalid> {
+        if words.is_empty() {
+            return Err(invalid!(
+                "the command is empty; list the program, then its arguments"
+            ));
+        }
+        Ok(Self {
+            words,
+            functions: Vec::new(),
+        })
+    }
+}
+
+type ClientTemplate = Template<ClientVariable>;
+
+variables! {
+    enum ClientVariable {
+        Dir = "dir",
+        Harness = "harness",
+    }
+    const IS_WORD: bool = true;
+}
+
+impl JsonSchema for WorkloadRecipe {
+    fn schema_name() -> Cow<'static, str> {
+        "Workload".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        json_schema!({
+            "description": "How to execute a workload: with a client program, or with a request or command for each function.",
+            "type": "object",
+            "properties": {
+                "client": generator.subschema_for::<ClientCommand>(),
+                "functions": {
+                    "description": "Optional functions of the workload that the client program has: contains, remove.",
+                    "type": "array",
+                    "items": { "type": "string" },
+                },
+                "served_by": generator.subschema_for::<ServedBy>(),
+                "redelivery": generator.subschema_for::<Redelivery>(),
+                "order": generator.subschema_for::<DeliveryOrder>(),
+                "at_most_once": {
+                    "description": "Whether a message may be lost with the answer of the dequeue that took it. Without this key, such a loss leaves the verdict open.",
+                    "type": "boolean",
+                },
+                "redelivery_ms": {
+                    "description": "The longest time until a message that no client acknowledged is delivered again.",
+                    "type": "integer",
+                    "minimum": 0,
+                    "maximum": Milliseconds::MAX,
+                },
+                "lease_ms": {
+                    "description": "Time after which another client may acquire a lock that was not released. 0 promises growing fencing tokens alone.",
+                    "type": "integer",
+                    "minimum": 0,
+                    "maximum": Milliseconds::MAX,
+                },
+                "promises": {
+                    "description": "What subscriptions promise about their events. Default: everything except ordered-by-key.",
+                    "type": "array",
+                    "items": generator.subschema_for::<EventPromise>(),
+                },
+                "watch": generator.subschema_for::<SubscriptionRecipe>(),
+                "watch-all": generator.subschema_for::<SubscriptionRecipe>(),
+                "overdraft": {
+                    "description": "Whether accounts may have negative balances. Default: true.",
+                    "type": "boolean",
+                },
+                "rewrites": {
+                    "description": "Whether a transaction may write a key several times. Default: true.",
+                    "type": "boolean",
+                },
+                "isolation": {
+                    "description": "The level that transactions have to satisfy, as for --isolation: snapshot-isolation, \
+                                    postgres:repeatable-read. Default: strict-serializable.",
+                    "type": "string",
+                },
+            },
+            "additionalProperties": generator.subschema_for::<Operation>(),
+        })
+    }
+}
+
+impl<'de> Deserialize<'de> for WorkloadRecipe {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_map(WorkloadVisitor)
+    }
+}
+
+struct WorkloadVisitor;
+
+impl<'de> Visitor<'de> for WorkloadVisitor {
+    type Value = WorkloadRecipe;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a table with a `client` program, or with a table for each function")
+    }
+
+    fn visit_map<A: MapAccess<'de>>(self, mut table: A) -> Result<WorkloadRecipe, A::Error> {
+        let mut recipe = WorkloadRecipe::default();
+        let mut functions: Option<Vec<String>> = None;
+        while let Some(name) = table.next_key::<String>()? {
+            match name.as_str() {
+                "client" => recipe.client = Some(table.next_value()?),
+                "functions" => functions = Some(table.next_value()?),
+                "served_by" => recipe.served_by = table.next_value()?,
+                "redelivery" => recipe.promises.redelivery = Some(table.next_value()?),
+                "order" => recipe.promises.order = Some(table.next_value()?),
+                "at_most_once" => recipe.promises.at_most_once = Some(table.next_value()?),
+                "redelivery_ms" => recipe.promises.redelivered_within = Some(table.next_value()?),
+                "lease_ms" => recipe.promises.lease = Some(table.next_value()?),
+                "overdraft" => recipe.promises.overdraft = Some(table.next_value()?),
+                "rewrites" => recipe.promises.rewrites = Some(table.next_value()?),
+                "isolation" => recipe.isolation = Some(table.next_value()?),
+                "promises" => recipe.event_promises = Some(table.next_value()?),
+                WATCH | WATCH_ALL => drop(recipe.subscriptions.insert(name, table.next_value()?)),
+                _ => drop(recipe.operations.insert(name, table.next_value()?)),
+            }
+        }
+        if recipe.client.is_some() && !recipe.operations.is_empty() {
+            return Err(A::Error::custom(
+                "`client` replaces all functions, so the workload must not define functions as well",
+            ));
+        }
+        let promises = &recipe.promises;
+        if promises.at_most_once == Some(true)
+            && matches!(
+                promises.redelivery,
+                Some(Redelivery::Announced | Redelivery::Always)
+            )
+        {
+            return Err(A::Error::custom(
+                "`at_most_once` and `redelivery` contradict each other: such a queue delivers nothing again; remove one of them",
+            ));
+        }
+        match (&mut recipe.client, functions) {
+            (Some(client), Some(functions)) => client.functions = functions,
+            (None, Some(_)) => {
+                return Err(A::Error::custom(
+                    "`functions` lists the optional functions of a `client` program; without one, define each function",
+                ));
+            }
+            (_, None) => {}
+        }
+        Ok(recipe)
+    }
+}
+
+/// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command
+/// (port, command) or SQL statements (sql).
+#[derive(serde::Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Operation")]
+struct RawOperation {
+    /// HTTP: GET, POST, PUT, PATCH, DELETE or HEAD.
+    method: Option<Method>,
+    /// HTTP: the URL. Variables: {node} {ip} {key} {value} {old} {new}. The last four also exist in
+    /// base64: {key_base64} and so on. Transfers have {from} {to} {amount}. {client} and {request} are
+    /// numbers, for servers that recognise repeated requests.
+    url: Option<UrlTemplate>,
+    /// HTTP: names and values of headers.
+    #[serde(default)]
+    headers: BTreeMap<HeaderName, HeaderTemplate>,
+    /// HTTP: the body of the request. Here {key} and {value} are JSON.
+    body: Option<RequestTemplate>,
+    /// HTTP and SQL: the text of {steps}, for transactions.
+    steps: Option<StepTemplates>,
+    /// RESP: the port to which the command is sent.
+    port: Option<u16>,
+    /// RESP: the words of the command, such as ["SET", "{key}", "{value}"].
+    command: Option<Vec<RequestTemplate>>,
+    /// SQL: a statement, or a list of statements that form a transaction. {key} and {value} become
+    /// quoted literals.
+    sql: Option<SqlText>,
+    /// SQL: the isolation level of the transaction. Default: that of the server.
+    isolation: Option<Isolation>,
+    /// Rules that turn an answer into an outcome. The first that matches applies. SQL statements need
+    /// none if success is enough.
+    answers: Option<AnswerRules>,
+}
+
+validated!(Operation from RawOperation, "a table");
+
+impl TryFrom<RawOperation> for Operation {
+    type Error = Invalid;
+
+    fn try_from(raw: RawOperation) -> Result<Self, Invalid> {
+        let has_http =
+            raw.method.is_some() || raw.url.is_some() || !raw.headers.is_empty() || raw.body.is_some();
+        if let Some(sql) = raw.sql {
+            if has_http || raw.port.is_some() || raw.command.is_some() {
+                return Err(invalid!(
+                    "`sql` excludes `method`, `url`, `headers` and `body` (HTTP), and `port` and `command` (RESP)"
+                ));
+            }
+            let answers = raw.answers.unwrap_or_else(AnswerRules::any_rows);
+            answers.check(Protocol::Sql)?;
+            let operation = SqlOperation::new(sql, raw.isolation, raw.steps, answers)?;
+            return Ok(Operation::Sql(operation));
+        }
+        if raw.isolation.is_some() {
+            return Err(invalid!("`isolation` is for SQL and needs `sql`"));
+        }
+        let answers = raw.answers.ok_or_else(|| invalid!("missing field `answers`"))?;
+        if let Some(command) = raw.command {
+            if has_http || raw.steps.is_some() {
+                return Err(invalid!(
+                    "`command` (RESP) excludes `method`, `url`, `headers`, `body` and `steps` (HTTP)"
+                ));
+            }
+            let missing = "missing field `port`, to which the command is sent";
+            let port = raw.port.ok_or_else(|| invalid!("{missing}"))?;
+            answers.check(Protocol::Resp)?;
+            return RespOperation::new(port, command, answers).map(Operation::Resp);
+        }
+        if raw.port.is_some() {
+            return Err(invalid!(
+                "`port` is for RESP and needs `command`; for HTTP, put it into `url`"
+            ));
+        }
+        let missing = "missing field `method` (HTTP), `command` (RESP) or `sql`";
+        let call = HttpCall {
+            method: raw.method.ok_or_else(|| invalid!("{missing}"))?,
+            url: raw.url.ok_or_else(|| invalid!("missing field `url`"))?,
+            headers: raw.headers,
+            body: raw.body,
+            steps: raw.steps,
+        };
+        answers.check(Protocol::Http)?;
+        Ok(Operation::Http(HttpOperation::new(call, answers)?))
+    }
+}

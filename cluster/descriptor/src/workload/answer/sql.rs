@@ -1,0 +1,114 @@
+//! Interpretation of SQL results and errors. Errors that no rule matches have an outcome by default.
+
+use super::{AnswerRule, AnswerRules, AnswerSet};
+use crate::MatchedRule;
+use crate::workload::row_count::RowCount;
+use crate::workload::{mysql_error, sqlstate};
+use history::text::visible;
+use protocols::sql::ServerError;
+use protocols::{Completion, CompletionKind};
+use serde_json::{Value, json};
+
+/// Length limit of quoted rows, in characters.
+const ROWS_CHARS_MAX: usize = 120;
+
+impl AnswerRules {
+    /// The rules of an operation that has none: it is ok if its statements succeed.
+    pub(crate) fn any_rows() -> AnswerRules {
+        AnswerRules(vec![AnswerRule {
+            matches: AnswerSet::Rows(RowCount::Any),
+            conditions: Default::default(),
+            outcome: CompletionKind::Ok,
+            value: None,
+            empty: false,
+            error: None,
+            redelivered: None,
+            revision: None,
+        }])
+    }
+
+    /// Interprets the results of an operation with this argument. `count` is the number of rows that
+    /// the last statement returned or changed, `document` has the rows.
+    pub(crate) fn judge_rows(&self, count: u64, document: &Value, argument: &Value) -> Completion {
+        let index = self.rule_for_rows(count, document);
+        let rows = match count {
+            1 => "1 row".to_owned(),
+            _ => format!("{count} rows"),
+        };
+        let summary = match index.map(|index| self.0[index].outcome) {
+            // Only errors quote the rows, of which there may be many.
+            Some(CompletionKind::Ok) => rows,
+            _ => format!("{rows}: {}", visible(&document.to_string(), ROWS_CHARS_MAX)),
+        };
+        match index {
+            Some(index) => self.0[index].complete(Some(document), &summary, argument),
+            None => Completion::unknown(format!("no answer in the descriptor matches {summary}")),
+        }
+    }
+
+    /// Interprets an error. Without a rule, it is a failure only if nothing can have been committed.
+    pub(crate) fn judge_sql_error(&self, error: &ServerError, argument: &Value) -> Completion {
+        let (index, document) = self.rule_for_error(error);
+        match index {
+            Some(index) => self.0[index].complete(Some(&document), &error.to_string(), argument),
+            None => Completion::not_ok(default_outcome(error), error.to_string()),
+        }
+    }
+
+    /// Describes the rule that matches the results, if any.
+    pub(crate) fn matching_rows_rule(&self, count: u64, document: &Value) -> Option<MatchedRule> {
+        let index = self.rule_for_rows(count, document)?;
+        Some(self.describe(index))
+    }
+
+    pub(crate) fn unmet_by_rows(&self, count: u64, document: &Value) -> Option<Vec<(String, Value)>> {
+        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Rows(rows) if rows.contains(count));
+        self.unmet_conditions(matches, document)
+    }
+
+    /// Describes the rule that matches an error, or the default.
+    pub(crate) fn matching_error_rule(&self, error: &ServerError) -> MatchedRule {
+        match self.rule_for_error(error).0 {
+            Some(index) => self.describe(index),
+            None => {
+                let outcome = default_outcome(error);
+                let name = match outcome {
+                    CompletionKind::Fail => "fail",
+                    _ => "info",
+                };
+                let description = match error.number {
+                    Some(number) => format!("default: error {number}, so {name}"),
+                    None => format!("default: sqlstate {}, so {name}", error.sqlstate),
+                };
+                MatchedRule { description, outcome }
+            }
+        }
+    }
+
+    fn rule_for_rows(&self, count: u64, document: &Value) -> Option<usize> {
+        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Rows(rows) if rows.contains(count));
+        self.first_match(matches, document)
+    }
+
+    /// Also returns the error as a document, for `where` and `error`.
+    fn rule_for_error(&self, error: &ServerError) -> (Option<usize>, Value) {
+        let mut document = json!({"sqlstate": error.sqlstate, "message": error.message});
+        if let Some(number) = error.number {
+            document["number"] = number.into();
+        }
+        let matches =
+            |set: &AnswerSet| matches!(set, AnswerSet::SqlState(states) if states.contains(&error.sqlstate));
+        (self.first_match(matches, &document), document)
+    }
+}
+
+fn default_outcome(error: &ServerError) -> CompletionKind {
+    let is_certain = match error.number {
+        Some(number) => mysql_error::is_certain_failure(number, &error.sqlstate),
+        None => sqlstate::is_certain_failure(&error.sqlstate),
+    };
+    match is_certain {
+        true => CompletionKind::Fail,
+        false => CompletionKind::Info,
+    }
+}

@@ -1,0 +1,227 @@
+//! Conditions on a JSON document: `where = { "/done" = true }` in a descriptor.
+//!
+//! `answer` applies them to answers of clients, `primary` to answers about the primary.
+
+use crate::Invalid;
+use crate::error::invalid;
+use crate::validated::validated;
+use protocols::json;
+use serde_json::Value;
+use std::collections::BTreeMap;
+use std::fmt;
+
+/// A JSON pointer (RFC 6901): "" is the whole document, "/a/0" the first element of its member `a`.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Pointer(pub String);
+
+validated!(Pointer from String, "a string");
+
+impl TryFrom<String> for Pointer {
+    type Error = Invalid;
+
+    fn try_from(text: String) -> Result<Self, Invalid> {
+        if text.is_empty() || text.starts_with('/') {
+            Ok(Self(text))
+        } else {
+            Err(invalid!(
+                "{text:?} is not a JSON pointer; an example is \"/value\", and \"\" is the whole document"
+            ))
+        }
+    }
+}
+
+/// The body of an HTTP answer as conditions see it: its JSON, or else its text.
+#[derive(Debug)]
+pub(crate) enum Body {
+    Json(Value),
+    /// The text, without white space around it.
+    Text(Value),
+}
+
+impl Body {
+    pub fn parse(body: &[u8]) -> Body {
+        Body::read(body, &json::Reader::default())
+    }
+
+    /// Like [`Body::parse`], with this reader.
+    pub fn read(body: &[u8], reader: &json::Reader) -> Body {
+        match std::str::from_utf8(body).ok().and_then(|text| reader.read(text)) {
+            Some(document) => Body::Json(document),
+            None => Body::Text(Value::from(String::from_utf8_lossy(body).trim())),
+        }
+    }
+
+    /// The document that conditions compare.
+    pub fn document(&self) -> &Value {
+        match self {
+            Body::Json(document) | Body::Text(document) => document,
+        }
+    }
+
+    /// The JSON. Results come only from there: a text may be the error page of a proxy.
+    pub fn json(&self) -> Option<&Value> {
+        match self {
+            Body::Json(document) => Some(document),
+            Body::Text(_) => None,
+        }
+    }
+}
+
+/// Conditions that must all hold.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Conditions(BTreeMap<Pointer, Condition>);
+
+#[derive(Debug, Clone)]
+enum Condition {
+    Equals(Value),
+    /// Equals the value at another pointer, and both exist.
+    SameAs(Pointer),
+}
+
+impl TryFrom<BTreeMap<Pointer, Value>> for Conditions {
+    type Error = Invalid;
+
+    fn try_from(raw: BTreeMap<Pointer, Value>) -> Result<Self, Invalid> {
+        let mut conditions = BTreeMap::new();
+        for (pointer, value) in raw {
+            let condition =
+                Condition::parse(value).map_err(|reason| invalid!("where {:?}: {reason}", pointer.0))?;
+            conditions.insert(pointer, condition);
+        }
+        Ok(Self(conditions))
+    }
+}
+
+impl Condition {
+    fn parse(raw: Value) -> Result<Condition, Invalid> {
+        let expected = "expected a string, a number, true, false, or { same_as = \"/other\" }";
+        match raw {
+            Value::Object(table) => match (table.len(), table.get("same_as")) {
+                (1, Some(Value::String(other))) => Pointer::try_from(other.clone()).map(Condition::SameAs),
+                _ => Err(invalid!("{expected}")),
+            },
+            Value::Array(_) => Err(invalid!("{expected}")),
+            value => Ok(Condition::Equals(value)),
+        }
+    }
+}
+
+impl Conditions {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Like [`Conditions::hold`], with the conditions as the error.
+    pub fn check(&self, document: &Value) -> Result<(), Invalid> {
+        match self.hold(document) {
+            true => Ok(()),
+            false => Err(invalid!("not {self}")),
+        }
+    }
+
+    /// The values of a document that differ from the expected ones, by pointer. Values that a condition
+    /// cannot express are omitted: null, lists and objects.
+    pub fn differences(&self, document: &Value) -> Vec<(String, Value)> {
+        let difference = |(pointer, condition): (&Pointer, &Condition)| {
+            let actual = document.pointer(&pointer.0)?;
+            let is_scalar = actual.is_string() || actual.is_number() || actual.is_boolean();
+            let differs = matches!(condition, Condition::Equals(expected) if expected != actual);
+            (is_scalar && differs).then(|| (pointer.0.clone(), actual.clone()))
+        };
+        self.0.iter().filter_map(difference).collect()
+    }
+
+    /// Whether a document satisfies all conditions.
+    pub fn hold(&self, document: &Value) -> bool {
+        self.0.iter().all(|(pointer, condition)| {
+            let value = |at: &Pointer| document.pointer(&at.0);
+            match condition {
+                Condition::Equals(expected) => value(pointer) == Some(expected),
+                Condition::SameAs(other) => value(pointer).is_some() && value(pointer) == value(other),
+            }
+        })
+    }
+}
+
+impl fmt::Display for Conditions {
+    /// Writes `/leader = /header/member_id, /ok = true`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for (index, (pointer, condition)) in self.0.iter().enumerate() {
+            let comma = if index == 0 { "" } else { ", " };
+            match condition {
+                Condition::Equals(value) => write!(f, "{comma}{} = {value}", pointer.0)?,
+                Condition::SameAs(other) => write!(f, "{comma}{} = {}", pointer.0, other.0)?,
+            }
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    fn conditions(raw: Value) -> Result<Conditions, Invalid> {
+        let raw: BTreeMap<Pointer, Value> = serde_json::from_value(raw).unwrap();
+        Conditions::try_from(raw)
+    }
+
+    #[test]
+    fn all_conditions_must_hold() {
+        let equals = conditions(json!({"/a": 1, "/b/0": "x"})).unwrap();
+        assert!(equals.hold(&json!({"a": 1, "b": ["x"]})));
+        assert!(!equals.hold(&json!({"a": 1, "b": ["y"]})));
+        assert!(!equals.hold(&json!({"a": 1})));
+        assert!(!equals.hold(&Value::Null));
+        assert!(conditions(json!({})).unwrap().hold(&Value::Null));
+    }
+
+    #[test]
+    fn a_plain_text_is_compared_as_a_whole_but_has_no_results() {
+        let leader = conditions(json!({"": "leader"})).unwrap();
+        for (body, holds) in [
+            ("leader\n", true),
+            ("\"leader\"", true),
+            ("leaderless", false),
+            ("", false),
+        ] {
+            let body = Body::parse(body.as_bytes());
+            assert_eq!(leader.hold(body.document()), holds, "{body:?}");
+        }
+        assert!(Body::parse(b"leader").json().is_none());
+        assert_eq!(Body::parse(b" 5\n").json(), Some(&json!(5)));
+    }
+
+    #[test]
+    fn two_missing_values_are_not_the_same() {
+        let same = conditions(json!({"/leader": {"same_as": "/me/id"}})).unwrap();
+        assert!(same.hold(&json!({"leader": "7", "me": {"id": "7"}})));
+        assert!(!same.hold(&json!({"leader": "8", "me": {"id": "7"}})));
+        assert!(!same.hold(&json!({"leader": 7, "me": {"id": "7"}})));
+        assert!(!same.hold(&json!({"me": {"id": "7"}})));
+        assert!(!same.hold(&json!({})), "without a leader, no node leads");
+        assert_eq!(same.to_string(), "/leader = /me/id");
+    }
+
+    #[test]
+    fn values_that_cannot_be_compared_are_refused() {
+        for bad in [
+            json!([1]),
+            json!({}),
+            json!({"same_as": 7}),
+            json!({"same_as": "/a", "more": 1}),
+        ] {
+            let error = conditions(json!({"/x": bad})).unwrap_err();
+            assert!(
+                error.to_string().starts_with("where \"/x\": expected a string"),
+                "{error}"
+            );
+        }
+        let error = conditions(json!({"/x": {"same_as": "a"}})).unwrap_err();
+        assert!(
+            error.to_string().contains("\"a\" is not a JSON pointer"),
+            "{error}"
+        );
+    }
+}

@@ -1,0 +1,397 @@
+//! A client operation over HTTP: a request, and the meaning of its answers.
+//!
+//! `answer` interprets the answers. The harness sends the requests.
+
+use crate::error::invalid;
+use crate::template::{Template, Variable, variables};
+use crate::validated::validated;
+use crate::workload::answer::AnswerRules;
+use crate::workload::steps::{NO_WRITE, StepTemplates};
+use crate::{Invalid, MatchedRule};
+use base64::Engine;
+use base64::engine::general_purpose::STANDARD as BASE64;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use protocols::Completion;
+use protocols::sql::Dialect;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+/// Executes a function of a workload with an HTTP request.
+#[derive(Debug, Clone)]
+pub struct HttpOperation {
+    call: HttpCall,
+    answers: AnswerRules,
+}
+
+/// An HTTP request with variables.
+#[derive(Debug, Clone)]
+pub(crate) struct HttpCall {
+    pub method: Method,
+    pub url: UrlTemplate,
+    pub headers: BTreeMap<HeaderName, HeaderTemplate>,
+    pub body: Option<RequestTemplate>,
+    pub steps: Option<StepTemplates>,
+}
+
+/// Values of the variables in the request of an operation.
+#[derive(Debug, Clone, Copy)]
+pub struct RequestVariables<'a> {
+    /// `{node}`: name of the node that gets the request.
+    pub node: &'a str,
+    /// `{ip}`: its address.
+    pub ip: &'a str,
+    /// `{key}`: key of the object. A JSON string in a body, percent-encoded in URL and headers.
+    pub key: &'a str,
+    /// `{value}`: the argument. JSON in a body, percent-encoded JSON in URL and headers. The
+    /// argument of a compare-and-set is a list of two values, `{old}` and `{new}`. That of a
+    /// transfer is an object with the numbers `{from}`, `{to}` and `{amount}`.
+    pub value: &'a Value,
+    /// `{client}`: number of the client. After an unknown outcome it continues under a new one.
+    pub client: u64,
+    /// `{request}`: number of the request, higher than those of all earlier ones.
+    pub request: u64,
+}
+
+impl RequestVariables<'_> {
+    /// The plain text of a variable, for a URL or a header. It is not yet encoded.
+    fn text(&self, variable: RequestVariable) -> String {
+        match variable {
+            RequestVariable::Node => self.node.to_owned(),
+            RequestVariable::Ip => self.ip.to_owned(),
+            RequestVariable::Key => self.key.to_owned(),
+            RequestVariable::KeyBase64 => BASE64.encode(self.key),
+            RequestVariable::Value
+            | RequestVariable::Old
+            | RequestVariable::New
+            | RequestVariable::From
+            | RequestVariable::To
+            | RequestVariable::Amount => self.argument(variable).to_string(),
+            RequestVariable::Client => self.client.to_string(),
+            RequestVariable::Request => self.request.to_string(),
+            // HttpOperation::request fills it in, because it has the templates of the steps.
+            RequestVariable::Steps => String::new(),
+            RequestVariable::ValueBase64 | RequestVariable::OldBase64 | RequestVariable::NewBase64 => {
+                BASE64.encode(self.argument(variable).to_string())
+            }
+        }
+    }
+
+    /// The text of a variable in a JSON body.
+    fn json(&self, variable: RequestVariable) -> String {
+        match variable {
+            RequestVariable::Key => Value::from(self.key).to_string(),
+            _ => self.text(variable),
+        }
+    }
+
+    /// The argument, or the part of it that a variable denotes.
+    fn argument(&self, variable: RequestVariable) -> &Value {
+        match variable {
+            RequestVariable::Old | RequestVariable::OldBase64 => &self.value[0],
+            RequestVariable::New | RequestVariable::NewBase64 => &self.value[1],
+            RequestVariable::From => &self.value["from"],
+            RequestVariable::To => &self.value["to"],
+            RequestVariable::Amount => &self.value["amount"],
+            _ => self.value,
+        }
+    }
+}
+
+/// An HTTP request.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct HttpRequest {
+    /// The method, such as `GET`.
+    pub method: String,
+    /// The complete URL.
+    pub url: String,
+    /// Names and values of the headers.
+    pub headers: Vec<(String, String)>,
+    /// The body, if any.
+    pub body: Option<String>,
+}
+
+impl HttpRequest {
+    /// The request of a descriptor whose URL, headers and body have the same variables and no encoding.
+    pub(crate) fn filled<V>(
+        method: &Method,
+        url: &Template<V>,
+        headers: &BTreeMap<HeaderName, Template<V>>,
+        body: Option<&Template<V>>,
+        fill: impl Fn(&Template<V>) -> String,
+    ) -> HttpRequest {
+        let headers = headers.iter().map(|(name, value)| (name.0.clone(), fill(value)));
+        HttpRequest {
+            method: method.0.clone(),
+            url: fill(url),
+            headers: headers.collect(),
+            body: body.map(fill),
+        }
+    }
+}
+
+impl HttpOperation {
+    pub(crate) fn new(call: HttpCall, answers: AnswerRules) -> Result<HttpOperation, Invalid> {
+        if call.uses(RequestVariable::Steps) && call.steps.is_none() {
+            return Err(invalid!(
+                "{{steps}} is used but not defined; add `steps` with a text for `read` and `write`"
+            ));
+        }
+        if call.steps.as_ref().is_some_and(|steps| !steps.has_update()) {
+            return Err(invalid!("{NO_WRITE}"));
+        }
+        Ok(HttpOperation { call, answers })
+    }
+
+    /// The request for these variables.
+    pub fn request(&self, variables: &RequestVariables<'_>) -> HttpRequest {
+        self.call.request(variables)
+    }
+
+    /// Interprets the answer to an operation without an argument. Accepts any body; the size of the
+    /// result is bounded by that of the body.
+    pub fn judge(&self, status: u16, body: &[u8]) -> Completion {
+        self.judge_with_argument(status, body, &Value::Null)
+    }
+
+    /// Interprets the answer to an operation with this argument. The result of a transaction
+    /// repeats the argument.
+    pub fn judge_with_argument(&self, status: u16, body: &[u8], argument: &Value) -> Completion {
+        self.answers.judge(status, body, argument)
+    }
+
+    /// Describes the rule in `answers` that matches an answer, if any:
+    /// `answers[1]: status 409, so fail`.
+    pub fn matching_rule(&self, status: u16, body: &[u8]) -> Option<MatchedRule> {
+        self.answers.matching_rule(status, body)
+    }
+
+    /// The values with which a response fails the `where` of a rule with outcome ok, by pointer. `None`
+    /// if no such rule has its status.
+    pub fn unmet_conditions(&self, status: u16, body: &[u8]) -> Option<Vec<(String, Value)>> {
+        self.answers.unmet_by_response(status, body)
+    }
+
+    /// Whether every successful call returns a value.
+    pub fn returns_value(&self) -> bool {
+        self.answers.return_value()
+    }
+
+    pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
+        let steps = self.call.steps.as_ref();
+        let steps = steps.filter(|_| self.call.uses(RequestVariable::Steps));
+        place.variables().iter().any(|variable| self.call.uses(*variable))
+            || steps.is_some_and(|steps| steps.name_key(place))
+    }
+}
+
+impl HttpCall {
+    pub fn uses(&self, variable: RequestVariable) -> bool {
+        let headers = self.headers.values().map(|header| &header.0);
+        let mut templates = headers.chain([&self.url.0]).chain(&self.body);
+        templates.any(|template| template.uses(variable))
+    }
+
+    /// The request for these variables.
+    pub fn request(&self, variables: &RequestVariables<'_>) -> HttpRequest {
+        let text = |variable| match (variable, &self.steps) {
+            (RequestVariable::Steps, Some(steps)) => steps.fill(variables),
+            _ => variables.text(variable),
+        };
+        // Names and addresses of nodes are safe. Keys and values may contain any character.
+        let escaped = |variable| match variable {
+            RequestVariable::Node | RequestVariable::Ip => variables.text(variable),
+            _ => percent_encode(text(variable)),
+        };
+        let encoded =
+            |template: &Template<RequestVariable>| template.fill_as(&escaped, &text, &percent_encode);
+        let json = |variable| match variable {
+            RequestVariable::Steps => text(variable),
+            _ => variables.json(variable),
+        };
+        let body = self
+            .body
+            .as_ref()
+            .map(|body| body.fill_as(&json, &text, &|base64| base64));
+        let headers = self
+            .headers
+            .iter()
+            .map(|(name, value)| (name.0.clone(), encoded(&value.0)));
+        HttpRequest {
+            method: self.method.0.clone(),
+            url: encoded(&self.url.0),
+            headers: headers.collect(),
+            body,
+        }
+    }
+}
+
+/// Encodes everything except the unreserved characters of RFC 3986, section 2.3.
+fn percent_encode(text: String) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC
+        .remove(b'-')
+        .remove(b'.')
+        .remove(b'_')
+        .remove(b'~');
+    utf8_percent_encode(&text, RESERVED).to_string()
+}
+
+/// Checks the URL of a request, with sample values for the variables.
+pub(crate) fn check_url<V: Variable>(url: &Template<V>) -> Result<(), Invalid> {
+    let example = url.fill(|_| "1".to_owned());
+    if !example.starts_with("http://") {
+        return Err(invalid!("only URLs that begin with http:// are supported"));
+    }
+    let parsed = url::Url::parse(&example).map_err(|error| invalid!("invalid URL: {error}"))?;
+    if parsed.username().is_empty() && parsed.password().is_none() {
+        Ok(())
+    } else {
+        Err(invalid!(
+            "the URL must not contain a user; use an authorization header"
+        ))
+    }
+}
+
+variables! {
+    pub enum RequestVariable {
+        Node = "node",
+        Ip = "ip",
+        Key = "key",
+        KeyBase64 = "key_base64",
+        Value = "value",
+        ValueBase64 = "value_base64",
+        Old = "old",
+        OldBase64 = "old_base64",
+        New = "new",
+        NewBase64 = "new_base64",
+        Steps = "steps",
+        From = "from",
+        To = "to",
+        Amount = "amount",
+        Client = "client",
+        Request = "request",
+    }
+}
+
+/// Where the operations of a workload have their keys.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeyPlace {
+    /// Each operation has one key.
+    Operation,
+    /// Each step of a transaction has a key, as in `["r", 5, null]`.
+    Steps,
+}
+
+impl KeyPlace {
+    /// The variables that tell the system a key.
+    fn variables(self) -> &'static [RequestVariable] {
+        use RequestVariable::{Key, KeyBase64, Value, ValueBase64};
+        match self {
+            KeyPlace::Operation => &[Key, KeyBase64],
+            KeyPlace::Steps => &[Key, KeyBase64, Value, ValueBase64],
+        }
+    }
+}
+
+pub(crate) type RequestTemplate = Template<RequestVariable>;
+
+impl RequestTemplate {
+    pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
+        place.variables().iter().any(|variable| self.uses(*variable))
+    }
+
+    /// The text with the values of the variables, without any encoding.
+    pub(crate) fn word(&self, variables: &RequestVariables<'_>) -> String {
+        self.fill(|variable| variables.text(variable))
+    }
+
+    /// The text with the values of the variables as SQL literals.
+    pub(crate) fn sql(&self, dialect: Dialect, variables: &RequestVariables<'_>) -> String {
+        self.fill_sql(dialect, |variable| variables.text(variable))
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct UrlTemplate(Template<RequestVariable>);
+
+validated!(UrlTemplate from String, "a string");
+
+impl TryFrom<String> for UrlTemplate {
+    type Error = Invalid;
+
+    fn try_from(text: String) -> Result<Self, Invalid> {
+        let template = Template::parse(&text)?;
+        check_url(&template)?;
+        Ok(Self(template))
+    }
+}
+
+/// Checks the value of a header, or a part of it.
+pub(crate) fn check_header(value: &str) -> Result<(), Invalid> {
+    match value.bytes().all(|b| matches!(b, b' '..=b'~')) {
+        true => Ok(()),
+        false => Err(invalid!("a header value must be printable ASCII")),
+    }
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct HeaderTemplate(Template<RequestVariable>);
+
+validated!(HeaderTemplate from String, "a string");
+
+impl TryFrom<String> for HeaderTemplate {
+    type Error = Invalid;
+
+    fn try_from(text: String) -> Result<Self, Invalid> {
+        check_header(&text)?;
+        Template::parse(&text).map(Self)
+    }
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct HeaderName(pub String);
+
+validated!(HeaderName from String, "a string");
+
+impl TryFrom<String> for HeaderName {
+    type Error = Invalid;
+
+    fn try_from(text: String) -> Result<Self, Invalid> {
+        // `token` of RFC 9110, section 5.6.2.
+        let is_token = |b: u8| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b);
+        if text.is_empty() || !text.bytes().all(is_token) {
+            return Err(invalid!(
+                "{text:?} is not the name of an HTTP header; an example is content-type"
+            ));
+        }
+        Ok(Self(text.to_ascii_lowercase()))
+    }
+}
+
+const METHODS: [&str; 6] = ["GET", "POST", "PUT", "PATCH", "DELETE", "HEAD"];
+
+#[derive(Debug, Clone)]
+pub(crate) struct Method(pub String);
+
+validated!(Method from String, "a string");
+
+impl Method {
+    /// The default.
+    pub(crate) fn get() -> Method {
+        Method("GET".to_owned())
+    }
+}
+
+impl TryFrom<String> for Method {
+    type Error = Invalid;
+
+    fn try_from(text: String) -> Result<Self, Invalid> {
+        if METHODS.contains(&text.as_str()) {
+            Ok(Self(text))
+        } else {
+            Err(invalid!(
+                "unknown method {text:?}; expected one of {}",
+                METHODS.join(" ")
+            ))
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! A client operation over RESP, the protocol of Redis: a command, and the meaning of its replies.
+
+use crate::error::invalid;
+use crate::workload::answer::AnswerRules;
+use crate::workload::http_operation::{KeyPlace, RequestTemplate, RequestVariable, RequestVariables};
+use crate::{Invalid, MatchedRule};
+use protocols::Completion;
+use protocols::resp::{self, Reply};
+use serde_json::Value;
+
+/// Executes a function of a workload with a RESP command.
+#[derive(Debug, Clone)]
+pub struct RespOperation {
+    /// TCP port at which nodes accept commands.
+    pub port: u16,
+    command: Vec<RequestTemplate>,
+    answers: AnswerRules,
+}
+
+impl RespOperation {
+    pub(crate) fn new(
+        port: u16,
+        command: Vec<RequestTemplate>,
+        answers: AnswerRules,
+    ) -> Result<RespOperation, Invalid> {
+        if command.is_empty() {
+            return Err(invalid!(
+                "command is empty; list its words, such as [\"GET\", \"{{key}}\"]"
+            ));
+        }
+        if command.iter().any(|word| word.uses(RequestVariable::Steps)) {
+            return Err(invalid!("{{steps}} is only for HTTP"));
+        }
+        if port == 0 {
+            return Err(invalid!("port is 0; a port is from 1 to 65535"));
+        }
+        Ok(RespOperation {
+            port,
+            command,
+            answers,
+        })
+    }
+
+    /// The encoded command for these variables. Values need no escaping, because RESP sends the
+    /// length of each word.
+    pub fn command(&self, variables: &RequestVariables<'_>) -> Vec<u8> {
+        let words = self.words(variables);
+        resp::command(words.iter().map(String::as_str))
+    }
+
+    /// The words of the command for these variables.
+    pub fn words(&self, variables: &RequestVariables<'_>) -> Vec<String> {
+        let templates = self.command.iter();
+        templates.map(|template| template.word(variables)).collect()
+    }
+
+    /// Interprets the reply to an operation with this argument.
+    pub fn judge(&self, reply: &Reply, argument: &Value) -> Completion {
+        self.answers.judge_reply(reply, argument)
+    }
+
+    /// Describes the rule in `answers` that matches a reply, if any.
+    pub fn matching_rule(&self, reply: &Reply) -> Option<MatchedRule> {
+        self.answers.matching_reply_rule(reply)
+    }
+
+    /// The values with which a reply fails the `where` of a rule with outcome ok, by pointer. `None` if
+    /// no such rule has this reply.
+    pub fn unmet_conditions(&self, reply: &Reply) -> Option<Vec<(String, Value)>> {
+        self.answers.unmet_by_reply(reply)
+    }
+
+    pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
+        self.command.iter().any(|word| word.names_key(place))
+    }
+
+    /// Whether every successful call returns a value.
+    pub fn returns_value(&self) -> bool {
+        self.answers.return_value()
+    }
+}

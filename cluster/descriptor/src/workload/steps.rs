@@ -1,0 +1,133 @@
+//! The steps of a transaction: `steps` of an operation, which fill in `{steps}`. In SQL, each step is
+//! a statement.
+//!
+//! `result_location` reads their results from the answer.
+
+use crate::template::{Template, variables};
+use crate::workload::http_operation::{KeyPlace, RequestVariables};
+use protocols::sql::Dialect;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+/// The text of `{steps}`. A transaction is a list of `["read", register, null]` and
+/// `["write", register, value]`, or of `["r", key, null]` and `["append", key, element]` or
+/// `["w", key, value]`. Each becomes the text for its kind.
+#[derive(Debug, Clone, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, expecting = "a table")]
+#[schemars(rename = "Steps")]
+pub(crate) struct StepTemplates {
+    /// The text for a read. Variables: {key} {register}.
+    read: StepTemplate,
+    /// The text for a write to a register. Variables: {key} {register} {value}.
+    write: Option<StepTemplate>,
+    /// The text for an append to a list. Variables: {key} {value}.
+    append: Option<StepTemplate>,
+    /// The text between two steps. Default: a comma.
+    #[serde(default = "comma")]
+    separator: String,
+}
+
+fn comma() -> String {
+    ",".to_owned()
+}
+
+type StepTemplate = Template<StepVariable>;
+
+variables! {
+    enum StepVariable {
+        Key = "key",
+        Register = "register",
+        Value = "value",
+    }
+}
+
+/// Error of steps that could only read.
+pub(crate) const NO_WRITE: &str = "`steps` has no text for updates; add `write`, or `append` for lists";
+
+/// Whether a step of a transaction reads.
+pub(crate) fn is_read(step: &Value) -> bool {
+    step[0] == "r" || step[0] == "read"
+}
+
+impl StepTemplates {
+    /// Whether there is a text for updates.
+    pub fn has_update(&self) -> bool {
+        self.write.is_some() || self.append.is_some()
+    }
+
+    /// The text for the transaction in `variables.value`. Empty if the value is not a transaction.
+    pub fn fill(&self, variables: &RequestVariables<'_>) -> String {
+        let texts: Vec<String> = steps(variables)
+            .iter()
+            .map(|step| {
+                let json = |variable| match variable {
+                    StepVariable::Key => Value::from(key(variables.key, step)).to_string(),
+                    StepVariable::Register => step[1].to_string(),
+                    StepVariable::Value => step[2].to_string(),
+                };
+                let plain = |variable| plain(variables.key, step, variable);
+                self.template(step).fill_as(&json, &plain, &|base64| base64)
+            })
+            .collect();
+        texts.join(&self.separator)
+    }
+
+    /// The SQL statement of each step in `variables.value`, with values as literals.
+    pub fn statements(&self, dialect: Dialect, variables: &RequestVariables<'_>) -> Vec<String> {
+        let statement = |step: &Value| {
+            let plain = |variable| plain(variables.key, step, variable);
+            self.template(step).fill_sql(dialect, plain)
+        };
+        steps(variables).iter().map(statement).collect()
+    }
+
+    /// Whether the text of some step contains its key.
+    pub fn name_key(&self, place: KeyPlace) -> bool {
+        let mut texts = [&self.read].into_iter().chain(&self.write).chain(&self.append);
+        texts.any(|text| {
+            text.uses(StepVariable::Key) || place == KeyPlace::Steps && text.uses(StepVariable::Register)
+        })
+    }
+
+    /// All texts, with a mark in place of every variable.
+    pub fn marked(&self) -> Vec<String> {
+        let texts = [&self.read].into_iter().chain(&self.write).chain(&self.append);
+        texts.map(Template::marked).collect()
+    }
+
+    /// The text for a step. The updates of a workload are all of one kind, so either name will do.
+    fn template(&self, step: &Value) -> &StepTemplate {
+        let update = match step[0] == "append" {
+            true => self.append.as_ref().or(self.write.as_ref()),
+            false => self.write.as_ref().or(self.append.as_ref()),
+        };
+        match is_read(step) {
+            true => &self.read,
+            false => update.expect("operations without a text for updates are refused"),
+        }
+    }
+}
+
+/// The steps of a transaction. None if the value is not one.
+fn steps<'a>(variables: &RequestVariables<'a>) -> &'a [Value] {
+    variables.value.as_array().map_or(&[][..], Vec::as_slice)
+}
+
+/// The key of a step: its own if that is a number, otherwise that of the operation.
+fn key(operation: &str, step: &Value) -> String {
+    match step[1].is_number() {
+        true => step[1].to_string(),
+        false => operation.to_owned(),
+    }
+}
+
+/// The plain text of a variable.
+fn plain(operation_key: &str, step: &Value, variable: StepVariable) -> String {
+    match (variable, &step[1]) {
+        (StepVariable::Key, _) => key(operation_key, step),
+        (StepVariable::Register, Value::String(register)) => register.clone(),
+        (StepVariable::Register, register) => register.to_string(),
+        (StepVariable::Value, _) => step[2].to_string(),
+    }
+}

@@ -1,0 +1,121 @@
+//! How a subscription begins: an HTTP request whose answer does not end, a RESP command with many replies, or SQL
+//! statements after which notifications come.
+
+use super::{RawSubscription, StreamFormat};
+use crate::Invalid;
+use crate::database::Database;
+use crate::error::invalid;
+use crate::workload::http_operation::{
+    HttpCall, HttpRequest, Method, RequestTemplate, RequestVariable, RequestVariables,
+};
+use crate::workload::sql_operation::SqlTemplate;
+use protocols::resp;
+use protocols::sql::Dialect;
+
+/// What a client sends to subscribe.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum SubscriptionRequest {
+    /// An HTTP request. Its answer consists of messages.
+    Http(HttpRequest),
+    /// An encoded RESP command to this port. Every reply is a message.
+    Resp(u16, Vec<u8>),
+    /// SQL statements. The rows of each, and every notification, are a message.
+    Sql(Vec<String>),
+}
+
+/// The same with variables.
+#[derive(Debug, Clone)]
+pub enum RequestRecipe {
+    Http(Box<HttpCall>, StreamFormat),
+    Resp(u16, Vec<RequestTemplate>),
+    Sql(Vec<SqlTemplate>),
+}
+
+impl RequestRecipe {
+    /// Takes the fields of the request from those of the descriptor.
+    pub fn new(raw: &mut RawSubscription) -> Result<RequestRecipe, Invalid> {
+        let has_http = raw.method.is_some()
+            || raw.url.is_some()
+            || !raw.headers.is_empty()
+            || raw.body.is_some()
+            || raw.stream.is_some();
+        let has_resp = raw.port.is_some() || raw.command.is_some();
+        if [has_http, has_resp, raw.sql.is_some()]
+            .iter()
+            .filter(|is| **is)
+            .count()
+            > 1
+        {
+            return Err(invalid!(
+                "choose one protocol: `method`, `url`, `headers`, `body` and `stream` are for HTTP, `port` and \
+                 `command` for RESP, `sql` for PostgreSQL"
+            ));
+        }
+        let recipe = if let Some(sql) = raw.sql.take() {
+            RequestRecipe::Sql(sql.statements())
+        } else if has_resp {
+            let command = raw.command.take().filter(|words| !words.is_empty());
+            let command = command.ok_or_else(|| {
+                invalid!("`command` is missing; list its words, such as [\"SUBSCRIBE\", \"changes\"]")
+            })?;
+            let port = raw.port.filter(|port| *port > 0);
+            RequestRecipe::Resp(
+                port.ok_or_else(|| invalid!("`port` is missing, to which the command is sent"))?,
+                command,
+            )
+        } else {
+            let call = HttpCall {
+                method: raw.method.take().unwrap_or_else(Method::get),
+                url: raw
+                    .url
+                    .take()
+                    .ok_or_else(|| invalid!("missing field `url` (HTTP), `command` (RESP) or `sql`"))?,
+                headers: std::mem::take(&mut raw.headers),
+                body: raw.body.take(),
+                steps: None,
+            };
+            RequestRecipe::Http(Box::new(call), raw.stream.unwrap_or_default())
+        };
+        match recipe.uses(RequestVariable::Steps) {
+            true => Err(invalid!("{{steps}} is for transactions")),
+            false => Ok(recipe),
+        }
+    }
+
+    /// The request for these variables.
+    pub fn fill(&self, variables: &RequestVariables<'_>) -> SubscriptionRequest {
+        match self {
+            RequestRecipe::Http(call, _) => SubscriptionRequest::Http(call.request(variables)),
+            RequestRecipe::Resp(port, command) => {
+                let words: Vec<String> = command.iter().map(|word| word.word(variables)).collect();
+                SubscriptionRequest::Resp(*port, resp::command(words.iter().map(String::as_str)))
+            }
+            RequestRecipe::Sql(statements) => {
+                let fill = |statement: &SqlTemplate| statement.0.sql(Dialect::Postgres, variables);
+                SubscriptionRequest::Sql(statements.iter().map(fill).collect())
+            }
+        }
+    }
+
+    pub fn uses(&self, variable: RequestVariable) -> bool {
+        match self {
+            RequestRecipe::Http(call, _) => call.uses(variable),
+            RequestRecipe::Resp(_, command) => command.iter().any(|word| word.uses(variable)),
+            RequestRecipe::Sql(statements) => statements.iter().any(|statement| statement.0.uses(variable)),
+        }
+    }
+
+    /// Checks that the nodes can be asked, given their database.
+    ///
+    /// # Errors
+    /// Why they cannot.
+    pub fn check(&self, database: Option<&Database>) -> Result<(), Invalid> {
+        match (self, database) {
+            (RequestRecipe::Sql(_), None) => Err(invalid!("`sql` needs the `url` of [node.database]")),
+            (RequestRecipe::Sql(_), Some(database)) if database.dialect() != Dialect::Postgres => Err(
+                invalid!("only PostgreSQL sends notifications; use a client program"),
+            ),
+            _ => Ok(()),
+        }
+    }
+}

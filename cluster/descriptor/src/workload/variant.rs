@@ -1,0 +1,204 @@
+//! Variants of workloads: `[workload."register/stale"]` has everything of `[workload.register]` that
+//! it does not define itself, field by field.
+//!
+//! A function with a request of its own is complete, however, and who defines requests or a client
+//! also states `served_by`. Descriptors were written before single fields could be inherited.
+//!
+//! In the same way, the function `watch-all` has everything of `watch`.
+//!
+//! The tables are completed before they are deserialized. So a variant can consist of a single field,
+//! and an error in an inherited field has the position of the original.
+
+use crate::workload::{WATCH, WATCH_ALL};
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+/// Fields of a workload that stand for all of its functions.
+const CLIENT_FIELDS: [&str; 2] = ["client", "functions"];
+
+/// The field of a function that has its request: over HTTP, RESP and SQL.
+const REQUEST_FIELDS: [&str; 3] = ["url", "command", "sql"];
+
+/// Completes every variant in a descriptor. Tables of a wrong type are left to the deserializer.
+pub fn complete(descriptor: &mut DeTable<'_>) {
+    let Some(workloads) = descriptor.get_mut("workload") else {
+        return;
+    };
+    let DeValue::Table(workloads) = workloads.get_mut() else {
+        return;
+    };
+    for (_, workload) in workloads.iter_mut() {
+        if let DeValue::Table(workload) = workload.get_mut() {
+            complete_watch_all(workload);
+        }
+    }
+    let originals = workloads.clone();
+    for (name, variant) in workloads.iter_mut() {
+        let base = name.get_ref().split_once('/').map(|(base, _)| base);
+        let base = base.and_then(|base| originals.get(base));
+        let base = base.map(Spanned::get_ref);
+        if let (Some(DeValue::Table(base)), DeValue::Table(variant)) = (base, variant.get_mut()) {
+            complete_workload(variant, base);
+        }
+    }
+}
+
+fn complete_workload<'i>(variant: &mut DeTable<'i>, base: &DeTable<'i>) {
+    // A client program replaces all functions, and functions replace the program.
+    let has_client = variant.contains_key("client");
+    let has_functions = variant.values().any(|value| is_table(value.get_ref()));
+    let has_requests = variant.values().any(|value| match value.get_ref() {
+        DeValue::Table(function) => has_request(function),
+        _ => false,
+    });
+    for (name, value) in base.iter() {
+        let field: &str = name.get_ref();
+        if let Some(own) = variant.get_mut(field) {
+            if let (DeValue::Table(own), DeValue::Table(inherited)) = (own.get_mut(), value.get_ref()) {
+                complete_function(own, inherited);
+            }
+            continue;
+        }
+        let is_replaced = match field {
+            "served_by" => has_client || has_requests,
+            _ if CLIENT_FIELDS.contains(&field) => has_functions,
+            _ => has_client && is_table(value.get_ref()),
+        };
+        if !is_replaced {
+            variant.insert(name.clone(), value.clone());
+        }
+    }
+}
+
+/// Who watches all keys differs only in the request from who watches one.
+fn complete_watch_all(workload: &mut DeTable<'_>) {
+    let Some(DeValue::Table(one)) = workload.get(WATCH).map(|one| one.get_ref().clone()) else {
+        return;
+    };
+    if let Some(all) = workload.get_mut(WATCH_ALL)
+        && let DeValue::Table(all) = all.get_mut()
+    {
+        complete_function(all, &one);
+    }
+}
+
+fn complete_function<'i>(variant: &mut DeTable<'i>, base: &DeTable<'i>) {
+    if has_request(variant) {
+        return;
+    }
+    // A GET has no use for the body of a POST.
+    let method = |function: &DeTable<'_>| {
+        let method = function.get("method")?.get_ref().as_str()?;
+        Some(method.to_owned())
+    };
+    let has_other_method = variant.contains_key("method") && method(variant) != method(base);
+    for (name, value) in base.iter() {
+        let field: &str = name.get_ref();
+        let is_replaced = has_other_method && ["body", "steps"].contains(&field);
+        if !variant.contains_key(field) && !is_replaced {
+            variant.insert(name.clone(), value.clone());
+        }
+    }
+}
+
+fn has_request(function: &DeTable<'_>) -> bool {
+    REQUEST_FIELDS.iter().any(|field| function.contains_key(*field))
+}
+
+fn is_table(value: &DeValue<'_>) -> bool {
+    matches!(value, DeValue::Table(_))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The fields of a function after its variant was completed, or of a workload without `function`.
+    fn fields(descriptor: &str, workload: &str, function: Option<&str>) -> Vec<String> {
+        let mut document = DeTable::parse(descriptor).unwrap().into_inner();
+        complete(&mut document);
+        let workloads = document["workload"].get_ref();
+        let table = workloads.get(workload).unwrap().get_ref();
+        let table = match function {
+            Some(function) => table.get(function).unwrap().get_ref(),
+            None => table,
+        };
+        let DeValue::Table(table) = table else {
+            panic!("{table:?}")
+        };
+        let mut fields = Vec::new();
+        for (name, value) in table {
+            let name: &str = name.get_ref();
+            fields.push(match value.get_ref().as_str() {
+                Some(text) => format!("{name}={text}"),
+                None => name.to_owned(),
+            });
+        }
+        fields.sort();
+        fields
+    }
+
+    const HTTP: &str = r#"
+[workload.register]
+served_by = "primary"
+[workload.register.read]
+method = "POST"
+url = "u"
+body = "b"
+answers = []
+[workload.register.write]
+method = "PUT"
+"#;
+
+    #[test]
+    fn a_variant_has_every_field_that_it_does_not_define() {
+        let text = format!("{HTTP}[workload.\"register/stale\".read]\nbody = \"c\"\n");
+        assert_eq!(
+            fields(&text, "register/stale", Some("read")),
+            ["answers", "body=c", "method=POST", "url=u"]
+        );
+        assert_eq!(
+            fields(&text, "register/stale", None),
+            ["read", "served_by=primary", "write"]
+        );
+        let text = format!("{HTTP}[workload.\"register/x\"]\nserved_by = \"every-node\"\n");
+        assert_eq!(
+            fields(&text, "register/x", None),
+            ["read", "served_by=every-node", "write"]
+        );
+    }
+
+    #[test]
+    fn a_function_with_a_request_of_its_own_is_complete() {
+        for request in ["sql = \"s\"", "url = \"v\"", "command = \"c\""] {
+            let text = format!("{HTTP}[workload.\"register/x\".read]\n{request}\n");
+            let own = request.replace(['"', ' '], "");
+            assert_eq!(fields(&text, "register/x", Some("read")), [own]);
+            assert_eq!(fields(&text, "register/x", None), ["read", "write"]);
+        }
+    }
+
+    #[test]
+    fn another_method_has_no_use_for_the_body() {
+        let text = format!("{HTTP}[workload.\"register/x\".read]\nmethod = \"GET\"\n");
+        assert_eq!(
+            fields(&text, "register/x", Some("read")),
+            ["answers", "method=GET", "url=u"]
+        );
+    }
+
+    #[test]
+    fn a_client_program_and_functions_replace_each_other() {
+        let text = format!("{HTTP}[workload.\"register/x\"]\nclient = \"c\"\n");
+        assert_eq!(fields(&text, "register/x", None), ["client=c"]);
+        let client = "[workload.set]\nclient = \"c\"\nfunctions = []\n[workload.\"set/a\"]\n[workload.\"set/b\".read]\n";
+        assert_eq!(fields(client, "set/a", None), ["client=c", "functions"]);
+        assert_eq!(fields(client, "set/b", None), ["read"]);
+    }
+
+    #[test]
+    fn a_name_without_its_base_is_left_alone() {
+        let text = "[workload.\"register/x\".read]\nurl = \"u\"\n";
+        assert_eq!(fields(text, "register/x", Some("read")), ["url=u"]);
+    }
+}

@@ -1,0 +1,38 @@
+//! Clients that are programs of the user's.
+
+use crate::SOUND;
+use descriptor::{Operations, System};
+
+#[test]
+fn a_client_program_is_instead_of_functions() {
+    let descriptor = |workload: &str| {
+        let (node, _) = SOUND.split_once("[workload").unwrap();
+        System::parse(&format!("{node}[workload.register]\n{workload}\n"), "kv.toml")
+    };
+    let system = descriptor(r#"client = ["python3", "{dir}/client.py"]"#).unwrap();
+    let Operations::Program(client) = system.operations("register").unwrap().unwrap() else {
+        panic!("it is carried out by a program");
+    };
+    assert_eq!(
+        client.argv("/my systems", "h"),
+        ["python3", "/my systems/client.py"]
+    );
+    for (workload, words) in [
+        ("client = []", "workload.register.client: the command is empty"),
+        (
+            "client = \"client.py\"",
+            "workload.register.client: invalid type: string",
+        ),
+        (
+            "client = [\"{node}\"]",
+            "unknown variable {node}; expected one of {dir} {harness}",
+        ),
+        (
+            "client = [\"x\"]\nread = { method = \"GET\", url = \"http://x\", answers = [{ status = 200, outcome = \"ok\" }] }",
+            "must not define functions as well",
+        ),
+    ] {
+        let told = descriptor(workload).unwrap_err().to_string();
+        assert!(told.contains(words), "{told}");
+    }
+}

@@ -1,0 +1,297 @@
+//! Requests to one registry: logs in when asked to, and tries again after temporary failures.
+//!
+//! This is our own code because `oci-client` is async, and because retries after a rate limit and resumed
+//! downloads need the raw responses.
+
+use std::error::Error;
+use std::io::Read;
+use std::sync::{Mutex, PoisonError};
+use std::thread;
+use std::time::Duration;
+
+use reqwest::blocking::{self, Response};
+use reqwest::{StatusCode, Url, header};
+
+use super::{logins, token};
+use crate::digest::Digest;
+use crate::error::Problem;
+use crate::manifest;
+use crate::progress::Progress;
+use crate::source::{Name, is_local};
+use crate::store::Options;
+use history::text::visible;
+
+const TRIES: u32 = 4;
+
+/// A server that asks for a longer pause is not waited for.
+const PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// Answers to requests for a token, and messages of errors.
+const TEXT_MAX: u64 = 64 << 10;
+
+/// A failed try.
+pub enum Failure {
+    Final(Problem),
+    /// Another try may succeed, after a pause that the server may have asked for.
+    Temporary(Problem, Option<Duration>),
+}
+
+impl From<Problem> for Failure {
+    fn from(problem: Problem) -> Failure {
+        Failure::Final(problem)
+    }
+}
+
+/// Talks to the registry of one image. Several threads may use it.
+pub struct Client<'a> {
+    pub name: &'a Name,
+    pub progress: &'a dyn Progress,
+    options: &'a Options,
+    pub(super) http: blocking::Client,
+    /// Value of the header that the registry accepted last.
+    authorization: Mutex<Option<String>>,
+}
+
+impl<'a> Client<'a> {
+    pub fn new(name: &'a Name, options: &'a Options, progress: &'a dyn Progress) -> Client<'a> {
+        Client {
+            name,
+            progress,
+            options,
+            http: http_client(is_local(&name.registry)),
+            authorization: Mutex::new(None),
+        }
+    }
+
+    /// Downloads a manifest, an index or a config, and verifies its digest if one is expected.
+    pub fn small(
+        &self,
+        path: &str,
+        accept: Option<&str>,
+        expected: Option<&Digest>,
+    ) -> Result<Vec<u8>, Problem> {
+        let headers: Vec<(&str, &str)> = accept.map(|types| ("accept", types)).into_iter().collect();
+        let content = self.with_retries(|| {
+            let body = self.get(path, &headers)?;
+            manifest::read(body).map_err(|error| self.broken(&cause(&error)))
+        })?;
+        let content = manifest::check_size(content)?;
+        if let Some(expected) = expected {
+            expected.check(&Digest::of(&content), "its manifest")?;
+        }
+        Ok(content)
+    }
+
+    /// Repeats `attempt` after temporary failures, with growing pauses.
+    pub fn with_retries<T>(&self, mut attempt: impl FnMut() -> Result<T, Failure>) -> Result<T, Problem> {
+        let mut pause = self.options.first_pause;
+        for tries_left in (0..TRIES).rev() {
+            match attempt() {
+                Ok(result) => return Ok(result),
+                Err(Failure::Final(problem)) => return Err(problem),
+                Err(Failure::Temporary(problem, asked)) => {
+                    let wait = asked.unwrap_or(pause);
+                    if tries_left == 0 || wait > PAUSE_MAX {
+                        return Err(problem);
+                    }
+                    self.progress.pause(&problem.to_string(), wait);
+                    thread::sleep(wait);
+                    pause *= 3;
+                }
+            }
+        }
+        unreachable!("the last try returns")
+    }
+
+    /// Sends a request for a part of the image, with a login if the registry asks for one. Besides
+    /// success, only an unsatisfiable range is an `Ok`.
+    pub fn get(&self, path: &str, headers: &[(&str, &str)]) -> Result<Response, Failure> {
+        let url = format!("{}/v2/{}/{path}", self.name.server(), self.name.repository);
+        let response = self.send(&url, headers)?;
+        if response.status() != StatusCode::UNAUTHORIZED {
+            return self.checked(response);
+        }
+        // A login is for the registry alone, not for a server to which it redirects.
+        let asked: Url = url.parse().map_err(|_| self.broken("invalid address"))?;
+        let is_own = response.url().authority() == asked.authority();
+        let login = is_own
+            .then(|| logins::find(&self.options.logins, self.name))
+            .flatten();
+        let authorization = token::authorize(self, response.headers(), login.as_ref())?;
+        *self.authorization.lock().unwrap_or_else(PoisonError::into_inner) = Some(authorization);
+        match self.send(&url, headers)? {
+            response if response.status() == StatusCode::UNAUTHORIZED => {
+                Err(self.denied(login.is_some()).into())
+            }
+            response => self.checked(response),
+        }
+    }
+
+    fn send(&self, url: &str, headers: &[(&str, &str)]) -> Result<Response, Failure> {
+        let authorization = self
+            .authorization
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .clone();
+        let mut request = self.http.get(url);
+        for (name, value) in headers {
+            request = request.header(*name, *value);
+        }
+        if let Some(value) = authorization {
+            request = request.header(header::AUTHORIZATION, value);
+        }
+        request.send().map_err(|error| self.failed(&error))
+    }
+
+    /// Turns statuses of errors into failures.
+    pub(super) fn checked(&self, response: Response) -> Result<Response, Failure> {
+        let status = response.status();
+        if status.is_success() || status == StatusCode::RANGE_NOT_SATISFIABLE {
+            return Ok(response);
+        }
+        let registry = self.name.registry.clone();
+        let wait = response
+            .headers()
+            .get(header::RETRY_AFTER)
+            .and_then(|seconds| seconds.to_str().ok()?.parse().ok());
+        let wait = wait.map(Duration::from_secs);
+        Err(match status {
+            StatusCode::NOT_FOUND => Problem::NotFound { registry }.into(),
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Problem::LoginNeeded { registry }.into(),
+            StatusCode::TOO_MANY_REQUESTS => {
+                let text = format!(
+                    "{registry} limits the rate of requests; try again {}, or run `docker login {registry}` for a higher \
+                     limit",
+                    later(wait)
+                );
+                Failure::Temporary(Problem::Other(text), wait)
+            }
+            _ => {
+                let (status, message) = (status.as_u16(), message(response));
+                let text = format!("{registry} answered with status {status}{message}; try again later");
+                let problem = Problem::Other(text);
+                if status >= 500 {
+                    Failure::Temporary(problem, wait)
+                } else {
+                    problem.into()
+                }
+            }
+        })
+    }
+
+    /// Docker Hub does not tell private images from missing ones.
+    fn denied(&self, logged_in: bool) -> Problem {
+        let registry = self.name.registry.clone();
+        match registry == "docker.io" && !logged_in {
+            true => Problem::NotFound { registry },
+            false => Problem::LoginNeeded { registry },
+        }
+    }
+
+    /// No answer. Only a connection that existed is worth another try.
+    pub(super) fn failed(&self, error: &reqwest::Error) -> Failure {
+        let temporary = error.is_timeout() || error.is_request() && !error.is_connect();
+        match (temporary, self.broken(&cause(error))) {
+            (false, Failure::Temporary(problem, _)) => Failure::Final(problem),
+            (_, failure) => failure,
+        }
+    }
+
+    /// A connection that broke.
+    pub fn broken(&self, reason: &str) -> Failure {
+        let (registry, reason) = (self.name.registry.clone(), visible(reason, 200));
+        Failure::Temporary(Problem::Unreachable { registry, reason }, None)
+    }
+}
+
+/// Plain HTTP without a proxy for this machine, otherwise HTTPS with the machine's certificates and the
+/// proxy of the environment.
+fn http_client(is_local: bool) -> blocking::Client {
+    // Fails only if a provider is installed already.
+    #[expect(
+        deprecated,
+        reason = "the provider with post-quantum algorithms takes minutes to compile"
+    )]
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let builder = || {
+        let builder = blocking::Client::builder()
+            .https_only(!is_local)
+            .user_agent("harness")
+            .connect_timeout(Duration::from_secs(20))
+            // For the response, and then for each read of its body.
+            .timeout(Duration::from_secs(60));
+        if is_local { builder.no_proxy() } else { builder }
+    };
+    // A machine without certificates can still use plain HTTP.
+    let client = builder()
+        .build()
+        .or_else(|_| builder().tls_certs_only([]).build());
+    client.expect("the configuration is valid")
+}
+
+/// The innermost cause of an error. The outer ones only say that a request failed.
+pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
+    let causes = std::iter::successors(Some(error), |&error| error.source());
+    causes.last().unwrap_or(error).to_string()
+}
+
+fn later(wait: Option<Duration>) -> String {
+    match wait.map(|wait| wait.as_secs()) {
+        None => "later".to_owned(),
+        Some(seconds) if seconds <= 120 => format!("in {seconds} seconds"),
+        Some(seconds) => format!("in {} minutes", seconds.div_ceil(60)),
+    }
+}
+
+/// The text of a small answer.
+pub(super) fn text(response: Response) -> String {
+    let mut text = Vec::new();
+    let _ = response.take(TEXT_MAX).read_to_end(&mut text);
+    String::from_utf8_lossy(&text).into_owned()
+}
+
+/// The explanation of an error, as `{"errors": [{"message": …}]}`.
+fn message(response: Response) -> String {
+    let answer: serde_json::Value = serde_json::from_str(&text(response)).unwrap_or_default();
+    match answer["errors"][0]["message"].as_str() {
+        Some(message) => format!(" ({})", visible(message, 200)),
+        None => String::new(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn other_machines_are_asked_over_https_only() {
+        let server = TcpListener::bind("127.0.0.1:0").unwrap();
+        let address = server.local_addr().unwrap();
+        let get = |scheme| {
+            http_client(false)
+                .get(format!("{scheme}://{address}/"))
+                .send()
+                .unwrap_err()
+        };
+        assert!(get("http").is_builder());
+        // The server hangs up instead of encrypting.
+        let hang_up = thread::spawn(move || drop(server.accept()));
+        assert!(get("https").is_connect());
+        hang_up.join().unwrap();
+    }
+
+    #[test]
+    fn docker_hub_denies_what_does_not_exist() {
+        let options = Options::default();
+        let denied =
+            |name: &str, logged_in| Client::new(&name.parse().unwrap(), &options, &()).denied(logged_in);
+        assert!(matches!(denied("redsi", false), Problem::NotFound { .. }));
+        assert!(matches!(denied("redsi", true), Problem::LoginNeeded { .. }));
+        assert!(matches!(
+            denied("quay.io/a/b", false),
+            Problem::LoginNeeded { .. }
+        ));
+    }
+}

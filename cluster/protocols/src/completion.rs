@@ -1,0 +1,61 @@
+//! The outcome of an operation, in any protocol.
+
+use schemars::JsonSchema;
+use serde_json::Value;
+
+/// The ways in which an operation can complete.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+#[schemars(rename = "Answer")]
+pub enum CompletionKind {
+    /// The operation took effect.
+    Ok,
+    /// The operation had no effect and never will.
+    Fail,
+    /// Unknown: the operation may have taken effect, or may still do so.
+    Info,
+    /// For a `release` that came too late: its owner held the lock no longer.
+    Expired,
+}
+
+/// Completion of an operation, as its answer reports it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Completion {
+    /// Whether the operation took effect.
+    pub kind: CompletionKind,
+    /// The result, if the operation succeeded and the descriptor locates one.
+    pub value: Option<Value>,
+    /// Why the operation did not succeed: one line without control characters.
+    pub error: Option<String>,
+    /// Whether the broker announced that it had delivered this message before.
+    pub redelivered: bool,
+    /// The revision that the operation created or saw, if the descriptor locates one.
+    pub revision: Option<u64>,
+}
+
+impl Completion {
+    /// A success with this result.
+    pub fn ok(value: Option<Value>) -> Completion {
+        Completion {
+            kind: CompletionKind::Ok,
+            value,
+            error: None,
+            redelivered: false,
+            revision: None,
+        }
+    }
+
+    /// Any other outcome, with its reason.
+    pub fn not_ok(kind: CompletionKind, error: String) -> Completion {
+        Completion {
+            kind,
+            error: Some(error),
+            ..Completion::ok(None)
+        }
+    }
+
+    /// The completion of an operation that may or may not have taken effect.
+    pub fn unknown(error: String) -> Completion {
+        Completion::not_ok(CompletionKind::Info, error)
+    }
+}

@@ -1,0 +1,326 @@
+//! Maelstrom's workloads: the request for each function, and the meaning of its answers.
+//!
+//! The client of `kafka` needs more; see `consumer`.
+
+use super::{Topology, is_definite, object};
+use crate::{Completion, CompletionKind, ParseError, parse_error};
+use history::text::visible;
+use serde_json::{Map, Value, json};
+use std::str::FromStr;
+
+/// A workload of Maelstrom for which there is a checker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Workload {
+    /// Nodes return what the request contains.
+    Echo,
+    /// Linearizable registers with compare-and-set.
+    LinKv,
+    /// Unique IDs.
+    UniqueIds,
+    /// Elements that spread to all nodes, from neighbour to neighbour.
+    Broadcast,
+    /// A set that grows.
+    GSet,
+    /// A counter that grows.
+    GCounter,
+    /// A counter that grows and shrinks.
+    PnCounter,
+    /// Append-only logs, polled by offset.
+    Kafka,
+    /// Transactions on registers.
+    TxnRwRegister(Isolation),
+    /// Transactions on lists.
+    TxnListAppend,
+}
+
+/// Isolation level of transactions on registers.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Isolation {
+    /// Reads may return uncommitted values.
+    ReadUncommitted,
+    /// Reads return committed values.
+    ReadCommitted,
+    /// Any other level. The checker gets it separately.
+    Other,
+}
+
+impl Isolation {
+    /// The levels that have a checker of their own, by their names in Maelstrom.
+    pub const ALL: [(&str, Isolation); 2] = [
+        ("read-uncommitted", Isolation::ReadUncommitted),
+        ("read-committed", Isolation::ReadCommitted),
+    ];
+}
+
+/// Length limit of an error text, in characters.
+const TEXT_CHARS_MAX: usize = 200;
+/// The expected form of a transaction, for errors.
+const TRANSACTION: &str = "list of [f, key, value]";
+
+impl Workload {
+    /// All workloads.
+    pub const ALL: [Workload; 10] = [
+        Workload::Echo,
+        Workload::LinKv,
+        Workload::UniqueIds,
+        Workload::Broadcast,
+        Workload::GSet,
+        Workload::GCounter,
+        Workload::PnCounter,
+        Workload::Kafka,
+        Workload::TxnRwRegister(Isolation::ReadCommitted),
+        Workload::TxnListAppend,
+    ];
+
+    /// Maelstrom's name of the workload.
+    pub fn name(self) -> &'static str {
+        match self {
+            Workload::Echo => "echo",
+            Workload::LinKv => "lin-kv",
+            Workload::UniqueIds => "unique-ids",
+            Workload::Broadcast => "broadcast",
+            Workload::GSet => "g-set",
+            Workload::GCounter => "g-counter",
+            Workload::PnCounter => "pn-counter",
+            Workload::Kafka => "kafka",
+            Workload::TxnRwRegister(_) => "txn-rw-register",
+            Workload::TxnListAppend => "txn-list-append",
+        }
+    }
+
+    /// The functions that clients call.
+    pub fn functions(self) -> &'static [&'static str] {
+        match self {
+            Workload::Echo => &["echo"],
+            Workload::Kafka => &["send", "poll", "assign"],
+            Workload::TxnRwRegister(_) | Workload::TxnListAppend => &["txn"],
+            Workload::LinKv => &["read", "write", "cas"],
+            Workload::UniqueIds => &["generate"],
+            Workload::Broadcast | Workload::GSet | Workload::GCounter | Workload::PnCounter => {
+                &["add", "read"]
+            }
+        }
+    }
+
+    /// The message that tells nodes their neighbours, after `init`. Only `broadcast` has one.
+    pub fn topology_message(self, nodes: &[String], topology: Topology) -> Option<Map<String, Value>> {
+        if self != Workload::Broadcast {
+            return None;
+        }
+        let neighbours = topology.neighbours(nodes);
+        Some(object(json!({"type": "topology", "topology": neighbours})))
+    }
+
+    /// The body of a request, without `msg_id`. `argument` has the form of the history, such as
+    /// `[old, new]` for a `cas`. For `kafka`, use [`super::Consumer`] instead.
+    pub fn request(self, function: &str, key: &str, argument: &Value) -> Map<String, Value> {
+        // Keys are numbers in Maelstrom.
+        let key = key
+            .parse::<u64>()
+            .map_or_else(|_| json!(key), |number| json!(number));
+        let kind = self.request_type(function);
+        object(match (self, kind) {
+            (Workload::LinKv, "write") => json!({"type": kind, "key": key, "value": argument}),
+            (Workload::LinKv, "cas") => {
+                json!({"type": kind, "key": key, "from": argument[0], "to": argument[1]})
+            }
+            (Workload::LinKv, _) => json!({"type": kind, "key": key}),
+            (Workload::Echo, _) => json!({"type": kind, "echo": argument}),
+            (Workload::TxnRwRegister(_) | Workload::TxnListAppend, _) => {
+                json!({"type": kind, "txn": argument})
+            }
+            (Workload::Broadcast, "broadcast") => json!({"type": kind, "message": argument}),
+            (Workload::GSet, "add") => json!({"type": kind, "element": argument}),
+            (Workload::GCounter | Workload::PnCounter, "add") => json!({"type": kind, "delta": argument}),
+            _ => json!({"type": kind}),
+        })
+    }
+
+    /// The message type of a request.
+    fn request_type(self, function: &str) -> &'static str {
+        match (self, function) {
+            (Workload::LinKv, "write") => "write",
+            (Workload::LinKv, "cas") => "cas",
+            (Workload::UniqueIds, _) => "generate",
+            (Workload::Echo, _) => "echo",
+            (Workload::TxnRwRegister(_) | Workload::TxnListAppend, _) => "txn",
+            (Workload::Broadcast, "add") => "broadcast",
+            (Workload::GSet | Workload::GCounter | Workload::PnCounter, "add") => "add",
+            _ => "read",
+        }
+    }
+
+    /// Interprets the body of an answer. Accepts any body; the size of the result is bounded by
+    /// that of the body.
+    pub fn judge(self, function: &str, body: &Map<String, Value>) -> Completion {
+        let kind = body.get("type").and_then(Value::as_str).unwrap_or_default();
+        if kind == "error" {
+            return self.judge_error(function, body);
+        }
+        let request = self.request_type(function);
+        if kind != format!("{request}_ok") {
+            let kind = visible(kind, TEXT_CHARS_MAX);
+            return Completion::unknown(format!("a `{request}` was answered with `{kind}`"));
+        }
+        let (field, is_valid, expected): (_, fn(&Value) -> bool, _) = match (self, function) {
+            // An echo without its text is wrong, and not just unknown: the checker must see it.
+            (Workload::Echo, _) => {
+                return Completion::ok(Some(body.get("echo").cloned().unwrap_or_default()));
+            }
+            (Workload::TxnRwRegister(_), _) => ("txn", |txn| is_transaction(txn, "w"), TRANSACTION),
+            (Workload::TxnListAppend, _) => ("txn", |txn| is_transaction(txn, "append"), TRANSACTION),
+            (Workload::LinKv, "read") => ("value", |_| true, "value"),
+            (Workload::UniqueIds, _) => ("id", |id| !id.is_null(), "id"),
+            (Workload::Broadcast, "read") => ("messages", Value::is_array, "list"),
+            (Workload::GSet, "read") => ("value", Value::is_array, "list"),
+            (Workload::GCounter | Workload::PnCounter, "read") => ("value", Value::is_i64, "integer"),
+            _ => return Completion::ok(None),
+        };
+        match body.get(field).filter(|value| is_valid(value)) {
+            Some(value) => Completion::ok(Some(value.clone())),
+            None => Completion::unknown(format!("the `{kind}` has no {expected} in `{field}`")),
+        }
+    }
+
+    /// Interprets an answer of type `error`.
+    pub(super) fn judge_error(self, function: &str, body: &Map<String, Value>) -> Completion {
+        let Some(code) = body.get("code").and_then(Value::as_u64) else {
+            return Completion::unknown("an error without a code".to_owned());
+        };
+        // A read of a missing key succeeds: its result is null.
+        if (self, function, code) == (Workload::LinKv, "read", 20) {
+            return Completion::ok(Some(Value::Null));
+        }
+        let text = body.get("text").and_then(Value::as_str).unwrap_or_default();
+        let error = format!("error {code} {}", visible(text, TEXT_CHARS_MAX));
+        let kind = match is_definite(code) {
+            true => CompletionKind::Fail,
+            false => CompletionKind::Info,
+        };
+        Completion::not_ok(kind, error.trim_end().to_owned())
+    }
+}
+
+/// Whether a value is a list of reads, and of updates with this name.
+fn is_transaction(value: &Value, update: &str) -> bool {
+    let is_step = |step: &Value| match step.as_array().map(Vec::as_slice) {
+        Some([f, _, _]) => f == "r" || f == update,
+        _ => false,
+    };
+    value.as_array().is_some_and(|steps| steps.iter().all(is_step))
+}
+
+impl FromStr for Workload {
+    type Err = ParseError;
+
+    fn from_str(name: &str) -> Result<Workload, ParseError> {
+        let mut all = Workload::ALL.into_iter();
+        if let Some(workload) = all.find(|workload| workload.name() == name) {
+            return Ok(workload);
+        }
+        let names = Workload::ALL.map(Workload::name).join(", ");
+        Err(parse_error!(
+            "unknown Maelstrom workload `{}`; expected one of {names}",
+            visible(name, 60)
+        ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn judge(workload: Workload, function: &str, body: Value) -> (CompletionKind, Option<Value>) {
+        let completion = workload.judge(function, &object(body));
+        (completion.kind, completion.value)
+    }
+
+    #[test]
+    fn only_the_expected_answer_is_ok() {
+        let read = |body| judge(Workload::LinKv, "read", body);
+        assert_eq!(
+            read(json!({"type": "read_ok", "value": 3})),
+            (CompletionKind::Ok, Some(json!(3)))
+        );
+        assert_eq!(
+            read(json!({"type": "error", "code": 20})),
+            (CompletionKind::Ok, Some(Value::Null))
+        );
+        assert_eq!(read(json!({"type": "write_ok"})).0, CompletionKind::Info);
+        assert_eq!(read(json!({"type": "read_ok"})).0, CompletionKind::Info);
+        assert_eq!(read(json!({})).0, CompletionKind::Info);
+    }
+
+    #[test]
+    fn only_definite_errors_are_failures() {
+        let cas = |code| judge(Workload::LinKv, "cas", json!({"type": "error", "code": code})).0;
+        assert_eq!([20, 22, 11, 14].map(cas), [CompletionKind::Fail; 4]);
+        assert_eq!([0, 13, 1001].map(cas), [CompletionKind::Info; 3]);
+        assert_eq!(
+            judge(Workload::LinKv, "cas", json!({"type": "error"})).0,
+            CompletionKind::Info
+        );
+    }
+
+    #[test]
+    fn an_answer_with_a_value_of_the_wrong_type_is_not_ok() {
+        let counter = |value| {
+            judge(
+                Workload::PnCounter,
+                "read",
+                json!({"type": "read_ok", "value": value}),
+            )
+            .0
+        };
+        assert_eq!(
+            (counter(json!(-3)), counter(json!("3")), counter(json!(0.5))),
+            (CompletionKind::Ok, CompletionKind::Info, CompletionKind::Info)
+        );
+        let set = |value| judge(Workload::GSet, "read", json!({"type": "read_ok", "value": value})).0;
+        assert_eq!(
+            (set(json!([1])), set(json!({"1": 1}))),
+            (CompletionKind::Ok, CompletionKind::Info)
+        );
+    }
+
+    #[test]
+    fn an_unknown_workload_is_refused_with_the_known_ones() {
+        let error = "linkv".parse::<Workload>().unwrap_err();
+        assert!(
+            error.to_string().starts_with("unknown Maelstrom workload"),
+            "{error}"
+        );
+        assert!(
+            error.to_string().contains("txn-rw-register, txn-list-append"),
+            "{error}"
+        );
+        for workload in Workload::ALL {
+            assert_eq!(workload.name().parse::<Workload>(), Ok(workload));
+        }
+    }
+
+    #[test]
+    fn an_echo_without_its_text_is_ok_with_a_wrong_value() {
+        let echo = |body| judge(Workload::Echo, "echo", body);
+        assert_eq!(
+            echo(json!({"type": "echo_ok", "echo": "a"})),
+            (CompletionKind::Ok, Some(json!("a")))
+        );
+        assert_eq!(
+            echo(json!({"type": "echo_ok"})),
+            (CompletionKind::Ok, Some(Value::Null))
+        );
+    }
+
+    #[test]
+    fn a_transaction_returns_its_steps() {
+        let workload = Workload::TxnRwRegister(Isolation::ReadCommitted);
+        let txn = |txn| judge(workload, "txn", json!({"type": "txn_ok", "txn": txn})).0;
+        assert_eq!(txn(json!([["r", 1, null], ["w", 2, 3]])), CompletionKind::Ok);
+        for invalid in [json!(null), json!([["r", 1]]), json!([["append", 1, 2]])] {
+            assert_eq!(txn(invalid.clone()), CompletionKind::Info, "{invalid}");
+        }
+        let lists = json!({"type": "txn_ok", "txn": [["append", 1, 2], ["r", 1, [2]]]});
+        assert_eq!(judge(Workload::TxnListAppend, "txn", lists).0, CompletionKind::Ok);
+    }
+}

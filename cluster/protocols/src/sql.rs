@@ -1,0 +1,378 @@
+//! SQL over the protocols of PostgreSQL and MySQL: opens connections, executes statements and reads
+//! their results.
+//!
+//! In both protocols, statements and values are texts. The crate `descriptor` puts keys and values into
+//! statements with [`Dialect::quote`], and interprets the answers. The caller limits the time. After
+//! any error but a [`ServerError`], the state of the connection is unknown: drop it.
+//!
+//! Read next: `dialect` for the differences between the servers, `url` for their addresses,
+//! `postgres` and `mysql` for the protocols.
+
+mod dialect;
+mod fields;
+mod mysql;
+mod postgres;
+mod url;
+
+pub use dialect::Dialect;
+pub use url::{address, check_url, shell_command};
+
+use crate::json::{self, JsonError};
+use crate::unsolicited::Unsolicited;
+use history::text::visible;
+use serde_json::Value;
+use std::io;
+use std::time::Duration;
+use url::ServerUrl;
+
+/// Size limit of a result, with the name of its column for each value.
+pub const RESULT_BYTES_MAX: usize = 1 << 20;
+/// Length limit of an error message, in characters.
+const MESSAGE_CHARS_MAX: usize = 300;
+
+/// An open connection. Dropping it closes it at once, whatever the server is doing.
+#[derive(Debug)]
+pub struct Connection {
+    protocol: Protocol,
+    /// Whether a transaction may still be open, because it could not be rolled back.
+    is_stuck: bool,
+}
+
+#[derive(Debug)]
+enum Protocol {
+    Postgres(postgres::Connection),
+    MySql(mysql::Connection),
+}
+
+/// Statements that a client executes together.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Request {
+    /// The statements that begin the transaction. Without any, there is a single statement.
+    pub begin: &'static [&'static str],
+    /// The statements, in order.
+    pub statements: Vec<String>,
+}
+
+/// Result of a statement.
+#[derive(Debug, Clone, PartialEq)]
+pub struct StatementResult {
+    /// The returned rows: objects with a value for each column. Text that is JSON becomes that JSON
+    /// value.
+    pub rows: Vec<Value>,
+    /// Number of rows that the statement returned or changed.
+    pub count: u64,
+}
+
+/// The answer to a statement.
+#[derive(Debug)]
+struct Answer {
+    result: StatementResult,
+    /// Whether it has columns. A table may have no rows.
+    is_table: bool,
+    /// What the server says it has done, such as `UPDATE 1`. Always empty in MySQL.
+    tag: String,
+}
+
+impl Answer {
+    /// An answer with the rows of its table, if it has one.
+    fn new(rows: Option<Vec<Value>>, count: u64, tag: String) -> Answer {
+        Answer {
+            is_table: rows.is_some(),
+            result: StatementResult {
+                rows: rows.unwrap_or_default(),
+                count,
+            },
+            tag,
+        }
+    }
+}
+
+/// An error that the server reported.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{}: {message}", code(*number, sqlstate))]
+pub struct ServerError {
+    /// MySQL's error number, such as 1213. PostgreSQL has none.
+    pub number: Option<u16>,
+    /// The five characters of the SQLSTATE, such as `40001`.
+    pub sqlstate: String,
+    /// The message, without control characters.
+    pub message: String,
+    /// Whether the server closes the connection after it.
+    pub is_fatal: bool,
+}
+
+/// Formats the code of an error as the client programs of the servers do: `40001`, or
+/// `1213 (40001)`.
+fn code(number: Option<u16>, sqlstate: &str) -> String {
+    match number {
+        Some(number) => format!("{number} ({sqlstate})"),
+        None => sqlstate.to_owned(),
+    }
+}
+
+impl ServerError {
+    /// Whether the server refused a statement that another one may accept, or this one later.
+    pub fn is_refusal(&self) -> bool {
+        const STATES: [&str; 4] = [
+            "25006", // the server only reads, such as a standby
+            "40001", // conflict with another transaction
+            "53300", // too many connections
+            "57P03", // the database system is starting up, or shutting down
+        ];
+        const NUMBERS: [u16; 5] = [
+            1040, // too many connections
+            1047, // WSREP has not yet prepared the node: it is not part of the cluster
+            1205, // lock wait timeout
+            1290, // not allowed with an option of the server, such as --read-only
+            1836, // InnoDB only reads
+        ];
+        STATES.contains(&self.sqlstate.as_str())
+            || self.number.is_some_and(|number| NUMBERS.contains(&number))
+    }
+}
+
+/// Why there is no result.
+#[derive(Debug, thiserror::Error)]
+pub enum SqlError {
+    /// The server reported an error.
+    #[error("{0}")]
+    Server(#[from] ServerError),
+    /// No TCP connection could be opened.
+    #[error("{0}")]
+    Connect(#[from] io::Error),
+    /// The connection was lost, or the answer cannot be read.
+    #[error("{0}")]
+    Lost(String),
+    /// The answer is complete, but cannot be one to this statement. Perhaps it is one to an earlier
+    /// statement.
+    #[error("{0}")]
+    Mismatch(&'static str),
+}
+
+impl SqlError {
+    /// The error for a result with more than [`RESULT_BYTES_MAX`] bytes.
+    fn too_long() -> SqlError {
+        SqlError::Lost(format!("the result is longer than {RESULT_BYTES_MAX} bytes"))
+    }
+
+    /// The error for a connection that failed after it was open.
+    fn lost(error: io::Error) -> SqlError {
+        match error.kind() {
+            io::ErrorKind::UnexpectedEof => SqlError::Lost("the server closed the connection".to_owned()),
+            _ => SqlError::Lost(error.to_string()),
+        }
+    }
+}
+
+impl Connection {
+    /// Connects to the server at a URL, without TLS.
+    ///
+    /// # Errors
+    /// If the server cannot be reached or refuses the connection. No statement was sent.
+    pub async fn open(url: &str) -> Result<Connection, SqlError> {
+        let url = ServerUrl::parse(url).map_err(|error| SqlError::Lost(error.to_string()))?;
+        let protocol = match url.dialect {
+            Dialect::Postgres => Protocol::Postgres(postgres::Connection::open(&url).await?),
+            Dialect::MySql => Protocol::MySql(mysql::Connection::open(&url).await?),
+        };
+        Ok(Connection {
+            protocol,
+            is_stuck: false,
+        })
+    }
+
+    /// What has arrived since the last answer, or arrives within this time. Only after
+    /// [`Unsolicited::Nothing`] can the connection be used again: no transaction is open then.
+    pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
+        let unasked = match &mut self.protocol {
+            Protocol::Postgres(connection) => connection.unasked(wait).await,
+            Protocol::MySql(connection) => connection.unasked(wait).await,
+        };
+        match unasked {
+            Unsolicited::Nothing if self.is_stuck => Unsolicited::End,
+            unasked => unasked,
+        }
+    }
+
+    /// Executes a request. Returns the result of each statement.
+    ///
+    /// # Errors
+    /// The first error, after which a transaction is rolled back.
+    pub async fn execute(&mut self, request: &Request) -> Result<Vec<StatementResult>, SqlError> {
+        let result = self.execute_all(request).await;
+        // Without an answer, the server rolls back when the connection closes.
+        if let Err(SqlError::Server(error)) = &result
+            && !request.begin.is_empty()
+            && !error.is_fatal
+        {
+            // In MySQL, a failed COMMIT may leave the transaction open, and the next one would commit
+            // it.
+            self.is_stuck = self.query("ROLLBACK").await.is_err();
+        }
+        result
+    }
+
+    async fn execute_all(&mut self, request: &Request) -> Result<Vec<StatementResult>, SqlError> {
+        for statement in request.begin {
+            self.query(statement).await?;
+        }
+        let mut results = Vec::new();
+        for statement in &request.statements {
+            results.push(self.query(statement).await?);
+        }
+        if !request.begin.is_empty() {
+            match &mut self.protocol {
+                Protocol::Postgres(connection) => connection.commit().await?,
+                Protocol::MySql(connection) => drop(connection.query("COMMIT").await?),
+            }
+        }
+        Ok(results)
+    }
+
+    /// Executes a statement.
+    ///
+    /// # Errors
+    /// If the server reports an error, the connection is lost, or the result is missing or exceeds
+    /// [`RESULT_BYTES_MAX`].
+    pub async fn query(&mut self, statement: &str) -> Result<StatementResult, SqlError> {
+        let answer = match &mut self.protocol {
+            Protocol::Postgres(connection) => connection.query(statement).await?,
+            Protocol::MySql(connection) => connection.query(statement).await?,
+        };
+        match answer.is_table || !returns_table(statement) {
+            true => Ok(answer.result),
+            false => Err(SqlError::Mismatch("the answer to a SELECT has no table")),
+        }
+    }
+}
+
+/// Whether a statement certainly returns a table. `SELECT ... INTO` returns none.
+fn returns_table(statement: &str) -> bool {
+    let is = |word: &str, name: &str| word.eq_ignore_ascii_case(name);
+    let mut words = statement.split_whitespace();
+    words.next().is_some_and(|word| is(word, "SELECT")) && !words.any(|word| is(word, "INTO"))
+}
+
+/// Converts the text of a value. Text that is JSON becomes that JSON value.
+///
+/// # Errors
+/// If that value can be read in two ways.
+fn to_json(text: &str) -> Result<Value, SqlError> {
+    match json::parse(text) {
+        Ok(value) => Ok(value),
+        Err(JsonError::Invalid(_)) => Ok(Value::from(text)),
+        Err(ambiguous) => Err(SqlError::Lost(visible(
+            &format!("in a value of the result, {ambiguous}"),
+            MESSAGE_CHARS_MAX,
+        ))),
+    }
+}
+
+/// A connection that receives notifications, which only PostgreSQL has.
+#[derive(Debug)]
+pub struct Listener(postgres::Connection);
+
+impl Listener {
+    /// Connects, and executes statements of which one is `LISTEN`. Returns their results.
+    ///
+    /// # Errors
+    /// If the server cannot be reached, or refuses one.
+    pub async fn open(
+        url: &str,
+        statements: &[String],
+    ) -> Result<(Listener, Vec<StatementResult>), SqlError> {
+        let url = ServerUrl::parse(url).map_err(|error| SqlError::Lost(error.to_string()))?;
+        let mut connection = postgres::Connection::open(&url).await?;
+        let mut results = Vec::new();
+        for statement in statements {
+            results.push(connection.listen(statement).await?.result);
+        }
+        Ok((Listener(connection), results))
+    }
+
+    /// Waits for the text of the next notification. Drop the listener if this future is dropped.
+    ///
+    /// # Errors
+    /// If the connection is lost.
+    pub async fn next(&mut self) -> Result<String, SqlError> {
+        self.0.notification().await
+    }
+}
+
+/// Connects to a server, and asks it a question.
+///
+/// # Errors
+/// If there is no answer.
+pub async fn ask(url: &str, question: &str) -> Result<bool, SqlError> {
+    let result = Connection::open(url).await?.query(question).await?;
+    Ok(is_yes(&result))
+}
+
+/// Whether the result of a question means yes: it has a row, in which no value is null, false or
+/// zero.
+fn is_yes(result: &StatementResult) -> bool {
+    // Booleans are `t` and `f` in PostgreSQL, 1 and 0 in MySQL.
+    let is_no = |value: &Value| value.is_null() || *value == false || *value == 0 || *value == "f";
+    let columns = result.rows.first().and_then(Value::as_object);
+    columns.is_some_and(|columns| !columns.values().any(is_no))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn a_question_is_answered_by_its_first_row() {
+        let answer = |rows: Value| {
+            is_yes(&StatementResult {
+                count: 1,
+                rows: rows.as_array().unwrap().clone(),
+            })
+        };
+        for rows in [json!([{"a": "t"}]), json!([{"a": 1}, {"a": 0}]), json!([{}])] {
+            assert!(answer(rows.clone()), "{rows}");
+        }
+        for rows in [
+            json!([]),
+            json!([{"a": "f"}]),
+            json!([{"a": 0}]),
+            json!([{"a": 1, "b": null}]),
+        ] {
+            assert!(!answer(rows.clone()), "{rows}");
+        }
+    }
+
+    #[test]
+    fn only_a_select_that_stores_nothing_certainly_returns_a_table() {
+        for statement in ["SELECT 1", " select value\nFROM t"] {
+            assert!(returns_table(statement), "{statement}");
+        }
+        for statement in ["SELECT 1 INTO @x", "UPDATE t SET a = 1", "READ 5", ""] {
+            assert!(!returns_table(statement), "{statement}");
+        }
+    }
+
+    #[test]
+    fn a_refusal_is_recognised_in_both_protocols() {
+        let error = |number, sqlstate: &str| ServerError {
+            number,
+            sqlstate: sqlstate.to_owned(),
+            message: "no".to_owned(),
+            is_fatal: false,
+        };
+        for (number, sqlstate) in [
+            (None, "25006"),
+            (None, "57P03"),
+            (Some(1290), "HY000"),
+            (Some(1047), "08S01"),
+        ] {
+            assert!(error(number, sqlstate).is_refusal(), "{number:?} {sqlstate}");
+        }
+        for (number, sqlstate) in [(None, "42P07"), (None, "28P01"), (Some(1050), "42S01")] {
+            assert!(!error(number, sqlstate).is_refusal(), "{number:?} {sqlstate}");
+        }
+        assert_eq!(error(None, "25006").to_string(), "25006: no");
+        assert_eq!(error(Some(1213), "40001").to_string(), "1213 (40001): no");
+    }
+}

@@ -1,0 +1,130 @@
+//! Where a node runs. The cluster reaches a node's files, processes, disk and clock only through the
+//! trait `Machine`.
+//!
+//! Read next: `local`, `container` and `remote` for the implementations, `site` for the choice between them.
+
+pub(crate) mod container;
+mod devices;
+pub(crate) mod local;
+pub(crate) mod remote;
+
+pub use devices::{NodeBreakpoint, NodeClock, NodeDisk};
+
+use crate::clock::Library;
+use crate::error::Error;
+use crate::files::utf8;
+use crate::process::{OnExit, Process, ProcessSpec};
+use descriptor::{CommandLine, NodeRecipe, NodeVariables, System};
+use disk::DiskSpec;
+use std::fmt::Debug;
+use std::io;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// The machine of one node.
+///
+/// Before the first start, the cluster calls `write_files`, then `adapt_command` for each command, then
+/// `install`. All methods may block. Dropping the machine removes its mounts and temporary files.
+pub(crate) trait Machine: Debug + Send + Sync {
+    /// The paths for the templates of the descriptor.
+    fn paths(&self) -> &Paths;
+
+    /// Whether the harness starts programs there. A service that runs already has no setup and no companions.
+    fn starts_programs(&self) -> bool {
+        true
+    }
+
+    /// Writes files of the descriptor so that they survive a power failure.
+    fn write_files(&self, recipe: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error>;
+
+    /// Returns the data directory to its state before `write_files`. The node is down.
+    fn clear_data(&self, recipe: &NodeRecipe) -> Result<(), Error>;
+
+    /// Adds what a command needs in its environment to see the node's clock.
+    fn adapt_command(&self, _recipe: &NodeRecipe, _command: &mut CommandLine) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Prepares the machine to run these commands, which include those of all versions.
+    fn install(
+        &mut self,
+        _recipe: &NodeRecipe,
+        _variables: &NodeVariables<'_>,
+        _commands: &[&CommandLine],
+    ) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Prepares the machine to run another version. The node is down, and keeps its data.
+    fn change_version(&self, _recipe: &NodeRecipe, _variables: &NodeVariables<'_>) -> Result<(), Error> {
+        Ok(())
+    }
+
+    /// Starts a process of the node. Must be called within a runtime.
+    fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process>;
+
+    /// Empties the node's `/tmp` and shared memory, as a power failure does. The node is down, and will start
+    /// with `next`.
+    fn lose_memory(&self, next: &CommandLine) -> io::Result<()>;
+
+    /// A hint for the user, if the last output of a node that exited points to a limit of this machine.
+    fn explain_exit(&self, _output: &[String]) -> Option<String> {
+        None
+    }
+
+    /// The disk that can fail, if the run has such disks.
+    fn disk(&self) -> Option<&dyn NodeDisk> {
+        None
+    }
+
+    /// The adjustable clock, if the run has such clocks.
+    fn clock(&self) -> Option<&dyn NodeClock> {
+        None
+    }
+}
+
+/// The values of `{data}`, `{harness}` and `{dir}` on a node's machine.
+#[derive(Debug, Clone)]
+pub(crate) struct Paths {
+    pub data: String,
+    pub harness: String,
+    /// Empty if the descriptor is not a file.
+    pub descriptor: String,
+}
+
+/// What every implementation is created from.
+pub(crate) struct MachineSpec<'a> {
+    pub system: &'a System,
+    pub node: &'a str,
+    /// Position among the nodes, from 1.
+    pub number: usize,
+    pub node_count: usize,
+    /// The node's directory in the run, with an empty `data` in it.
+    pub dir: &'a Path,
+    /// The program of the harness.
+    pub harness: &'a Path,
+    pub disk: Option<DiskSpec>,
+}
+
+impl MachineSpec<'_> {
+    fn data(&self) -> PathBuf {
+        self.dir.join("data")
+    }
+
+    fn local_paths(&self) -> Result<Paths, Error> {
+        Ok(Paths {
+            data: utf8(&self.data())?,
+            harness: utf8(self.harness)?,
+            descriptor: self.system.dir.clone(),
+        })
+    }
+}
+
+/// What a node on this machine gets from the sandbox.
+pub(crate) struct Sandboxed {
+    /// The node's network namespace.
+    pub network: Arc<OwnedFd>,
+    /// libfaketime, if the run has adjustable clocks.
+    pub clock_library: Option<Arc<Library>>,
+}

@@ -1,0 +1,186 @@
+//! A node in a container image, in the sandbox. It sees the image, its volumes, the descriptor's directory and the
+//! names of the other nodes. Each version of the system is a new container on the same volumes.
+
+mod files;
+
+use super::devices::Devices;
+use super::local::LocalCapabilities;
+use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
+use crate::clock::{self, Clock};
+use crate::error::{Context, Error};
+use crate::files::clear_dir;
+use crate::kernel::UserMaps;
+use crate::process::{OnExit, Process, ProcessSpec};
+use crate::sandbox::{self, Files, Namespaces, Root};
+use crate::threads::lock;
+use descriptor::{CommandLine, Image, NodeRecipe, NodeVariables, host_files};
+use files::{NodeFiles, fill_volumes};
+use std::io;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex};
+
+/// Words in the errors of programs that may not change to another user.
+const USER_CHANGE_CALLS: [&str; 5] = ["chown", "setuid", "setgid", "setgroups", "setresuid"];
+
+/// The fields are dropped in order: the disk is unmounted, the namespaces end, and then the files are cleaned up.
+#[derive(Debug)]
+pub struct Container {
+    number: usize,
+    node_count: usize,
+    paths: Paths,
+    starts_as_root: bool,
+    devices: Devices,
+    network: Arc<OwnedFd>,
+    /// The container of the current version. `None` until [`Machine::install`].
+    current: Mutex<Option<(Arc<Namespaces>, Root)>>,
+    files: Mutex<NodeFiles>,
+}
+
+impl Container {
+    pub fn new(spec: &MachineSpec<'_>, sandboxed: Sandboxed) -> Result<Container, Error> {
+        let (image, data) = (image(&spec.system.node), spec.data());
+        fill_volumes(image, &data).map_err(Error::directory(&data))?;
+        Ok(Container {
+            number: spec.number,
+            node_count: spec.node_count,
+            paths: spec.local_paths()?,
+            starts_as_root: image.user.user == 0,
+            devices: Devices::new(spec, sandboxed.clock_library)?,
+            network: sandboxed.network,
+            current: Mutex::default(),
+            files: Mutex::new(NodeFiles::new(spec.dir, &data)),
+        })
+    }
+
+    fn data(&self) -> &Path {
+        Path::new(&self.paths.data)
+    }
+
+    fn current(&self) -> (Arc<Namespaces>, Root) {
+        lock(&self.current)
+            .clone()
+            .expect("`install` comes before the first start")
+    }
+
+    /// The root file system of a new container.
+    fn root(&self, recipe: &NodeRecipe, variables: &NodeVariables<'_>) -> Root {
+        let image = image(recipe);
+        let mut folders = image.volumes(self.data());
+        if !self.paths.descriptor.is_empty() {
+            folders.push(Image::descriptor_folder(&self.paths.descriptor));
+        }
+        folders.extend(self.devices.clock.iter().flat_map(Clock::folders));
+        let mut files = host_files(variables.node, variables.hosts, &recipe.aliases);
+        let own = recipe.files(variables).into_iter();
+        files.extend(own.filter(|(path, _)| image.in_volume(path, self.data()).is_none()));
+        Root {
+            image: image.root.clone(),
+            changes: lock(&self.files).next_changes(),
+            folders,
+            files,
+            working_dir: image.working_dir.clone(),
+            host_name: variables.node.to_owned(),
+        }
+    }
+}
+
+impl Machine for Container {
+    fn paths(&self) -> &Paths {
+        &self.paths
+    }
+
+    /// Files outside the volumes are written when the image is mounted.
+    fn write_files(&self, recipe: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error> {
+        for (path, content) in files {
+            if let Some((volume, below)) = image(recipe).in_volume(&path, self.data()) {
+                let written = sandbox::write_in(&volume, &Path::new("/").join(below), &content);
+                written.map_err(Error::directory(&path))?;
+            }
+        }
+        Ok(())
+    }
+
+    fn clear_data(&self, recipe: &NodeRecipe) -> Result<(), Error> {
+        let (image, data) = (image(recipe), self.data());
+        // The directories themselves have to stay, because the node has mounted them.
+        let cleared = image
+            .volumes(data)
+            .iter()
+            .try_for_each(|volume| clear_dir(&volume.machine));
+        cleared
+            .and_then(|()| fill_volumes(image, data))
+            .map_err(Error::directory(data))
+    }
+
+    fn adapt_command(&self, recipe: &NodeRecipe, command: &mut CommandLine) -> Result<(), Error> {
+        self.devices.adapt_command(command, Some(&image(recipe).root))
+    }
+
+    fn install(
+        &mut self,
+        recipe: &NodeRecipe,
+        variables: &NodeVariables<'_>,
+        _: &[&CommandLine],
+    ) -> Result<(), Error> {
+        self.change_version(recipe, variables)
+    }
+
+    fn change_version(&self, recipe: &NodeRecipe, variables: &NodeVariables<'_>) -> Result<(), Error> {
+        let root = self.root(recipe, variables);
+        let user = &image(recipe).user;
+        // Root needs no id maps: in the sandbox, everybody is root.
+        let maps = Some((user.user, user.group))
+            .filter(|ids| *ids != (0, 0))
+            .map(UserMaps::new);
+        let (network, files) = (Arc::clone(&self.network), Files::Image(root.clone()));
+        let namespaces = Namespaces::new(self.number, self.node_count, network, &files, maps);
+        let namespaces = namespaces.context(format_args!("cannot isolate {}", variables.node))?;
+        *lock(&self.current) = Some((Arc::new(namespaces), root));
+        Ok(())
+    }
+
+    fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
+        self.devices.spawn(spec, &self.current().0, None, on_exit)
+    }
+
+    fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
+        let (namespaces, root) = self.current();
+        namespaces.lose_memory(&Files::Image(root))
+    }
+
+    fn explain_exit(&self, output: &[String]) -> Option<String> {
+        let changes_user = |line: &String| USER_CHANGE_CALLS.iter().any(|call| line.contains(call));
+        (self.starts_as_root && !sandbox::has_other_users() && output.iter().any(changes_user)).then(|| {
+            "the image may want to change to another user; name that user in `user` of [node], or install `newuidmap` \
+             (apt-get install uidmap) and list a range of ids for yourself in /etc/subuid and /etc/subgid"
+                .to_owned()
+        })
+    }
+
+    fn disk(&self) -> Option<&dyn NodeDisk> {
+        Some(self.devices.disk.as_ref()?)
+    }
+
+    fn clock(&self) -> Option<&dyn NodeClock> {
+        Some(self.devices.clock.as_ref()?)
+    }
+}
+
+fn image(recipe: &NodeRecipe) -> &Image {
+    recipe
+        .image
+        .as_deref()
+        .expect("all versions of a system run in images, or none does")
+}
+
+/// The capabilities of this machine for commands in an image.
+pub fn capabilities(image: &Image, commands: Vec<CommandLine>) -> LocalCapabilities {
+    let root = image.root.clone();
+    LocalCapabilities::with_check(move || {
+        commands.iter().try_for_each(|command| {
+            let path = command.env.get("PATH").map_or("", String::as_str);
+            clock::check_program_in_image(&command.argv, path, &root)
+        })
+    })
+}

@@ -1,0 +1,112 @@
+//! The files of a node in a container image: its volumes, and its changes to the image.
+
+use crate::sandbox;
+use descriptor::Image;
+use std::os::unix::fs::{MetadataExt, lchown, symlink};
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+/// Folder of a node for what it changes in the image.
+const CHANGES: &str = "image";
+
+/// The files of a node in an image. At the end of the run, its changes of the image are deleted, and its data
+/// belongs to whoever runs the harness.
+#[derive(Debug)]
+pub struct NodeFiles {
+    dir: PathBuf,
+    data: PathBuf,
+    /// Number of folders for changes: one for each container that the node has had.
+    containers: usize,
+}
+
+impl NodeFiles {
+    pub fn new(dir: &Path, data: &Path) -> NodeFiles {
+        NodeFiles {
+            dir: dir.to_owned(),
+            data: data.to_owned(),
+            containers: 0,
+        }
+    }
+
+    /// The folder for the changes of the next container. As with `docker run`, only data outlives the last one.
+    pub fn next_changes(&mut self) -> PathBuf {
+        self.containers += 1;
+        self.changes(self.containers)
+    }
+
+    fn changes(&self, container: usize) -> PathBuf {
+        match container {
+            1 => self.dir.join(CHANGES),
+            number => self.dir.join(format!("{CHANGES}-{number}")),
+        }
+    }
+}
+
+impl Drop for NodeFiles {
+    fn drop(&mut self) {
+        let warn = |folder: &Path, cleaned: io::Result<()>| match cleaned {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => {
+                tracing::warn!("cannot clean up {}: {error}", folder.display());
+            }
+            _ => {}
+        };
+        for folder in (1..=self.containers).map(|number| self.changes(number)) {
+            warn(&folder, fs::remove_dir_all(&folder));
+        }
+        warn(&self.data, take_over(&self.data));
+    }
+}
+
+/// Takes the files of other users, which only programs that change to them have left.
+fn take_over(folder: &Path) -> io::Result<()> {
+    let own = fs::metadata(folder.parent().unwrap_or(folder))?.uid();
+    let mut folders = vec![folder.to_owned()];
+    while let Some(folder) = folders.pop() {
+        if fs::symlink_metadata(&folder)?.uid() != own {
+            lchown(&folder, Some(own), Some(own))?;
+        }
+        for entry in fs::read_dir(&folder)? {
+            let entry = entry?;
+            if entry.file_type()?.is_dir() {
+                folders.push(entry.path());
+            } else if entry.metadata()?.uid() != own {
+                lchown(entry.path(), Some(own), Some(own))?;
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Fills the data directory of a node with what the image has in its volumes, as Docker does. Call it before
+/// the disk is mounted: a power failure does not take it away.
+pub fn fill_volumes(image: &Image, data: &Path) -> io::Result<()> {
+    for volume in image.volumes(data) {
+        fs::create_dir_all(&volume.machine)?;
+        let of_image = sandbox::path_in_image(&image.root, &volume.image);
+        if let Some(of_image) = of_image.filter(|found| found.is_dir()) {
+            fs::set_permissions(&volume.machine, fs::metadata(&of_image)?.permissions())?;
+            copy_folder(&of_image, &volume.machine)?;
+        }
+    }
+    Ok(())
+}
+
+fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
+    let mut folders = vec![(from.to_owned(), to.to_owned())];
+    while let Some((from, to)) = folders.pop() {
+        for entry in fs::read_dir(&from)? {
+            let entry = entry?;
+            let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
+            if kind.is_dir() {
+                fs::create_dir(&copy)?;
+                fs::set_permissions(&copy, entry.metadata()?.permissions())?;
+                folders.push((entry.path(), copy));
+            } else if kind.is_symlink() {
+                symlink(fs::read_link(entry.path())?, &copy)?;
+            } else if kind.is_file() {
+                fs::copy(entry.path(), &copy)?;
+            }
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,149 @@
+//! The interfaces of a node's disk and clock, and their implementations on this machine.
+
+use super::MachineSpec;
+use crate::clock::{Clock, ClockReading, Library};
+use crate::error::Error;
+use crate::process::{Isolation, OnExit, Process, ProcessSpec};
+use crate::sandbox::Namespaces;
+use descriptor::CommandLine;
+use disk::{Breakpoint, Disk, DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress};
+use futures_util::future::BoxFuture;
+use history::fault::{ClockEffect, DiskEffect};
+use regex::bytes::Regex;
+use std::any::Any;
+use std::fmt::Debug;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+
+/// The [`Disk`] of a node on any machine. Every method may block, and fails if the machine does not respond.
+pub trait NodeDisk: Any + Debug + Send + Sync {
+    /// See [`Disk::install`].
+    fn install(&self, effect: DiskEffect, files: Option<&Regex>) -> Result<DiskFaultId, Error>;
+
+    /// See [`Disk::heal`].
+    fn heal(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error>;
+
+    /// See [`Disk::breakpoint`].
+    fn breakpoint(&self, then_requests: u32, freeze: bool) -> Result<Box<dyn NodeBreakpoint>, Error>;
+
+    /// See [`Disk::cut_power`].
+    fn cut_power(&self) -> Result<(), Error>;
+
+    /// See [`Disk::lose_power`].
+    fn lose_power(&self, policy: LossPolicy) -> Result<Lost, Error>;
+
+    /// Whether it is known that no process has written to the disk.
+    fn is_unused(&self) -> bool;
+}
+
+/// A [`Breakpoint`] on any machine. Dropping it removes it.
+pub trait NodeBreakpoint: Debug + Send + Sync {
+    /// Waits until this much progress was made. That never happens if the machine is lost.
+    fn wait_for(&self, progress: Progress) -> BoxFuture<'_, ()>;
+}
+
+/// The [`Clock`] of a node on any machine. Every method fails if the machine does not respond.
+pub trait NodeClock: Debug + Send + Sync {
+    /// See [`Clock::set`].
+    fn set(&self, effect: ClockEffect) -> Result<u64, Error>;
+
+    /// See [`Clock::measure`]. The offset is relative to the clock of the node's machine.
+    fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>>;
+
+    /// Restores the true time. Returns how often a strobe has jumped.
+    fn heal(&self) -> Result<u64, Error> {
+        self.set(ClockEffect::Offset { ms: 0 })
+    }
+}
+
+impl NodeDisk for Disk {
+    fn install(&self, effect: DiskEffect, files: Option<&Regex>) -> Result<DiskFaultId, Error> {
+        Ok(Disk::install(self, effect, files.cloned()))
+    }
+
+    fn heal(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
+        Ok(Disk::heal(self, id)?)
+    }
+
+    fn breakpoint(&self, then_requests: u32, freeze: bool) -> Result<Box<dyn NodeBreakpoint>, Error> {
+        Ok(Box::new(Disk::breakpoint(self, then_requests, freeze)))
+    }
+
+    fn cut_power(&self) -> Result<(), Error> {
+        Disk::cut_power(self);
+        Ok(())
+    }
+
+    fn lose_power(&self, policy: LossPolicy) -> Result<Lost, Error> {
+        Ok(Disk::lose_power(self, policy)?)
+    }
+
+    fn is_unused(&self) -> bool {
+        !self.has_been_written()
+    }
+}
+
+impl NodeBreakpoint for Breakpoint {
+    fn wait_for(&self, progress: Progress) -> BoxFuture<'_, ()> {
+        Box::pin(Breakpoint::wait_for(self, progress))
+    }
+}
+
+impl NodeClock for Clock {
+    fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
+        Clock::set(self, effect)
+    }
+
+    fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>> {
+        Box::pin(Clock::measure(self))
+    }
+}
+
+/// The disk and the clock of a node in the sandbox.
+#[derive(Debug, Default)]
+pub struct Devices {
+    pub disk: Option<Disk>,
+    pub clock: Option<Clock>,
+}
+
+impl Devices {
+    /// Mounts the disk over the node's data directory, and creates the clock.
+    pub fn new(spec: &MachineSpec<'_>, clock_library: Option<Arc<Library>>) -> Result<Devices, Error> {
+        let mount = |disk| Disk::mount(&spec.data(), &spec.dir.join("removed"), disk);
+        let disk = spec.disk.map(mount).transpose()?;
+        let clock = clock_library.map(|library| Clock::new(spec.node, library));
+        let clock = clock.transpose().map_err(Error::directory(spec.dir))?;
+        Ok(Devices { disk, clock })
+    }
+
+    /// Lets a command see the clock. `image` is the file system of its container image.
+    pub fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Error> {
+        if let Some(clock) = &self.clock {
+            clock
+                .check_command(command, image)
+                .map_err(crate::clock::unavailable)?;
+            command.env.extend(clock.environment(command, image));
+        }
+        Ok(())
+    }
+
+    /// Starts a process in the node's namespaces. The main process gets a fresh state of libfaketime.
+    pub fn spawn(
+        &self,
+        spec: &ProcessSpec<'_>,
+        namespaces: &Arc<Namespaces>,
+        temporary: Option<&Path>,
+        on_exit: OnExit,
+    ) -> io::Result<Process> {
+        if let (Some(clock), None) = (&self.clock, spec.companion) {
+            clock.prepare_start(&namespaces.shared_memory())?;
+        }
+        Process::start(
+            spec,
+            &Isolation::Namespaces(Arc::clone(namespaces)),
+            temporary,
+            on_exit,
+        )
+    }
+}

@@ -1,0 +1,279 @@
+//! A node that runs the programs of this machine.
+//!
+//! In the sandbox, namespaces give the node its own processes, shared memory and `/tmp`. Without the sandbox, the
+//! node has only a directory for temporary files, and its processes carry a mark in their environment.
+
+use super::devices::Devices;
+use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
+use crate::capabilities::{Capabilities, Need};
+use crate::error::{Context, Error, Missing, failure};
+use crate::files::{clear_dir, write_durably};
+use crate::kernel::UserMaps;
+use crate::probe::{self, Capability};
+use crate::process::reaper::{self, TemporaryFolder};
+use crate::process::{self, Isolation, OnExit, Process, ProcessSpec};
+use crate::sandbox::{self, Files, Namespaces, Needs, SandboxError};
+use descriptor::{CommandLine, NodeRecipe, NodeVariables};
+use nix::unistd::geteuid;
+use std::cell::OnceCell;
+use std::io;
+use std::os::fd::OwnedFd;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+/// Where nodes in the sandbox have their temporary files.
+const TMP: &str = "/tmp";
+
+/// A node in the sandbox.
+#[derive(Debug)]
+pub struct Local {
+    node: String,
+    number: usize,
+    node_count: usize,
+    paths: Paths,
+    /// Declared before `namespaces`, so that the disk is unmounted first.
+    devices: Devices,
+    network: Arc<OwnedFd>,
+    /// The entries of the machine's `/tmp` and `/dev/shm` that the node sees.
+    needs: Needs,
+    /// `None` until [`Machine::install`].
+    namespaces: Option<Arc<Namespaces>>,
+}
+
+impl Local {
+    pub fn new(spec: &MachineSpec<'_>, sandboxed: Sandboxed) -> Result<Local, Error> {
+        let paths = spec.local_paths()?;
+        let mut texts = vec![spec.dir.to_string_lossy().into_owned(), paths.harness.clone()];
+        texts.extend(Some(paths.descriptor.clone()).filter(|dir| !dir.is_empty()));
+        Ok(Local {
+            node: spec.node.to_owned(),
+            number: spec.number,
+            node_count: spec.node_count,
+            devices: Devices::new(spec, sandboxed.clock_library)?,
+            network: sandboxed.network,
+            needs: Needs {
+                texts,
+                folder: PathBuf::from(&paths.descriptor),
+                has_user: spec.system.node.user.is_some(),
+            },
+            paths,
+            namespaces: None,
+        })
+    }
+
+    fn namespaces(&self) -> &Arc<Namespaces> {
+        self.namespaces
+            .as_ref()
+            .expect("`install` comes before the first start")
+    }
+}
+
+impl Machine for Local {
+    fn paths(&self) -> &Paths {
+        &self.paths
+    }
+
+    fn write_files(&self, _: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error> {
+        write_files(&self.paths, &files)
+    }
+
+    fn clear_data(&self, _: &NodeRecipe) -> Result<(), Error> {
+        clear_data(&self.paths)
+    }
+
+    fn adapt_command(&self, _: &NodeRecipe, command: &mut CommandLine) -> Result<(), Error> {
+        self.devices.adapt_command(command, None)
+    }
+
+    fn install(
+        &mut self,
+        recipe: &NodeRecipe,
+        _: &NodeVariables<'_>,
+        commands: &[&CommandLine],
+    ) -> Result<(), Error> {
+        self.needs
+            .texts
+            .extend(commands.iter().flat_map(|command| words(command)));
+        let user = recipe.user.as_deref().map(maps_of_user).transpose()?;
+        let (network, files) = (Arc::clone(&self.network), Files::Machine(self.needs.clone()));
+        let namespaces = Namespaces::new(self.number, self.node_count, network, &files, user);
+        self.namespaces = Some(Arc::new(
+            namespaces.context(format_args!("cannot isolate {}", self.node))?,
+        ));
+        Ok(())
+    }
+
+    fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
+        // The node uses its own /tmp instead of the TMPDIR of the harness.
+        let temporary = std::env::var_os("TMPDIR").map(|_| Path::new(TMP));
+        self.devices.spawn(spec, self.namespaces(), temporary, on_exit)
+    }
+
+    fn lose_memory(&self, next: &CommandLine) -> io::Result<()> {
+        let mut needs = self.needs.clone();
+        needs.texts.extend(words(next));
+        self.namespaces().lose_memory(&Files::Machine(needs))
+    }
+
+    fn explain_exit(&self, output: &[String]) -> Option<String> {
+        let path = sandbox::hidden_path(output, &self.needs)?;
+        let dir = if path.starts_with(TMP) {
+            TMP
+        } else {
+            sandbox::SHARED_MEMORY
+        };
+        Some(format!(
+            "{} exists on this machine, but each node has its own {dir}; to share the file, name it in `command` or \
+             `env` of the descriptor",
+            path.display()
+        ))
+    }
+
+    fn disk(&self) -> Option<&dyn NodeDisk> {
+        Some(self.devices.disk.as_ref()?)
+    }
+
+    fn clock(&self) -> Option<&dyn NodeClock> {
+        Some(self.devices.clock.as_ref()?)
+    }
+}
+
+/// A node outside the sandbox. It has no disk that can fail and no adjustable clock.
+#[derive(Debug)]
+pub struct Unsandboxed {
+    paths: Paths,
+    isolation: Isolation,
+    temporary: TemporaryFolder,
+}
+
+impl Unsandboxed {
+    pub fn new(spec: &MachineSpec<'_>) -> Result<Unsandboxed, Error> {
+        // An ordinary user needs no other user: the nodes do not run as root then.
+        if let Some(user) = spec.system.node.user.as_ref().filter(|_| geteuid().is_root()) {
+            return Err(failure!(
+                "cannot run the nodes as {user}: without the sandbox, nodes run as the user who runs the harness, which is \
+                 root; run the harness as an ordinary user, or with --network switch"
+            ));
+        }
+        let reaper = reaper::require()?;
+        Ok(Unsandboxed {
+            paths: spec.local_paths()?,
+            isolation: Isolation::Mark(reaper.mark(spec.node).into()),
+            temporary: reaper
+                .temporary_folder(spec.node)
+                .map_err(Error::directory(spec.dir))?,
+        })
+    }
+}
+
+impl Machine for Unsandboxed {
+    fn paths(&self) -> &Paths {
+        &self.paths
+    }
+
+    fn write_files(&self, _: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error> {
+        write_files(&self.paths, &files)
+    }
+
+    fn clear_data(&self, _: &NodeRecipe) -> Result<(), Error> {
+        clear_data(&self.paths)
+    }
+
+    fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
+        Process::start(spec, &self.isolation, Some(&self.temporary.0), on_exit)
+    }
+
+    fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
+        clear_dir(&self.temporary.0)
+    }
+}
+
+fn write_files(paths: &Paths, files: &[(PathBuf, String)]) -> Result<(), Error> {
+    files.iter().try_for_each(|(path, content)| {
+        write_durably(path, content, Path::new(&paths.data)).map_err(Error::directory(path))
+    })
+}
+
+fn clear_data(paths: &Paths) -> Result<(), Error> {
+    let data = Path::new(&paths.data);
+    clear_dir(data).map_err(Error::directory(data))
+}
+
+/// The arguments and environment values of a command, which may name files in `/tmp` or `/dev/shm`.
+fn words(command: &CommandLine) -> impl Iterator<Item = String> {
+    // An inherited TMPDIR belongs to the harness, not to the node.
+    let is_relevant = |name: &str| name != "TMPDIR" || command.env.contains_key(name);
+    let variables = process::environment(command).filter(move |(name, _)| is_relevant(name));
+    command
+        .argv
+        .iter()
+        .cloned()
+        .chain(variables.map(|(_, value)| value))
+}
+
+/// The id maps with which a node's programs are this user.
+fn maps_of_user(name: &str) -> Result<UserMaps, Error> {
+    let context = format!("cannot run the nodes as {name}");
+    sandbox::maps_of_user(name).context(&context)?.ok_or_else(|| {
+        failure!(
+            "{context}: this machine has no such user; install the server, or name another one in `user` of [node], such as \
+             nobody"
+        )
+    })
+}
+
+/// The capabilities of this machine. Each is probed when it is first needed, which must be before the process
+/// starts a thread or enters the sandbox.
+pub struct LocalCapabilities {
+    /// Whether libfaketime can intercept the programs of the nodes.
+    check_programs: Box<dyn Fn() -> Result<(), Missing>>,
+    disk: OnceCell<Option<String>>,
+    clock: OnceCell<Option<String>>,
+}
+
+impl LocalCapabilities {
+    pub fn new(commands: Vec<CommandLine>) -> LocalCapabilities {
+        LocalCapabilities::with_check(move || {
+            // The check uses the PATH of the harness, which does not apply to a command with its own.
+            let mut commands = commands
+                .iter()
+                .filter(|command| !command.env.contains_key("PATH"));
+            commands.try_for_each(|command| crate::clock::check_program(&command.argv))
+        })
+    }
+
+    pub(super) fn with_check(
+        check_programs: impl Fn() -> Result<(), Missing> + 'static,
+    ) -> LocalCapabilities {
+        LocalCapabilities {
+            check_programs: Box::new(check_programs),
+            disk: OnceCell::new(),
+            clock: OnceCell::new(),
+        }
+    }
+}
+
+impl Capabilities for LocalCapabilities {
+    fn obstacle(&self, need: Need) -> Option<String> {
+        let of_programs = || Some((self.check_programs)().err()?.to_string());
+        match need {
+            Need::Disk => self.disk.get_or_init(|| obstacle(probe::disks())).clone(),
+            Need::Clock => self
+                .clock
+                .get_or_init(|| obstacle(probe::clocks()).or_else(of_programs))
+                .clone(),
+            _ => None,
+        }
+    }
+
+    fn scope(&self) -> &'static str {
+        "here"
+    }
+}
+
+fn obstacle(probed: Result<Capability, SandboxError>) -> Option<String> {
+    match probed {
+        Ok(capability) => Some(capability.ok.err()?.to_string()),
+        Err(error) => Some(error.to_string()),
+    }
+}

@@ -1,0 +1,92 @@
+//! The switch as a backend: a network namespace for each node. It supports every fault.
+
+use crate::error::{Context, Error, failure};
+use crate::network::backend::{Backend, BackendInfo, Transport};
+use crate::network::counters::Counters;
+use crate::network::host::Host;
+use crate::network::names::{CLIENT, address};
+use crate::network::ports::Ports;
+use crate::network::rules::{RuleId, Rules};
+use crate::network::worker::{Command, Worker};
+use crate::network::{HostId, LinkRule};
+use crate::sandbox::is_inside;
+use std::net::Ipv4Addr;
+use std::os::fd::OwnedFd;
+use std::sync::Arc;
+
+pub static INFO: BackendInfo = BackendInfo {
+    name: "switch",
+    scope: "with --network switch",
+    alternative: None,
+    obstacle: |_| None,
+    check: |_, _| Ok(()),
+    limits: None,
+    needs_sandbox: true,
+    has_connections: true,
+    misses_unlisted_ports: false,
+};
+
+#[derive(Debug)]
+pub struct SwitchTransport {
+    namespaces: Vec<Arc<OwnedFd>>,
+    worker: Worker,
+}
+
+impl SwitchTransport {
+    pub fn start(names: &Arc<[String]>, counters: Arc<Counters>) -> Result<SwitchTransport, Error> {
+        if !is_inside() {
+            return Err(failure!(
+                "the network needs the sandbox: call sandbox::enter first thing in main"
+            ));
+        }
+        let nodes = &names[..names.len() - 1];
+        let hosts = build_hosts(nodes)?.into_iter();
+        let (namespaces, devices) = hosts.map(|host| (Arc::new(host.namespace), host.device)).unzip();
+        let addresses = (0..names.len()).map(|host| address(host, nodes.len())).collect();
+        let worker =
+            super::start(Ports::new(devices, addresses, counters)).context("cannot start the switch")?;
+        Ok(SwitchTransport { namespaces, worker })
+    }
+}
+
+impl Transport for SwitchTransport {
+    fn backend(&self) -> Backend {
+        Backend::Switch
+    }
+
+    fn address(&self, _viewer: HostId, host: HostId) -> Ipv4Addr {
+        address(host, self.namespaces.len() - 1)
+    }
+
+    fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {
+        self.worker.install(rules, rule)
+    }
+
+    fn heal(&self, rule: u64) {
+        self.worker.execute(Command::Heal(rule));
+    }
+
+    fn worker(&self) -> Option<&Worker> {
+        Some(&self.worker)
+    }
+
+    fn namespace(&self, host: HostId) -> Option<&Arc<OwnedFd>> {
+        Some(&self.namespaces[host])
+    }
+}
+
+/// Builds all hosts in parallel, because the kernel takes some milliseconds for each namespace.
+fn build_hosts(nodes: &[String]) -> Result<Vec<Host>, Error> {
+    std::thread::scope(|scope| {
+        let builders: Vec<_> = nodes
+            .iter()
+            .enumerate()
+            .map(|(i, node)| scope.spawn(move || Host::with_own_namespace(node, address(i, nodes.len()))))
+            .collect();
+        let client = Host::in_this_namespace(CLIENT, address(nodes.len(), nodes.len()));
+        let built = builders
+            .into_iter()
+            .map(|builder| builder.join().expect("building a host does not panic"));
+        built.chain([client]).collect()
+    })
+}

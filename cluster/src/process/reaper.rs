@@ -1,0 +1,261 @@
+//! The reaper: a small process beside the harness that kills leftover nodes when the harness dies
+//! for any reason.
+//!
+//! In the sandbox the kernel does this. Outside it there are two mechanisms. A node asks the kernel
+//! to be killed with the harness (`PR_SET_PDEATHSIG`), which its children do not inherit. The
+//! reaper notices the harness's death because a pipe closes. It then kills every process that
+//! carries this run's mark or is in a session of one of its nodes, and all their descendants. It
+//! also removes the nodes' folders for temporary files.
+//!
+//! Nobody has to guess when that is done: the reaper keeps the harness's stdout open until it ends, and
+//! a harness that ends by itself waits for it.
+//!
+//! While the harness lives, it adopts and reaps the orphans of nodes itself, as a *subreaper*
+//! (`prctl(2)`).
+//!
+//! A process escapes if it left its session and its parents and overwrote its environment.
+
+use crate::error::{Error, failure};
+use crate::kernel;
+use crate::process::{ProcessId, marked};
+use crate::sandbox::{SandboxError, refuse_threads};
+use crate::threads::lock;
+use nix::sched::CloneFlags;
+use nix::sys::prctl;
+use nix::sys::signal::{SigSet, Signal, kill};
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::{Pid, chdir, dup2_stderr, dup2_stdin, dup2_stdout, setsid};
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::io::{self, BufRead, BufReader, PipeReader, PipeWriter, Write};
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::fs::PermissionsExt;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, OnceLock};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+
+/// How long the reaper keeps looking for new processes.
+const SWEEP_MAX: Duration = Duration::from_secs(5);
+
+static REAPER: OnceLock<Reaper> = OnceLock::new();
+
+/// The harness's connection to the reaper.
+#[derive(Debug)]
+pub(crate) struct Reaper {
+    pid: Pid,
+    run: String,
+    /// Parent of the folders for temporary files.
+    temporary_root: PathBuf,
+    /// Announces sessions to the reaper. It closes when the harness dies, or in [`finish`].
+    writer: Mutex<Option<PipeWriter>>,
+}
+
+/// Starts the reaper of this process; further calls do nothing. Call it first in `main`, before any
+/// thread or runtime exists.
+///
+/// # Errors
+/// When other threads exist already, or the kernel refuses a step.
+pub fn start() -> Result<(), SandboxError> {
+    start_with(|| ())
+}
+
+/// Like [`start`]. `at_end` runs in the reaper after the harness has ended and its nodes are gone.
+///
+/// # Errors
+/// As [`start`].
+pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
+    if REAPER.get().is_some() {
+        return Ok(());
+    }
+    refuse_threads()?;
+    let since_epoch = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    let run = format!("{}-{}", std::process::id(), since_epoch.as_nanos());
+    let temporary_root = temporary_root(&run);
+    let (reader, writer) = std::io::pipe().map_err(SandboxError::io("create a pipe"))?;
+    prctl::set_child_subreaper(true).map_err(SandboxError::io("become a subreaper"))?;
+    let child = kernel::clone_process(CloneFlags::empty());
+    let Some(pid) = child.map_err(SandboxError::io("start the reaper"))? else {
+        drop(writer);
+        let (reader, _stdout) = detach(reader);
+        // The child must never return to the caller's program, not even by a panic.
+        let _ = catch_unwind(AssertUnwindSafe(|| {
+            run_reaper(reader, &run, &temporary_root);
+            at_end();
+        }));
+        kernel::exit_now(0);
+    };
+    REAPER
+        .set(Reaper {
+            pid,
+            run,
+            temporary_root,
+            writer: Mutex::new(Some(writer)),
+        })
+        .expect("the only thread has seen that it is empty");
+    Ok(())
+}
+
+/// Lets the reaper do its work now, if there is one, and waits for its end. Call it last in `main`.
+pub fn finish() {
+    let Some(reaper) = get() else { return };
+    lock(&reaper.writer).take();
+    let deadline = Instant::now() + SWEEP_MAX;
+    while waitpid(reaper.pid, Some(WaitPidFlag::WNOHANG)) == Ok(WaitStatus::StillAlive)
+        && Instant::now() < deadline
+    {
+        std::thread::sleep(Duration::from_millis(1));
+    }
+}
+
+/// The reaper, if it was started.
+pub(crate) fn get() -> Option<&'static Reaper> {
+    REAPER.get()
+}
+
+/// The reaper, for a run outside the sandbox.
+pub(crate) fn require() -> Result<&'static Reaper, Error> {
+    get().ok_or_else(|| {
+        failure!("a network outside the sandbox needs the reaper: call reaper::start first thing in main")
+    })
+}
+
+/// Nodes may create sockets in there, and socket paths are limited to about 100 bytes.
+fn temporary_root(run: &str) -> PathBuf {
+    std::env::temp_dir().join(format!("harness-{run}"))
+}
+
+/// Does the work of a reaper that was killed, given its [`Reaper::run`]. Returns the number of killed
+/// processes.
+pub(crate) fn kill_run(run: &str) -> usize {
+    let killed = kill_all(run, &BTreeSet::new());
+    // The name comes from a file, and must not lead to another folder.
+    if run.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') {
+        let _ = fs::remove_dir_all(temporary_root(run));
+    }
+    killed
+}
+
+impl Reaper {
+    /// Whether it still waits for the end of this process. It ends earlier only if somebody kills it.
+    pub fn is_alive(&self) -> bool {
+        ProcessId::of(self.pid).is_some()
+    }
+
+    /// Name of the run, with which the marks of all processes begin.
+    pub fn run(&self) -> &str {
+        &self.run
+    }
+
+    /// The mark for processes of a node.
+    pub fn mark(&self, node: &str) -> String {
+        format!("{}.{node}", self.run)
+    }
+
+    /// Creates an empty folder for a node's temporary files, writable by everyone.
+    pub fn temporary_folder(&self, node: &str) -> io::Result<TemporaryFolder> {
+        match fs::create_dir(&self.temporary_root) {
+            Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
+            _ => {}
+        }
+        // Another cluster in this process may have a node of the same name.
+        static FOLDERS: AtomicU64 = AtomicU64::new(1);
+        let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
+        let folder = self.temporary_root.join(format!("{number}-{node}"));
+        fs::create_dir(&folder)?;
+        let folder = TemporaryFolder(folder);
+        fs::set_permissions(&folder.0, fs::Permissions::from_mode(0o1777))?;
+        Ok(folder)
+    }
+
+    /// Reports a started process that leads a session.
+    pub fn session_started(&self, leader: Pid) {
+        self.send(&format!("+{leader}\n"));
+    }
+
+    /// Reports that a session has ended, with all its processes.
+    pub fn session_ended(&self, leader: Pid) {
+        self.send(&format!("-{leader}\n"));
+    }
+
+    fn send(&self, line: &str) {
+        if let Some(writer) = &mut *lock(&self.writer)
+            && let Err(error) = writer.write_all(line.as_bytes())
+        {
+            tracing::warn!(
+                "the reaper process is gone ({error}); if the harness is killed, its nodes may survive"
+            );
+        }
+    }
+}
+
+/// A folder for temporary files. Dropping it removes it. Files that a process still writes at that
+/// moment are left to the reaper.
+#[derive(Debug)]
+pub(crate) struct TemporaryFolder(pub PathBuf);
+
+impl Drop for TemporaryFolder {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0);
+        // Fails while other nodes have folders in it.
+        let _ = self.0.parent().map(fs::remove_dir);
+    }
+}
+
+/// The reaper's main function: waits for the harness to end, then kills and removes what it left.
+fn run_reaper(reader: PipeReader, run: &str, temporary_root: &Path) {
+    let mut sessions = BTreeSet::new();
+    for line in BufReader::new(reader).lines().map_while(Result::ok) {
+        let (sign, number) = line.split_at(1);
+        if let Ok(leader) = number.parse().map(Pid::from_raw) {
+            match sign {
+                "+" => sessions.insert(leader),
+                _ => sessions.remove(&leader),
+            };
+        }
+    }
+    kill_all(run, &sessions);
+    // Most runs have no such folder.
+    let _ = fs::remove_dir_all(temporary_root);
+}
+
+/// Kills every process of a run. Returns their number.
+fn kill_all(run: &str, sessions: &BTreeSet<Pid>) -> usize {
+    let prefix = format!("{run}.");
+    let deadline = Instant::now() + SWEEP_MAX;
+    let mut killed = BTreeSet::new();
+    while Instant::now() < deadline {
+        let Ok(found) = marked::find(|mark| mark.starts_with(prefix.as_bytes()), sessions) else {
+            break;
+        };
+        if found.is_empty() {
+            break;
+        }
+        for pid in found.into_keys() {
+            // Fails only if it is gone.
+            let _ = kill(pid, Signal::SIGKILL);
+            killed.insert(pid);
+        }
+        std::thread::sleep(Duration::from_millis(1));
+    }
+    killed.len()
+}
+
+/// Detaches from the harness's signals, terminal, files and working directory. Returns the pipe, and
+/// the harness's stdout, which programs that the reaper starts do not inherit.
+fn detach(reader: PipeReader) -> (PipeReader, Option<OwnedFd>) {
+    let reader = kernel::close_all_but(reader.into()).into();
+    // Errors are ignored: the reaper does its job in any case, and is at worst a nuisance.
+    let _ = setsid();
+    let _ = SigSet::all().thread_block();
+    let _ = prctl::set_name(c"harness-reaper");
+    let _ = chdir("/");
+    let stdout = io::stdout().as_fd().try_clone_to_owned().ok();
+    if let Ok(null) = File::options().read(true).write(true).open("/dev/null") {
+        let _ = dup2_stdin(&null);
+        let _ = dup2_stdout(&null);
+        let _ = dup2_stderr(&null);
+    }
+    (reader, stdout)
+}

@@ -1,0 +1,270 @@
+//! The one place that chooses the machines and the network backend of a run.
+//!
+//! A [`Placement`] is the choice as plain data, for plans. A [`Site`] is the same choice with its connections.
+
+use crate::capabilities::Capabilities;
+use crate::clock::{self, Library};
+use crate::error::{Context, Error, failure};
+use crate::hosts::{AbilityKind, HostList, HostRules, Hosts};
+use crate::machine::container::{self, Container};
+use crate::machine::local::{Local, LocalCapabilities, Unsandboxed};
+use crate::machine::remote::Remote;
+use crate::machine::remote::capabilities::{AttachedService, RemoteCapabilities, check_descriptor};
+use crate::machine::{Machine, MachineSpec, Sandboxed};
+use crate::network::{Backend, Network};
+use crate::process::reaper;
+use crate::sandbox::Ids;
+use crate::threads::run_blocking;
+use descriptor::{CommandLine, NodeRecipe};
+use std::path::Path;
+use std::sync::Arc;
+use std::time::Duration;
+
+/// Where the nodes of a run will be.
+#[derive(Debug, Clone)]
+pub enum Placement {
+    /// On this machine, connected by a backend other than [`Backend::Hosts`].
+    Local(Backend),
+    /// Each on another machine.
+    Hosts(HostList),
+}
+
+impl Placement {
+    /// The network between the nodes.
+    pub fn backend(&self) -> Backend {
+        match self {
+            Placement::Local(backend) => *backend,
+            Placement::Hosts(_) => Backend::Hosts,
+        }
+    }
+
+    /// The limits of the machines that are known without a connection, if there are any. [`Site::probe`] finds
+    /// the others.
+    pub fn known_limits(&self) -> Option<&'static dyn Capabilities> {
+        match self {
+            Placement::Hosts(list) if list.has_service() => Some(&AttachedService),
+            _ => None,
+        }
+    }
+
+    /// Checks that nodes of this recipe and with these names can run there.
+    ///
+    /// # Errors
+    /// What to change in the descriptor or the options.
+    pub fn check(&self, recipe: &NodeRecipe, nodes: &[String]) -> Result<(), Error> {
+        (self.backend().info().check)(nodes, &recipe.ports)?;
+        match self {
+            Placement::Local(_) => Ok(()),
+            Placement::Hosts(_) => check_descriptor(recipe),
+        }
+    }
+
+    /// Whether the commands of the nodes name programs that are installed on this machine.
+    pub fn runs_installed_programs(&self, recipe: &NodeRecipe) -> bool {
+        matches!(self, Placement::Local(_)) && recipe.image.is_none()
+    }
+
+    /// Prepares the site: starts the reaper unless the nodes run in the sandbox, and connects to other machines.
+    /// The arguments are those of [`Hosts::connect`].
+    ///
+    /// # Errors
+    /// If a thread exists already, or a machine cannot take part.
+    pub fn open(
+        &self,
+        nodes: &[String],
+        ports: &[u16],
+        program: &Path,
+        has_devices: bool,
+    ) -> Result<Site, Error> {
+        match self {
+            Placement::Local(backend) => {
+                if !backend.info().needs_sandbox {
+                    reaper::start().context("cannot start the reaper")?;
+                }
+                Ok(Site::Local(*backend))
+            }
+            Placement::Hosts(list) => Ok(Site::Hosts(Arc::new(Hosts::connect(
+                list,
+                nodes,
+                ports,
+                program,
+                has_devices,
+            )?))),
+        }
+    }
+
+    /// The site, if it can be probed without opening it.
+    pub fn unopened_site(&self) -> Option<Site> {
+        match self {
+            Placement::Local(backend) => Some(Site::Local(*backend)),
+            Placement::Hosts(_) => None,
+        }
+    }
+}
+
+/// Where the nodes of a run are.
+#[derive(Debug, Clone)]
+pub enum Site {
+    /// As [`Placement::Local`].
+    Local(Backend),
+    /// Other machines, with an agent on each.
+    Hosts(Arc<Hosts>),
+}
+
+/// Creates the machine of a node.
+pub(crate) type MachineFactory<'a> =
+    Box<dyn Fn(&MachineSpec<'_>, &Network) -> Result<Box<dyn Machine>, Error> + 'a>;
+
+impl Site {
+    /// The network between the nodes.
+    pub fn backend(&self) -> Backend {
+        match self {
+            Site::Local(backend) => *backend,
+            Site::Hosts(_) => Backend::Hosts,
+        }
+    }
+
+    /// The user ids for the sandbox, or `None` if the nodes run without it. Programs of an image that start as
+    /// root may change to other users.
+    pub fn sandbox_ids(&self, recipe: &NodeRecipe) -> Option<Ids> {
+        let ids = match &recipe.image {
+            Some(image) if image.user.user == 0 => Ids::Subordinate,
+            _ => Ids::Own,
+        };
+        self.backend().info().needs_sandbox.then_some(ids)
+    }
+
+    /// Finds out what the machines can do for nodes with these commands. Use the result before entering the sandbox.
+    ///
+    /// # Errors
+    /// If the nodes cannot run there at all.
+    pub fn probe(
+        &self,
+        recipe: &NodeRecipe,
+        commands: Vec<CommandLine>,
+    ) -> Result<Box<dyn Capabilities>, Error> {
+        Ok(match (self, &recipe.image) {
+            (Site::Local(_), None) => Box::new(LocalCapabilities::new(commands)),
+            (Site::Local(_), Some(image)) => Box::new(container::capabilities(image, commands)),
+            (Site::Hosts(hosts), _) => {
+                let capabilities = RemoteCapabilities::examine(hosts, Some(recipe))?;
+                if let Some(reason) = capabilities.lacks(AbilityKind::Node) {
+                    return Err(failure!("cannot test the services of the hosts: {reason}"));
+                }
+                Box::new(capabilities)
+            }
+        })
+    }
+
+    /// Checks that machines with these devices can be created, and returns the function that does it.
+    pub(crate) fn machines(
+        &self,
+        recipe: &NodeRecipe,
+        has_disks: bool,
+        has_clocks: bool,
+    ) -> Result<MachineFactory<'_>, Error> {
+        if let Site::Hosts(hosts) = self {
+            check_descriptor(recipe)?;
+            return Ok(Box::new(move |spec, _| {
+                let host = hosts.connection(spec.node).expect("every node has a host");
+                Ok(Box::new(Remote::new(spec, host, has_clocks)))
+            }));
+        }
+        if !self.backend().info().needs_sandbox {
+            let features = [
+                ("container images", recipe.image.is_some()),
+                ("adjustable clocks", has_clocks),
+                ("disks that can fail", has_disks),
+            ];
+            if let Some((feature, _)) = features.into_iter().find(|(_, is_needed)| *is_needed) {
+                return Err(failure!(
+                    "{feature} need the sandbox; use --network switch, or do without them"
+                ));
+            }
+            reaper::require()?;
+            return Ok(Box::new(|spec, _| Ok(Box::new(Unsandboxed::new(spec)?))));
+        }
+        let library = has_clocks
+            .then(Library::prepare)
+            .transpose()
+            .map_err(clock::unavailable)?
+            .map(Arc::new);
+        Ok(Box::new(move |spec, network| {
+            let sandboxed = Sandboxed {
+                network: network
+                    .shared_namespace(spec.node)
+                    .expect("the sandbox has network namespaces"),
+                clock_library: library.clone(),
+            };
+            Ok(match spec.system.node.image {
+                Some(_) => Box::new(Container::new(spec, sandboxed)?),
+                None => Box::new(Local::new(spec, sandboxed)?),
+            })
+        }))
+    }
+
+    pub(crate) fn start_network(&self, nodes: &[String], ports: &[u16], seed: u64) -> Result<Network, Error> {
+        match self {
+            Site::Local(Backend::Switch) => Network::start(nodes, seed),
+            Site::Local(Backend::Proxy) => Network::start_proxies(nodes, ports, seed),
+            Site::Local(Backend::Messages) => Network::start_messages(nodes, seed),
+            Site::Local(Backend::Hosts) => Err(failure!("the network between hosts needs Site::Hosts")),
+            Site::Hosts(hosts) => Network::new(nodes, seed, |names, counters| {
+                Ok(HostRules::new(
+                    Arc::clone(hosts),
+                    Arc::clone(names),
+                    seed,
+                    counters,
+                ))
+            }),
+        }
+    }
+
+    fn hosts(&self) -> Option<&Arc<Hosts>> {
+        match self {
+            Site::Local(_) => None,
+            Site::Hosts(hosts) => Some(hosts),
+        }
+    }
+
+    /// The largest error of the nodes' timestamps on the run's clock. `None` if they use that clock.
+    pub fn clock_error(&self) -> Option<Duration> {
+        self.hosts().map(|hosts| hosts.clock_error_max())
+    }
+
+    /// Checks that no machine is lost. A verdict would be a guess then.
+    ///
+    /// # Errors
+    /// Which connection is lost, and why.
+    pub fn check_connections(&self) -> Result<(), Error> {
+        match self.hosts().and_then(|hosts| hosts.lost_now()) {
+            Some(reason) => Err(failure!("{reason}; the host undoes all faults by itself")),
+            None => Ok(()),
+        }
+    }
+
+    /// Waits until a machine is lost, possibly forever, and then lets all others undo their faults.
+    pub async fn wait_for_loss(&self) {
+        let Some(hosts) = self.hosts() else {
+            return std::future::pending().await;
+        };
+        hosts.lost().await;
+        hosts.close();
+    }
+
+    /// Undoes everything that the run did to the machines. Returns the nodes on which something may be left, and
+    /// what that is.
+    pub async fn leave(&self) -> Vec<(String, String)> {
+        let Some(hosts) = self.hosts().cloned() else {
+            return Vec::new();
+        };
+        let healed = run_blocking(move || hosts.leave()).await.into_iter();
+        let left = healed.filter_map(|(node, healed)| match healed {
+            Ok(healed) if healed.left.is_empty() => None,
+            Ok(healed) => Some((node, healed.left.join("; "))),
+            // The agent undoes everything when its connection ends.
+            Err(error) => Some((node, error.to_string())),
+        });
+        left.collect()
+    }
+}

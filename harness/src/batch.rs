@@ -1,0 +1,12 @@
+//! Commands that consist of many runs or measurements. Each run is a [`child`] process with its own command line.
+//!
+//! [`series`] has what all of them share: tallies, parallel jobs and their display.
+
+pub mod bench;
+pub mod campaign;
+pub mod child;
+pub mod replay;
+pub mod scorecard;
+pub mod series;
+pub mod shrink;
+mod violations;

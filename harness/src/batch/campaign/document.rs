@@ -1,0 +1,269 @@
+//! `campaign.json`: the planned runs of a campaign, those that have ended, and the distinct
+//! violations.
+//!
+//! The format is stable: within `harness.campaign/v1`, fields are only added, and enums may get new
+//! values. `harness schema campaign` prints its JSON Schema.
+
+use super::findings;
+use crate::batch::replay;
+use crate::batch::series::Tally;
+use crate::plan::shard::{Shard, run_seed};
+use anyhow::{Context, Result, ensure};
+use results::Outcome;
+use results::text::visible;
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use std::collections::HashSet;
+use std::path::Path;
+
+/// The name of the format.
+pub const SCHEMA: &str = "harness.campaign/v1";
+pub const FILE: &str = "campaign.json";
+
+pub fn schema() -> serde_json::Value {
+    schemars::schema_for!(Campaign).to_value()
+}
+
+/// The whole document.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Campaign {
+    /// Always `harness.campaign/v1` in this version.
+    pub schema: String,
+    /// Name of the campaign's directory: start time in UTC, seed and part.
+    pub id: String,
+    /// Version of the harness.
+    pub harness: String,
+    /// Start time in UTC.
+    pub started_at: String,
+    /// Time spent so far, in seconds. For a merged campaign, the sum of its parts.
+    pub took_s: f64,
+    /// Whether the campaign has reached its limit. False if it was stopped, or a part is missing.
+    pub complete: bool,
+    /// Reasons why the campaign is not complete, as sentences.
+    pub remarks: Vec<String>,
+    /// Seed from which the seeds of the runs are derived.
+    pub seed: u64,
+    /// The part that this document covers, such as `2/8`; null for the whole campaign.
+    #[schemars(with = "Option<String>")]
+    pub shard: Option<Shard>,
+    /// Maximum number of runs over all parts; null for no limit.
+    pub runs_max: Option<u64>,
+    /// Value of `took_s` from which no more runs start; null for no limit.
+    pub time_max_s: Option<f64>,
+    /// Combinations of system, workload and faults. Run `index` has the one at `index` modulo their
+    /// number.
+    pub combinations: Vec<Combination>,
+    /// Distinct violations and crashes: the worst first, then the most frequent.
+    pub findings: Vec<Finding>,
+    /// The runs that have ended, in chronological order.
+    pub runs: Vec<RunRow>,
+}
+
+/// A combination of system, workload and faults.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Combination {
+    /// The system: name or descriptor file.
+    pub system: String,
+    /// The workload.
+    pub workload: String,
+    /// The faults: the value of `--nemesis`, or `schedule` and that of `--schedule`.
+    pub nemesis: String,
+    /// The arguments of `harness` for such a run, without `--seed`.
+    pub command: Vec<String>,
+    /// Time after which a run is stopped and counts as an error, in seconds.
+    pub run_time_max_s: f64,
+}
+
+/// A run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct RunRow {
+    /// Position in the campaign, from 0.
+    pub index: u64,
+    /// The seed.
+    pub seed: u64,
+    /// The system, as in `combinations`.
+    pub system: String,
+    /// The workload.
+    pub workload: String,
+    /// The faults, as in `combinations`.
+    pub nemesis: String,
+    /// The verdict.
+    pub verdict: Outcome,
+    /// The reason for the verdict.
+    pub sentence: String,
+    /// The kinds of violation in this run. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub violations: Vec<ViolationKind>,
+    /// The crashes of nodes in this run, whatever the verdict. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub crashes: Vec<ViolationKind>,
+    /// Number of faults.
+    pub faults: usize,
+    /// Duration of the whole run, in seconds.
+    pub took_s: f64,
+    /// Duration of its main phase, in seconds. Absent if unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub main_phase_s: Option<f64>,
+    /// The arguments of `harness` that repeat this run, without secrets. Absent for valid runs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub command: Vec<String>,
+    /// Directory of the run, if it was kept. In a campaign's own file it is relative to that file.
+    pub directory: Option<String>,
+}
+
+/// A kind of violation or crash in a run.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct ViolationKind {
+    /// Stable code, such as `register.stale-read`.
+    pub code: String,
+    /// The problem in one sentence.
+    pub sentence: String,
+    /// Number of operations in the smallest counterexample of this kind; null if there is none.
+    pub operations: Option<usize>,
+    /// For a crash: how the program ended and the line of its log that tells why, without numbers. Absent
+    /// for a violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<String>,
+}
+
+/// A violation or crash that may have occurred in many runs.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Finding {
+    /// The system.
+    pub system: String,
+    /// The workload.
+    pub workload: String,
+    /// Stable code of the kind of violation, such as `register.stale-read`, or `crash`.
+    pub code: String,
+    /// For a crash: what such crashes have in common, as in `runs`. Absent for a violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub signature: Option<String>,
+    /// The problem in one sentence, from the smallest run.
+    pub sentence: String,
+    /// Number of runs with this violation or crash.
+    pub invalid: usize,
+    /// Number of runs of this system and workload that have a verdict.
+    pub runs: usize,
+    /// The same numbers by faults.
+    pub rates: Vec<Rate>,
+    /// The run with the smallest counterexample and, among those, the fewest faults.
+    pub smallest: SmallestRun,
+}
+
+/// How often a violation occurred under the same faults.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct Rate {
+    /// The faults, as in `combinations`.
+    pub nemesis: String,
+    /// Number of runs with the violation.
+    pub invalid: usize,
+    /// Number of runs with a verdict.
+    pub runs: usize,
+}
+
+/// The run that shows a violation best.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+pub struct SmallestRun {
+    /// Its seed.
+    pub seed: u64,
+    /// Number of operations in its counterexample; null if it has none.
+    pub operations: Option<usize>,
+    /// Number of its faults.
+    pub faults: usize,
+    /// The arguments of `harness` that repeat it.
+    pub command: Vec<String>,
+    /// Its directory, as in `runs`.
+    pub directory: Option<String>,
+}
+
+impl Combination {
+    pub fn command(&self, seed: u64) -> Vec<String> {
+        let (own_args, node_args) = replay::split(&self.command);
+        let seed = ["--seed".to_owned(), seed.to_string()];
+        [own_args, &seed, node_args].concat()
+    }
+
+    /// System, workload and faults.
+    pub fn names(&self) -> (&str, &str, &str) {
+        (&self.system, &self.workload, &self.nemesis)
+    }
+
+    pub fn has(&self, run: &RunRow) -> bool {
+        self.names() == (run.system.as_str(), run.workload.as_str(), run.nemesis.as_str())
+    }
+}
+
+impl RunRow {
+    pub fn problems(&self) -> impl Iterator<Item = &ViolationKind> {
+        self.violations.iter().chain(&self.crashes)
+    }
+}
+
+impl Campaign {
+    pub fn read(directory: &Path) -> Result<Campaign> {
+        let path = directory.join(FILE);
+        let shown = visible(&path.display().to_string(), 300);
+        let cannot_read = || format!("cannot read {shown}");
+        let bytes = std::fs::read(&path).with_context(cannot_read)?;
+        let document: serde_json::Value = serde_json::from_slice(&bytes).with_context(cannot_read)?;
+        let schema = document["schema"].as_str().unwrap_or("unknown");
+        ensure!(
+            schema == SCHEMA,
+            "cannot read {shown}: its format is {}, and this version of harness reads {SCHEMA}",
+            visible(schema, 60)
+        );
+        let campaign: Campaign = serde_json::from_value(document).with_context(cannot_read)?;
+        ensure!(
+            !campaign.combinations.is_empty(),
+            "cannot read {shown}: `combinations` is empty"
+        );
+        Ok(campaign)
+    }
+
+    /// The indexes of the runs that this part still lacks, in ascending order.
+    pub fn pending(&self) -> impl Iterator<Item = u64> + use<> {
+        let done: HashSet<u64> = self.runs.iter().map(|run| run.index).collect();
+        let (shard, round_length) = (self.shard, self.combinations.len() as u64);
+        let is_pending = move |index: &u64| {
+            !done.contains(index) && shard.is_none_or(|shard| shard.has_round(index / round_length))
+        };
+        (0..self.runs_max.unwrap_or(u64::MAX)).filter(is_pending)
+    }
+
+    pub fn planned(&self, index: u64) -> (&Combination, u64) {
+        let position = index % self.combinations.len() as u64;
+        (&self.combinations[position as usize], run_seed(self.seed, index))
+    }
+
+    pub fn has_time(&self) -> bool {
+        self.time_max_s.is_none_or(|time_max_s| self.took_s < time_max_s)
+    }
+
+    /// Number of runs by verdict.
+    pub fn tally(&self) -> Tally {
+        let mut tally = Tally::default();
+        self.runs
+            .iter()
+            .for_each(|run| tally.add(run.verdict.exit_code()));
+        tally
+    }
+
+    /// Groups the violations of all runs.
+    pub fn update_findings(&mut self) {
+        self.findings = findings::group(&self.runs);
+    }
+
+    /// Replaces the directories of the runs, which are relative to the campaign's, by paths that
+    /// the user can open. Omits missing ones, since artifacts of CI jobs may lack them.
+    pub fn locate_runs(&mut self, campaign_directory: &Path) {
+        for run in &mut self.runs {
+            let path = run.directory.take().map(|name| campaign_directory.join(name));
+            let path = path.filter(|path| path.is_dir());
+            run.directory = path.map(|path| path.display().to_string());
+        }
+        self.update_findings();
+    }
+}
+
+#[cfg(test)]
+pub mod tests;

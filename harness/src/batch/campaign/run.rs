@@ -1,0 +1,214 @@
+//! One run of a campaign: executes it in a temporary store, summarizes its results, and moves it to
+//! the campaign if it is not valid.
+
+use super::document::{Combination, RunRow, ViolationKind};
+use super::summary::name_of_run;
+use crate::batch::child;
+use crate::process::redaction;
+use crate::process::stop::Stop;
+use crate::ui::ci;
+use anyhow::Result;
+use results::text::line;
+use results::{Outcome, Results, Store};
+use std::path::Path;
+use std::time::{Duration, Instant};
+
+/// Directory for the runs in progress, in that of the campaign.
+pub const RUNNING: &str = ".running";
+
+#[derive(Clone, Debug)]
+pub struct Job {
+    pub index: u64,
+    pub seed: u64,
+    pub combination: Combination,
+}
+
+impl Job {
+    /// Title for the progress: `etcd · register · kill · seed 12`.
+    pub fn title(&self) -> String {
+        let Combination {
+            system,
+            workload,
+            nemesis,
+            ..
+        } = &self.combination;
+        name_of_run(system, workload, nemesis, self.seed)
+    }
+
+    /// Executes the run. Returns `None` if the user stops it. Must be called from the main thread,
+    /// see [`child`].
+    pub async fn execute(&self, campaign_directory: &Path, stop: Stop) -> Option<RunRow> {
+        let folder = campaign_directory.join(RUNNING).join(self.index.to_string());
+        let command = self.combination.command(self.seed);
+        let time_max = Duration::try_from_secs_f64(self.combination.run_time_max_s).unwrap_or(Duration::MAX);
+        let started = Instant::now();
+        let results = child::run_test(&command, &folder, time_max, stop).await;
+        let row = results.map(|results| {
+            let mut row = self.row(&results, started.elapsed());
+            if row.verdict != Outcome::Valid || !row.crashes.is_empty() {
+                row.command = redaction::arguments(&command);
+                row.directory = move_run(&folder, campaign_directory, results.as_ref().ok());
+            }
+            row
+        });
+        child::remove_run(&folder);
+        row
+    }
+
+    fn row(&self, results: &Result<Results>, took: Duration) -> RunRow {
+        let mut row = RunRow {
+            index: self.index,
+            seed: self.seed,
+            system: self.combination.system.clone(),
+            workload: self.combination.workload.clone(),
+            nemesis: self.combination.nemesis.clone(),
+            verdict: Outcome::Error,
+            sentence: String::new(),
+            violations: Vec::new(),
+            crashes: Vec::new(),
+            faults: 0,
+            took_s: took.as_secs_f64(),
+            main_phase_s: None,
+            command: Vec::new(),
+            directory: None,
+        };
+        match results {
+            Ok(results) => {
+                row.verdict = results.verdict;
+                row.sentence = line(reason(results));
+                row.violations = violations(results);
+                row.crashes = crashes(results);
+                row.main_phase_s = Some(results.duration_s);
+                row.faults = results.faults.len();
+            }
+            Err(error) => row.sentence = line(&format!("No results: {error:#}.")),
+        }
+        row
+    }
+}
+
+/// The reason of a verdict. For a run with too little evidence, it is what was missing first.
+fn reason(results: &Results) -> &str {
+    let reason = &results.reason;
+    match reason.detail.first() {
+        Some(missing) if results.verdict == Outcome::Unknown && reason.kind == "evidence" => missing,
+        _ => &reason.sentence,
+    }
+}
+
+/// Lists the kinds of violation in a run, each with its smallest counterexample.
+fn violations(results: &Results) -> Vec<ViolationKind> {
+    if results.verdict != Outcome::Invalid {
+        return Vec::new();
+    }
+    let kinds = results.violations.iter().map(|violation| ViolationKind {
+        code: violation.code.clone(),
+        sentence: line(&violation.sentence),
+        operations: Some(violation.core.len()),
+        signature: None,
+    });
+    let mut kinds: Vec<ViolationKind> = kinds.collect();
+    kinds.sort_by(|a, b| (&a.code, a.operations).cmp(&(&b.code, b.operations)));
+    kinds.dedup_by(|next, first| next.code == first.code);
+    if kinds.is_empty() && results.reason.code != evidence::crashes::CODE {
+        // Low availability is a violation without a counterexample.
+        kinds.push(ViolationKind {
+            code: results.reason.code.clone(),
+            sentence: line(&results.reason.sentence),
+            operations: None,
+            signature: None,
+        });
+    }
+    kinds
+}
+
+/// Lists the crashes in a run. Those with the same signature count once.
+fn crashes(results: &Results) -> Vec<ViolationKind> {
+    let mut kinds: Vec<ViolationKind> = Vec::new();
+    for crash in &results.crashes {
+        let signature = Some(line(&crash.signature));
+        if kinds.iter().all(|known| known.signature != signature) {
+            kinds.push(ViolationKind {
+                code: evidence::crashes::CODE.to_owned(),
+                sentence: line(&crash.sentence),
+                operations: None,
+                signature,
+            });
+        }
+    }
+    kinds
+}
+
+/// Moves the run out of its temporary store, so that the campaign's directory is a store of all
+/// kept runs. Returns its new path there: `system/id`.
+fn move_run(folder: &Path, campaign_directory: &Path, results: Option<&Results>) -> Option<String> {
+    let run = Store::at(folder).find("latest").ok()?;
+    match Store::at(campaign_directory).adopt(&run) {
+        Ok(moved) => {
+            // Its summaries name its directory. If that fails, they are only out of date.
+            let _ = results.map(|results| ci::write_files(results, &moved));
+            let name = moved.path().strip_prefix(campaign_directory).ok()?;
+            Some(name.display().to_string())
+        }
+        Err(error) => {
+            // The result stands without its files.
+            eprintln!("warning: cannot keep {}: {error}", run.path().display());
+            None
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::document::tests::campaign;
+    use super::*;
+    use history::History;
+
+    fn row(results: Result<Results>) -> RunRow {
+        let job = Job {
+            index: 0,
+            seed: 7,
+            combination: campaign().combinations.remove(0),
+        };
+        assert_eq!(job.title(), "mydb · register · kill · seed 7");
+        job.row(&results, Duration::from_secs(1))
+    }
+
+    #[test]
+    fn a_run_without_results_is_an_error_with_its_reason() {
+        let row = row(Err(anyhow::anyhow!("exit code 255: no \u{1b}[31mtun")));
+        assert_eq!(row.verdict, Outcome::Error);
+        assert_eq!(row.sentence, "No results: exit code 255: no \\u{1b}[31mtun.");
+    }
+
+    #[test]
+    fn a_violation_without_a_counterexample_has_a_code_too() {
+        let mut results = Results::error(
+            None,
+            &History::default(),
+            "Only 3 % succeeded.".into(),
+            Vec::new(),
+        );
+        assert!(row(Ok(results.clone())).violations.is_empty());
+        results.verdict = Outcome::Invalid;
+        results.reason.code = "availability".to_owned();
+        let found = row(Ok(results));
+        let violation = &found.violations[0];
+        assert_eq!(
+            (&*violation.code, &*violation.sentence, violation.operations),
+            ("availability", "Only 3 % succeeded.", None)
+        );
+    }
+
+    #[test]
+    fn a_moved_run_is_found_in_the_store_of_the_campaign() {
+        let root = tempfile::tempdir().unwrap();
+        let folder = root.path().join(RUNNING).join("3");
+        let run = folder.join("mydb/20261220T050328Z-7");
+        std::fs::create_dir_all(&run).unwrap();
+        std::fs::write(run.join("history.jsonl"), "").unwrap();
+        let name = move_run(&folder, root.path(), None);
+        assert_eq!(name.as_deref(), Some("mydb/20261220T050328Z-7"));
+        assert!(Store::at(root.path()).find("7").is_ok() && !run.exists());
+    }
+}

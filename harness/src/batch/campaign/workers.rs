@@ -1,0 +1,143 @@
+//! Executes the pending runs of a campaign, several in parallel, until it reaches a limit, the user
+//! stops it, or nothing works.
+
+use super::document::{Campaign, Combination, RunRow};
+use super::run::{Job, RUNNING};
+use super::{page, retention};
+use crate::batch::series::capacity::Capacity;
+use crate::batch::series::display::Display;
+use crate::batch::series::jobs::{self, Jobs};
+use crate::process::stop::Stop;
+use anyhow::Result;
+use results::Outcome;
+use results::text::visible;
+use std::path::Path;
+use std::time::Instant;
+
+/// After this many errors in a row, further runs would most likely fail too. Every combination gets
+/// a chance first. One that begins with so many errors is left out.
+const CONSECUTIVE_ERRORS_MIN: usize = 3;
+
+struct Runs<'a> {
+    campaign: &'a mut Campaign,
+    directory: &'a Path,
+    display: &'a Display,
+    /// Indexes of the runs that have not begun.
+    pending: Box<dyn Iterator<Item = u64>>,
+    started: Instant,
+    /// Time that the campaign had taken before it was continued.
+    earlier_s: f64,
+    /// Number of runs that had ended by then.
+    earlier_runs: usize,
+    /// Number of errors since the last verdict.
+    errors: usize,
+    errors_max: usize,
+}
+
+impl Runs<'_> {
+    /// The combinations with nothing but errors since the campaign was begun or continued.
+    fn hopeless(&self) -> Vec<Combination> {
+        let runs = &self.campaign.runs[self.earlier_runs..];
+        let is_hopeless = |combination: &&Combination| {
+            let mut own = runs.iter().filter(|run| combination.has(run));
+            own.clone().count() >= CONSECUTIVE_ERRORS_MIN && own.all(|run| run.verdict == Outcome::Error)
+        };
+        self.campaign
+            .combinations
+            .iter()
+            .filter(is_hopeless)
+            .cloned()
+            .collect()
+    }
+}
+
+impl Jobs for Runs<'_> {
+    /// Without a row if the user stopped the run.
+    type Ended = (Job, Option<RunRow>);
+
+    fn begin(&mut self, stop: &Stop) -> Option<impl Future<Output = Self::Ended> + Send + 'static> {
+        if self.errors >= self.errors_max || !self.campaign.has_time() {
+            return None;
+        }
+        let hopeless = self.hopeless();
+        let is_worth_a_run = |index: &u64| !hopeless.contains(self.campaign.planned(*index).0);
+        let index = self.pending.find(is_worth_a_run)?;
+        let (combination, seed) = self.campaign.planned(index);
+        let job = Job {
+            index,
+            seed,
+            combination: combination.clone(),
+        };
+        self.display.run_started(job.title());
+        let (directory, stop) = (self.directory.to_owned(), stop.clone());
+        Some(async move {
+            let row = job.execute(&directory, stop).await;
+            (job, row)
+        })
+    }
+
+    fn ended(&mut self, (job, row): Self::Ended) -> Result<()> {
+        let campaign = &mut *self.campaign;
+        campaign.took_s = self.earlier_s + self.started.elapsed().as_secs_f64();
+        let Some(row) = row else { return Ok(()) };
+        self.errors = match row.verdict {
+            Outcome::Error => self.errors + 1,
+            _ => 0,
+        };
+        let line = format!("{}: {}", job.title(), outcome(&row));
+        self.display.run_ended(&line, row.verdict != Outcome::Valid);
+        campaign.runs.push(row);
+        campaign.update_findings();
+        retention::delete_obsolete(campaign, self.directory);
+        page::save(campaign, self.directory)
+    }
+}
+
+/// Executes the runs, adds their results to the campaign, and saves it in `directory` after every
+/// run. Must be called from the main thread.
+pub async fn run_all(
+    campaign: &mut Campaign,
+    directory: &Path,
+    capacity: Capacity,
+    stop: &Stop,
+    display: &Display,
+) -> Result<()> {
+    // A campaign that was killed may have left some files.
+    let _ = std::fs::remove_dir_all(directory.join(RUNNING));
+    let mut runs = Runs {
+        pending: Box::new(campaign.pending()),
+        started: Instant::now(),
+        earlier_s: campaign.took_s,
+        earlier_runs: campaign.runs.len(),
+        errors: 0,
+        errors_max: CONSECUTIVE_ERRORS_MIN.max(campaign.combinations.len()),
+        campaign,
+        directory,
+        display,
+    };
+    jobs::execute(&mut runs, capacity, stop).await?;
+    let keeps_failing = runs.errors >= runs.errors_max;
+    let mut remarks: Vec<String> = Vec::new();
+    if keeps_failing {
+        remarks.push(format!("Stopped because {} runs in a row failed.", runs.errors));
+    } else {
+        for combination in runs.hopeless() {
+            let (system, workload, nemesis) = combination.names();
+            remarks.push(format!(
+                "Left out {system} · {workload} · {nemesis}, because its first runs all failed."
+            ));
+        }
+        remarks.extend(stop.requested().map(|_| "Interrupted.".to_owned()));
+    }
+    runs.campaign.complete = remarks.is_empty();
+    runs.campaign.remarks.extend(remarks);
+    page::save(runs.campaign, directory)
+}
+
+/// `valid`, or the verdict with its reason.
+fn outcome(row: &RunRow) -> String {
+    match row.verdict {
+        Outcome::Valid => "valid".to_owned(),
+        verdict => format!("{}: {}", verdict.word(), visible(&row.sentence, 120)),
+    }
+}

@@ -1,0 +1,202 @@
+//! Runs the harness itself as a child process, such as a complete `harness test` in its own sandbox.
+//!
+//! The child never outlives this process. It is killed when its handle is dropped, even by a panic,
+//! and the kernel kills it when its parent dies ([`crate::process::parent_death`]). That refers to the *thread*
+//! that started it, so the main thread must do this: see [`block_on`]. All processes that a run starts
+//! die with it.
+//!
+//! Each child has its own process group, so that Ctrl-C reaches it only through here.
+
+use crate::batch::replay;
+use crate::cli::variables_set;
+use crate::process::stop::Stop;
+use crate::process::{self, exit, terminal};
+use crate::ui::confirmation;
+use anyhow::{Context, Result, anyhow, bail};
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
+use results::Results;
+use std::ffi::OsStr;
+use std::fs::File;
+use std::path::Path;
+use std::process::Stdio;
+use std::time::Duration;
+use tokio::process::{Child, Command};
+
+/// Time limit of a run in addition to its main phase: for the start, recovery, final reads and the check.
+pub const EXTRA_TIME: Duration = Duration::from_secs(180);
+/// Time in which a process must exit after SIGTERM.
+const TERMINATION_MAX: Duration = Duration::from_secs(5);
+
+/// Output and exit code of a process that has ended.
+#[derive(Debug)]
+pub struct Output {
+    /// `None` if a signal killed the process.
+    pub code: Option<i32>,
+    pub stdout: Vec<u8>,
+    pub stderr: String,
+}
+
+impl Output {
+    /// `exit code 2`
+    pub fn exit(&self) -> String {
+        self.code.map_or("killed by a signal".to_owned(), |code| {
+            format!("exit code {code}")
+        })
+    }
+
+    /// The results that a run printed; else an error with the last line on stderr.
+    pub fn results(&self) -> Result<Results> {
+        serde_json::from_slice(&self.stdout).map_err(|_| {
+            let last_line = self.stderr.lines().rev().find(|line| !line.trim().is_empty());
+            let last_line = results::text::visible(last_line.unwrap_or("nothing on stderr"), 200);
+            anyhow!("{}: {last_line}", self.exit())
+        })
+    }
+}
+
+/// Does work that starts child processes, on a runtime with a single thread. The kernel would kill a
+/// child when another thread that started it ends.
+pub fn block_on<T>(work: impl AsyncFnOnce(Stop) -> Result<T>) -> Result<T> {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    runtime.context("cannot start the runtime")?.block_on(async {
+        let stop = Stop::listen().context("cannot listen for signals")?;
+        work(stop).await
+    })
+}
+
+/// A command that runs the harness with these arguments. `added` come before those of the nodes.
+pub fn harness(arguments: &[impl AsRef<OsStr>], added: &[impl AsRef<OsStr>]) -> Result<Command> {
+    let program = process::program()?;
+    let (own_args, node_args) = replay::split(arguments);
+    let mut command = Command::new(program);
+    command
+        .args(own_args)
+        .args(added)
+        .args(confirmation::is_confirmed().then_some("--yes"))
+        .args(["--die-with", &std::process::id().to_string()])
+        .args(node_args)
+        .process_group(0)
+        .kill_on_drop(true);
+    Ok(command)
+}
+
+/// The same for complete arguments, to which neither the environment nor `harness.toml` may add any.
+pub fn harness_with_exact_args(arguments: &[String], added: &[&OsStr]) -> Result<Command> {
+    let no_file = ["--config", ""].map(OsStr::new);
+    let mut command = harness(arguments, &[added, &no_file].concat())?;
+    for variable in variables_set() {
+        command.env_remove(variable);
+    }
+    Ok(command)
+}
+
+/// Executes a run that shares this terminal, and returns its exit code. If the user stops this process,
+/// the run gets the same signal: after the first Ctrl-C, it still reports its results.
+pub async fn run_in_terminal(mut command: Command, mut stop: Stop) -> Result<u8> {
+    // Inherited by the run, whose process group is in the background of this terminal.
+    terminal::allow_background();
+    let mut child = command.spawn().context("cannot start a run")?;
+    let status = tokio::select! {
+        status = child.wait() => status,
+        () = stop.wait() => {
+            send(&child, match stop.requested() {
+                Some(exit::INTERRUPTED) => Signal::SIGINT,
+                _ => Signal::SIGTERM,
+            });
+            child.wait().await
+        }
+    };
+    let code = status.context("cannot wait for a run")?.code();
+    Ok(code
+        .and_then(|code| u8::try_from(code).ok())
+        .unwrap_or(exit::ERROR))
+}
+
+/// Executes a test, as [`run`] does, and returns its results. `folder` is created, and also becomes its
+/// store.
+pub async fn run_test(
+    command_line: &[String],
+    folder: &Path,
+    time_max: Duration,
+    stop: Stop,
+) -> Option<Result<Results>> {
+    let output = async {
+        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        let (own_args, node_args) = replay::split(command_line);
+        let store = folder.display().to_string();
+        let output_args = ["--format", "json", "--progress", "none", "--store", &store].map(str::to_owned);
+        run(
+            &[own_args, &output_args, node_args].concat(),
+            folder,
+            time_max,
+            stop,
+        )
+        .await
+    };
+    let output = output.await.transpose()?;
+    Some(output.and_then(|output| output.results()))
+}
+
+/// Runs the harness with `arguments` alone, and stores its output in `folder`. Returns `None` if the
+/// user stops it. It is an error if it does not end within `time_max`.
+pub async fn run(
+    arguments: &[String],
+    folder: &Path,
+    time_max: Duration,
+    mut stop: Stop,
+) -> Result<Option<Output>> {
+    let (stdout, stderr) = (folder.join("stdout.json"), folder.join("stderr.txt"));
+    let create = |path: &Path| File::create(path).with_context(|| format!("cannot write {}", path.display()));
+    let mut child = harness_with_exact_args(arguments, &[])?
+        .stdin(Stdio::null())
+        .stdout(create(&stdout)?)
+        .stderr(create(&stderr)?)
+        .spawn()
+        .context("cannot start a run")?;
+    let status = tokio::select! {
+        status = child.wait() => status.context("cannot wait for a run")?,
+        () = tokio::time::sleep(time_max) => {
+            terminate(&mut child).await;
+            bail!("the run did not end within {} s and was stopped", time_max.as_secs());
+        }
+        () = stop.wait() => {
+            terminate(&mut child).await;
+            return Ok(None);
+        }
+    };
+    let read = |path: &Path| std::fs::read(path).with_context(|| format!("cannot read {}", path.display()));
+    Ok(Some(Output {
+        code: status.code(),
+        stdout: read(&stdout)?,
+        stderr: String::from_utf8_lossy(&read(&stderr)?).into_owned(),
+    }))
+}
+
+/// Terminates a run and waits until it has ended, so that it can clean up.
+async fn terminate(child: &mut Child) {
+    send(child, Signal::SIGTERM);
+    if tokio::time::timeout(TERMINATION_MAX, child.wait()).await.is_err() {
+        // Fails only if the process has ended meanwhile.
+        let _ = child.kill().await;
+    }
+}
+
+fn send(child: &Child, signal: Signal) {
+    if let Some(id) = child.id().and_then(|id| i32::try_from(id).ok()) {
+        // Fails only if the process has ended already.
+        let _ = kill(Pid::from_raw(id), signal);
+    }
+}
+
+/// Deletes the folder of a run, and its parent if that is empty then. Errors are ignored: the run
+/// only takes space.
+pub fn remove_run(folder: &Path) {
+    let removed = std::fs::remove_dir_all(folder);
+    if removed.is_ok()
+        && let Some(parent) = folder.parent()
+    {
+        // This fails if the parent contains other runs.
+        let _ = std::fs::remove_dir(parent);
+    }
+}

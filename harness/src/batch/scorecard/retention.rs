@@ -1,0 +1,143 @@
+//! Retention of runs: of each bug the quickest run that found it, and every run with an unexpected
+//! result. All others are deleted at once, so that the disk does not fill up.
+
+use super::document::{Quickest, RunRow, Scorecard};
+use crate::batch::child::remove_run;
+use results::Outcome;
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+
+/// A run in the scorecard, with its folder.
+#[derive(Debug)]
+struct StoredRun {
+    /// Index in [`Scorecard::runs`].
+    index: usize,
+    folder: PathBuf,
+}
+
+/// The quickest run of each bug so far.
+#[derive(Debug, Default)]
+pub struct Retention {
+    quickest: BTreeMap<String, StoredRun>,
+}
+
+impl Retention {
+    /// Adds a run to the scorecard, and deletes the run that is no longer needed: this one, or the
+    /// quickest one before. `folder` contains all files of the run.
+    pub fn add(&mut self, scorecard: &mut Scorecard, mut run: RunRow, folder: &Path) {
+        let stored = StoredRun {
+            index: scorecard.runs.len(),
+            folder: folder.to_owned(),
+        };
+        let obsolete = match (&run.bug, run.verdict) {
+            (Some(bug), _) if run.found => match self.is_quicker(scorecard, bug, &run) {
+                true => {
+                    set_quickest(scorecard, bug, &run);
+                    self.quickest.insert(bug.clone(), stored)
+                }
+                false => Some(stored),
+            },
+            (Some(_), Outcome::Valid | Outcome::Unknown) | (None, Outcome::Valid) => Some(stored),
+            (_, Outcome::Error) | (None, _) | (Some(_), Outcome::Invalid) => {
+                run.directory.get_or_insert_with(|| folder.display().to_string());
+                None
+            }
+        };
+        scorecard.runs.push(run);
+        if let Some(StoredRun { index, folder }) = obsolete {
+            remove_run(&folder);
+            scorecard.runs[index].directory = None;
+        }
+        scorecard.update_scores();
+    }
+
+    fn is_quicker(&self, scorecard: &Scorecard, bug: &str, run: &RunRow) -> bool {
+        let time = |run: &RunRow| run.time_s.unwrap_or(f64::INFINITY);
+        self.quickest
+            .get(bug)
+            .is_none_or(|quickest| time(run) < time(&scorecard.runs[quickest.index]))
+    }
+}
+
+fn set_quickest(scorecard: &mut Scorecard, bug: &str, run: &RunRow) {
+    let row = scorecard.bugs.iter_mut().find(|row| row.name == bug);
+    if let (Some(row), Some(time_s), Some(directory)) = (row, run.time_s, &run.directory) {
+        row.quickest = Some(Quickest {
+            schedule: run.schedule.clone(),
+            seed: run.seed,
+            time_s,
+            directory: directory.clone(),
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::document::tests::{empty, run};
+    use super::*;
+
+    /// Adds a run with a new folder below `root`. Returns the folder.
+    fn add(retention: &mut Retention, scorecard: &mut Scorecard, mut row: RunRow, root: &Path) -> PathBuf {
+        let folder = root
+            .join(row.bug.as_deref().unwrap_or("correct"))
+            .join(row.seed.to_string());
+        std::fs::create_dir_all(&folder).unwrap();
+        row.directory = Some(folder.display().to_string());
+        retention.add(scorecard, row, &folder);
+        folder
+    }
+
+    #[test]
+    fn only_the_quickest_run_that_found_a_bug_is_kept() {
+        let (mut retention, mut scorecard) = (Retention::default(), empty(&["a"]));
+        let root = tempfile::tempdir().unwrap();
+        let mut folders = Vec::new();
+        for (seed, time_s) in [(1, 3.0), (2, 1.0), (3, 2.0)] {
+            folders.push(add(
+                &mut retention,
+                &mut scorecard,
+                run(Some("a"), seed, Some(time_s)),
+                root.path(),
+            ));
+        }
+        assert_eq!(
+            folders.iter().map(|folder| folder.exists()).collect::<Vec<_>>(),
+            [false, true, false]
+        );
+        let kept: Vec<bool> = scorecard.runs.iter().map(|run| run.directory.is_some()).collect();
+        assert_eq!(kept, [false, true, false]);
+        assert_eq!(
+            scorecard.bugs[0]
+                .quickest
+                .as_ref()
+                .map(|run| (run.seed, run.time_s)),
+            Some((2, 1.0))
+        );
+    }
+
+    #[test]
+    fn runs_with_an_unexpected_result_are_kept() {
+        let (mut retention, mut scorecard) = (Retention::default(), empty(&["a"]));
+        let root = tempfile::tempdir().unwrap();
+        let clean = add(&mut retention, &mut scorecard, run(None, 1, None), root.path());
+        let bad = add(
+            &mut retention,
+            &mut scorecard,
+            run(None, 2, Some(4.0)),
+            root.path(),
+        );
+        let mut broken = run(Some("a"), 3, None);
+        broken.verdict = Outcome::Error;
+        let error = add(&mut retention, &mut scorecard, broken, root.path());
+        let missed = add(
+            &mut retention,
+            &mut scorecard,
+            run(Some("a"), 4, None),
+            root.path(),
+        );
+        assert_eq!(
+            [&clean, &bad, &error, &missed].map(|folder| folder.exists()),
+            [false, true, true, false]
+        );
+    }
+}

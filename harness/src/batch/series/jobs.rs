@@ -1,0 +1,41 @@
+//! Executes the runs of a campaign or a scorecard, several at once.
+
+use super::capacity::{self, Capacity};
+use crate::process::stop::Stop;
+use anyhow::{Context, Result};
+use tokio::task::JoinSet;
+use tokio::time::{MissedTickBehavior, interval};
+
+/// The runs to execute, and what becomes of their results.
+pub trait Jobs {
+    type Ended: Send + 'static;
+
+    /// Begins the next run. `None` if no more are to begin.
+    fn begin(&mut self, stop: &Stop) -> Option<impl Future<Output = Self::Ended> + Send + 'static>;
+
+    fn ended(&mut self, run: Self::Ended) -> Result<()>;
+}
+
+/// Executes all runs, or those that have begun when the user stops them. Returns the highest number at
+/// once. Must be called from the main thread; see [`crate::batch::child`].
+pub async fn execute(jobs: &mut impl Jobs, mut capacity: Capacity, stop: &Stop) -> Result<usize> {
+    let (mut running, mut most) = (JoinSet::new(), 0);
+    let mut measurements = interval(capacity::INTERVAL);
+    measurements.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    loop {
+        while running.len() < capacity.at_once()
+            && stop.requested().is_none()
+            && let Some(run) = jobs.begin(stop)
+        {
+            running.spawn(run);
+        }
+        most = running.len().max(most);
+        tokio::select! {
+            run = running.join_next() => match run {
+                Some(run) => jobs.ended(run.context("a run panicked")?)?,
+                None => return Ok(most),
+            },
+            _ = measurements.tick() => capacity.measure(running.len()),
+        }
+    }
+}

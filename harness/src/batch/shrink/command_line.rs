@@ -1,0 +1,154 @@
+//! The command line of a run: the options of the original run, and those that define a case.
+
+use super::case::Case;
+use crate::batch::replay::{split, without};
+use crate::cli::{Cli, Command};
+use crate::plan::Plan;
+use anyhow::{Result, bail};
+use clap::Parser;
+use std::path::Path;
+
+/// Flags that define a case, each with a value.
+const CASE_FLAGS: [&str; 9] = [
+    "--schedule",
+    "--node",
+    "--nodes",
+    "--nodes-file",
+    "--node-count",
+    "--concurrency",
+    "--rate",
+    "--key-count",
+    "--time-limit",
+];
+
+/// The largest value of `--concurrency`.
+const CLIENTS_MAX: usize = 1000;
+
+/// The options of the original run that stay the same.
+#[derive(Clone, Debug)]
+pub struct CommandLine {
+    /// The arguments of the harness, without those of a case.
+    own_args: Vec<String>,
+    /// `--` and the arguments of the nodes.
+    node_args: Vec<String>,
+    workload: String,
+    is_maelstrom: bool,
+    pub seed: u64,
+}
+
+impl CommandLine {
+    /// Splits the arguments that repeat the original run into a command line and a case. With
+    /// `stops_early`, runs end at the first violation.
+    pub fn new(arguments: &[String], stops_early: bool) -> Result<(CommandLine, Case)> {
+        let words = std::iter::once("harness").chain(arguments.iter().map(String::as_str));
+        let Ok(Cli {
+            command: Command::Test(test),
+            ..
+        }) = Cli::try_parse_from(words)
+        else {
+            bail!("the stored command line is not that of a test");
+        };
+        let config = test.run.into_config();
+        let plan = Plan::new(config.clone(), config.backend())?;
+        let (own_args, node_args) = split(arguments);
+        let mut own_args = without(own_args, &CASE_FLAGS);
+        // A capture only takes time, and a flag may not be there twice.
+        own_args.retain(|word| word != "--capture" && (word != "--fail-fast" || !stops_early));
+        if stops_early {
+            own_args.push("--fail-fast".to_owned());
+        }
+        let command = CommandLine {
+            own_args,
+            node_args: node_args.to_vec(),
+            workload: plan.workload_name.clone(),
+            is_maelstrom: plan.config.maelstrom.is_some(),
+            seed: plan.seed,
+        };
+        let case = Case {
+            faults: plan.schedule.faults,
+            nodes: plan.nodes,
+            time_limit_ms: plan.config.time_limit.as_millis() as u64,
+            clients: plan.workers.min(CLIENTS_MAX) as u32,
+            rate: plan.config.rate,
+            key_count: plan.config.key_count,
+            workload: plan.workload_name,
+        };
+        Ok((command, case))
+    }
+
+    /// Returns the arguments of `harness` for a case whose faults are in the file `schedule`.
+    pub fn for_case(&self, case: &Case, schedule: &Path) -> Vec<String> {
+        let mut words = self.own_args.clone();
+        if case.workload != self.workload {
+            words = without(&words, &["--workload"]);
+            words.extend(["--workload".to_owned(), case.workload.clone()]);
+        }
+        let mut names = case.nodes.iter().zip(1..);
+        let are_numbered = names.all(|(name, number)| *name == format!("n{number}"));
+        let nodes = match are_numbered && !self.is_maelstrom {
+            true => ("--node-count", case.nodes.len().to_string()),
+            false => ("--nodes", case.nodes.join(",")),
+        };
+        let time_limit = format!("{}s", case.time_limit_ms as f64 / 1000.0);
+        for (flag, value) in [
+            nodes,
+            ("--concurrency", case.clients.to_string()),
+            ("--rate", case.rate.to_string()),
+            ("--key-count", case.key_count.to_string()),
+            ("--time-limit", time_limit),
+            ("--schedule", schedule.display().to_string()),
+        ] {
+            words.extend([flag.to_owned(), value]);
+        }
+        words.extend_from_slice(&self.node_args);
+        words
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn words(text: &str) -> Vec<String> {
+        text.split(' ').map(str::to_owned).collect()
+    }
+
+    #[test]
+    fn a_case_replaces_its_own_options_and_keeps_the_others() {
+        let original = words(
+            "test --schedule q1-missed --rate 100 --time-limit 1 --bug decide-on-minority --seed 7 --capture",
+        );
+        let (command, mut case) = CommandLine::new(&original, true).unwrap();
+        assert_eq!((case.faults.len(), case.clients, case.rate), (4, 60, 100.0));
+        assert_eq!(command.seed, 7);
+        case.nodes.truncate(3);
+        case.clients = 4;
+        case.time_limit_ms = 2_400;
+        assert_eq!(
+            command.for_case(&case, Path::new("s.json")).join(" "),
+            "test --bug decide-on-minority --seed 7 --fail-fast --node-count 3 --concurrency 4 --rate 100 --key-count 8 \
+             --time-limit 2.4s --schedule s.json"
+        );
+        // What was written can be read again.
+        let again = command.for_case(&case, Path::new("q1-missed"));
+        assert!(
+            CommandLine::new(&again, true).is_err(),
+            "a node of the scenario is missing"
+        );
+        case.nodes.extend(["n4", "n5"].map(str::to_owned));
+        let again = command.for_case(&case, Path::new("q1-missed"));
+        assert_eq!(CommandLine::new(&again, true).unwrap().1.clients, 4);
+    }
+
+    #[test]
+    fn arguments_of_nodes_come_last() {
+        let (mut command, mut case) =
+            CommandLine::new(&words("test --seed 7 --nemesis none"), false).unwrap();
+        command.node_args = words("-- -v");
+        case.nodes = words("n2 n3");
+        case.workload = "register".to_owned();
+        let typed = command.for_case(&case, Path::new("s.json")).join(" ");
+        assert!(typed.contains(" --workload register --nodes n2,n3 "), "{typed}");
+        assert!(typed.ends_with(" --schedule s.json -- -v"), "{typed}");
+    }
+}

@@ -1,0 +1,242 @@
+//! Real runs: each is a complete `harness test` in its own process, with a store of its own.
+//!
+//! Only runs that may be needed later stay on the disk: a failing run of the last accepted cases,
+//! and one run for each other kind of violation.
+
+use super::case::Case;
+use super::command_line::CommandLine;
+use super::document::StepRow;
+use super::failure::{Failure, Hints};
+use super::rate::Sample;
+use super::reduce::Reduction;
+use super::search::{Runner, Trial, Verdict};
+use crate::batch::child;
+use crate::process::stop::Stop;
+use anyhow::{Context, Result};
+use futures_util::future::join_all;
+use history::text::counted;
+use results::text::line;
+use results::{Outcome, Replay, Results, RunDir};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
+
+/// The name of the file with the faults of the smallest case so far.
+pub const SCHEDULE: &str = "schedule.json";
+
+/// The longest time without a line on the screen, as long as runs end.
+const SILENCE_MAX: Duration = Duration::from_secs(20);
+
+/// The number of accepted cases whose runs stay on the disk.
+const ACCEPTED_MAX: usize = 4;
+
+/// What all runs have in common.
+#[derive(Clone, Copy)]
+pub struct Setup<'a> {
+    pub command: &'a CommandLine,
+    /// The failure that has to come back.
+    pub failure: &'a Failure,
+    pub scratch: &'a Path,
+    /// Directory for the smallest schedule so far. It is created with the first one.
+    pub output: &'a Path,
+    pub budget: Duration,
+    pub jobs: u16,
+    /// Whether to print no progress.
+    pub is_quiet: bool,
+}
+
+/// A violation that the search found by accident.
+pub struct OtherViolation {
+    pub code: String,
+    pub sentence: String,
+    pub runs: u32,
+    /// Directory with the first of them.
+    pub folder: PathBuf,
+}
+
+/// Makes the runs and keeps their results.
+pub struct Runs<'a> {
+    setup: Setup<'a>,
+    started: Instant,
+    stop: Stop,
+    last_line: Instant,
+    /// A failing run since the last decision, and what it tells.
+    failing: Option<(PathBuf, Hints)>,
+    /// What the failing run of the last accepted case told.
+    hints: Hints,
+    /// Number of directories so far.
+    folders: u32,
+    /// Number of runs that were not cut off.
+    pub count: u32,
+    /// Results of the runs since the last decision.
+    pub replays: Vec<Replay>,
+    /// A failing run of each accepted case. The first ones may be deleted.
+    pub accepted: Vec<PathBuf>,
+    /// The decisions.
+    pub steps: Vec<StepRow>,
+    pub others: Vec<OtherViolation>,
+}
+
+impl<'a> Runs<'a> {
+    /// The budget begins now.
+    pub fn new(setup: Setup<'a>, stop: Stop) -> Runs<'a> {
+        Runs {
+            setup,
+            started: Instant::now(),
+            stop,
+            last_line: Instant::now(),
+            failing: None,
+            hints: Hints::default(),
+            folders: 0,
+            count: 0,
+            replays: Vec::new(),
+            accepted: Vec::new(),
+            steps: Vec::new(),
+            others: Vec::new(),
+        }
+    }
+
+    /// The time since the start.
+    pub fn elapsed(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn remaining(&self) -> Duration {
+        self.setup.budget.saturating_sub(self.elapsed())
+    }
+
+    pub fn write_schedule(&self, case: &Case, directory: &Path) -> Result<()> {
+        let file = case.schedule_file(self.setup.command.seed);
+        Ok(RunDir::at(directory).write(SCHEDULE, file.as_bytes())?)
+    }
+
+    /// Creates the directory of a run, with the faults of the case.
+    fn create_folder(&mut self, case: &Case) -> Result<PathBuf> {
+        self.folders += 1;
+        let folder = self.setup.scratch.join(self.folders.to_string());
+        std::fs::create_dir(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        self.write_schedule(case, &folder)?;
+        Ok(folder)
+    }
+
+    async fn execute(&self, case: &Case, folder: &Path, time_max: Duration) -> Option<Result<Results>> {
+        let arguments = self.setup.command.for_case(case, &folder.join(SCHEDULE));
+        child::run_test(&arguments, folder, time_max, self.stop.clone()).await
+    }
+
+    fn classify(&mut self, folder: PathBuf, results: Result<Results>) -> Trial {
+        self.count += 1;
+        let results = match results {
+            Ok(results) if results.verdict != Outcome::Error => results,
+            other => {
+                remove(&folder);
+                let reason =
+                    other.map_or_else(|error| format!("{error:#}"), |results| results.reason.sentence);
+                return Trial::Impossible(line(&reason));
+            }
+        };
+        self.replays.push(Replay::new(Some(&results)));
+        if self.setup.failure.is_in(&results) {
+            let hints = Hints::new(&results, self.setup.failure);
+            if let Some((previous, _)) = self.failing.replace((folder, hints)) {
+                remove(&previous);
+            }
+            return Trial::Failed;
+        }
+        match results.verdict {
+            Outcome::Invalid => self.note_other(folder, results),
+            _ => remove(&folder),
+        }
+        Trial::Passed
+    }
+
+    fn note_other(&mut self, folder: PathBuf, results: Results) {
+        let mut known = self.others.iter_mut();
+        if let Some(other) = known.find(|other| other.code == results.reason.code) {
+            other.runs += 1;
+            remove(&folder);
+            return;
+        }
+        self.others.push(OtherViolation {
+            code: results.reason.code,
+            sentence: results.reason.sentence,
+            runs: 1,
+            folder,
+        });
+    }
+
+    fn println(&mut self, text: &str) {
+        self.last_line = Instant::now();
+        if !self.setup.is_quiet {
+            let seconds = self.elapsed().as_secs();
+            eprintln!(" {:>3}:{:02}  {text}", seconds / 60, seconds % 60);
+        }
+    }
+}
+
+impl Runner for Runs<'_> {
+    async fn run(&mut self, case: &Case) -> Result<Option<Vec<Trial>>> {
+        if self.stop.requested().is_some() || self.remaining().is_zero() {
+            return Ok(None);
+        }
+        let mut folders = Vec::new();
+        for _ in 0..self.setup.jobs {
+            folders.push(self.create_folder(case)?);
+        }
+        let time_max = self
+            .remaining()
+            .min(Duration::from_millis(case.time_limit_ms) + child::EXTRA_TIME);
+        let processes = folders.iter().map(|folder| self.execute(case, folder, time_max));
+        let ended = join_all(processes).await;
+        let mut trials = Vec::new();
+        for (folder, results) in folders.into_iter().zip(ended) {
+            match results {
+                // The user stopped the run.
+                None => return Ok(None),
+                // The budget ended it.
+                Some(Err(_)) if self.remaining().is_zero() => return Ok(None),
+                Some(results) => trials.push(self.classify(folder, results)),
+            }
+        }
+        if self.last_line.elapsed() > SILENCE_MAX {
+            let runs = counted(self.count as usize, "run");
+            self.println(&format!("{runs} so far"));
+        }
+        Ok(Some(trials))
+    }
+
+    fn spent(&self) -> f64 {
+        self.elapsed().as_secs_f64() / self.setup.budget.as_secs_f64()
+    }
+
+    fn decided(&mut self, tried: &Reduction, sample: Sample, verdict: Verdict) -> Result<()> {
+        self.replays.clear();
+        match (self.failing.take(), verdict) {
+            (Some((folder, hints)), Verdict::Accepted) => {
+                self.accepted.push(folder);
+                self.hints = hints;
+                if let Some(old) = self.accepted.iter().nth_back(ACCEPTED_MAX) {
+                    remove(old);
+                }
+                let output = self.setup.output;
+                std::fs::create_dir_all(output)
+                    .with_context(|| format!("cannot create {}", output.display()))?;
+                self.write_schedule(&tried.case, output)?;
+            }
+            (Some((folder, _)), _) => remove(&folder),
+            (None, _) => {}
+        }
+        let step = StepRow::new(&tried.change, sample, verdict);
+        self.println(&step.text());
+        self.steps.push(step);
+        Ok(())
+    }
+
+    fn hints(&self) -> Hints {
+        self.hints.clone()
+    }
+}
+
+/// Deletes the directory of a run. What cannot be deleted now goes with the whole scratch directory.
+fn remove(folder: &Path) {
+    let _ = std::fs::remove_dir_all(folder);
+}

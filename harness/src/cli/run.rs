@@ -1,0 +1,459 @@
+//! The flags that define a run, and their conversion to a [`RunConfig`].
+//!
+//! The flags for what happens around a run (how often, where its files go, what is printed) are in [`super::test`].
+
+use super::choices::NetworkChoice;
+use super::maelstrom;
+use super::shrink::ShrinkOptions;
+use super::store::PageOptions;
+use super::values::{
+    parse_concurrency, parse_duration, parse_folder_name, parse_interval, parse_rate, parse_readers,
+    parse_seed, parse_share, parse_size,
+};
+use crate::plan::config::{
+    Concurrency, EventPromises, LatencyDistribution, Nemesis, Origin, Origins, RunConfig, Seed, nodes,
+    parse_isolation, parse_nemesis,
+};
+use clap::{Args, ValueEnum};
+use cluster::Backend;
+use evidence::Strictness;
+use std::path::PathBuf;
+use std::time::Duration;
+
+/// What is tested, and how.
+#[derive(Clone, Debug, Args)]
+pub struct RunArgs {
+    /// Built-in system (see `harness list systems`) or descriptor file
+    #[arg(default_value = "paxos")]
+    pub system: String,
+
+    /// Program that speaks Maelstrom's protocol on stdin and stdout, instead of a system; its
+    /// arguments follow `--`. Changes some defaults: see `harness docs maelstrom`
+    #[arg(long, visible_alias = "bin", value_name = "PROGRAM", conflicts_with_all = ["system", "network", "bug"], help_heading = "Cluster")]
+    pub maelstrom: Option<PathBuf>,
+
+    /// Arguments of the --maelstrom program
+    #[arg(last = true, value_name = "ARG", requires = "maelstrom")]
+    pub node_args: Vec<String>,
+
+    /// Name of a node (repeatable)
+    #[arg(short, long, value_name = "NAME", value_delimiter = ',', value_parser = nodes::parse_name, help_heading = "Cluster")]
+    pub node: Vec<String>,
+
+    /// Names of the nodes, separated by commas [default: those of the descriptor, or n1 to n5]
+    #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = nodes::parse_name, help_heading = "Cluster")]
+    pub nodes: Vec<String>,
+
+    /// File with one node name per line; adds to --node and --nodes
+    #[arg(long, value_name = "FILE", help_heading = "Cluster")]
+    pub nodes_file: Option<PathBuf>,
+
+    /// Machines on which the nodes run, one each: a file (see `harness docs hosts`), or names for ssh,
+    /// separated by commas
+    #[arg(long, value_name = "FILE|LIST", conflicts_with_all = ["maelstrom", "network", "image", "capture"], help_heading = "Cluster")]
+    pub hosts: Option<String>,
+
+    /// Latency between --maelstrom nodes, in ms
+    #[arg(long, value_name = "MS", value_parser = maelstrom::parse_latency, requires = "maelstrom", help_heading = "Cluster")]
+    pub latency: Option<Duration>,
+
+    /// Distribution of --latency: the same for each message, or drawn with that mean
+    #[arg(
+        long,
+        default_value = "constant",
+        value_name = "KIND",
+        requires = "latency",
+        help_heading = "Cluster"
+    )]
+    pub latency_dist: LatencyDistribution,
+
+    /// Neighbours of each node in --workload broadcast
+    #[arg(long, value_name = "NAME", default_value = "grid", value_parser = maelstrom::topologies(), requires = "maelstrom", help_heading = "Cluster")]
+    pub topology: String,
+
+    /// Program of the nodes, instead of the descriptor's: another version, or one that is not on
+    /// the PATH
+    #[arg(
+        long,
+        value_name = "FILE",
+        conflicts_with = "maelstrom",
+        help_heading = "Cluster"
+    )]
+    pub program: Option<String>,
+
+    /// Container image in which the nodes run, without Docker: a name as `docker pull` takes it, an
+    /// archive of `docker save`, or a folder in OCI layout
+    #[arg(
+        long,
+        value_name = "IMAGE",
+        conflicts_with_all = ["maelstrom", "program"],
+        help_heading = "Cluster"
+    )]
+    pub image: Option<String>,
+
+    /// Version to which the nodes change during the run, one after another: a program, an image, or a
+    /// version of the descriptor; NAME=PROGRAM gives it a name (repeatable)
+    #[arg(
+        long,
+        value_name = "VERSION",
+        conflicts_with = "maelstrom",
+        help_heading = "Cluster"
+    )]
+    pub upgrade_to: Vec<String>,
+
+    /// After the upgrades, return to the first version in the same steps
+    #[arg(long, conflicts_with = "maelstrom", help_heading = "Cluster")]
+    pub and_back: bool,
+
+    /// Version of the descriptor with which the nodes begin [default: its first]
+    #[arg(
+        long,
+        value_name = "NAME",
+        conflicts_with = "maelstrom",
+        help_heading = "Cluster"
+    )]
+    pub from_version: Option<String>,
+
+    /// Value of a setting that the descriptor defines, such as isolation=read-committed (repeatable)
+    #[arg(
+        long,
+        value_name = "NAME=VALUE",
+        conflicts_with = "maelstrom",
+        help_heading = "Cluster"
+    )]
+    pub set: Vec<String>,
+
+    /// Leave the nodes running after the verdict, without faults, until Ctrl-C; prints their
+    /// addresses
+    #[arg(long, alias = "leave-running", help_heading = "Cluster")]
+    pub leave_db_running: bool,
+
+    /// Number of nodes: n1 to nN, with --maelstrom n0 to nN-1
+    #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=99), conflicts_with_all = ["node", "nodes", "nodes_file"], help_heading = "Cluster")]
+    pub node_count: u8,
+
+    /// Network between the nodes
+    #[arg(long, default_value = "auto", value_name = "KIND", help_heading = "Cluster")]
+    pub network: NetworkChoice,
+
+    /// Operations of the clients: register, set, queue, ..., or a variant defined by the system,
+    /// such as register/serializable; with --maelstrom: echo, lin-kv, unique-ids, broadcast, g-set,
+    /// g-counter, pn-counter, kafka, txn-rw-register, txn-list-append [default: the system's first;
+    /// see `harness list workloads`]
+    #[arg(short, long, value_name = "NAME", help_heading = "Load")]
+    pub workload: Option<String>,
+
+    /// Number of concurrent clients; `2n` means two per node
+    #[arg(long, value_name = "N", default_value = "12n", value_parser = parse_concurrency, help_heading = "Load")]
+    pub concurrency: Concurrency,
+
+    /// Mean operations per second over all clients; 0 removes the limit
+    #[arg(short, long, value_name = "HZ", default_value_t = 5000.0, value_parser = parse_rate, help_heading = "Load")]
+    pub rate: f64,
+
+    /// Share of reads among the operations, or among the steps of txn and rw-register: 0.9 or 90%.
+    /// The latter always reads a register before it writes it [default: about half, as the workload
+    /// has it]
+    #[arg(long, value_name = "SHARE", value_parser = parse_share, conflicts_with = "maelstrom", help_heading = "Load")]
+    pub read_share: Option<f64>,
+
+    /// Number of clients that only read what others have just written; `1n` means one per node. At
+    /// least one client writes [default: one in twelve]
+    #[arg(long, value_name = "N", value_parser = parse_readers, conflicts_with = "maelstrom", help_heading = "Load")]
+    pub readers: Option<Concurrency>,
+
+    /// Length of the main phase: 60, 90s, 5m
+    #[arg(long, value_name = "DUR", default_value = "60", value_parser = parse_duration, help_heading = "Load")]
+    pub time_limit: Duration,
+
+    /// End the main phase early, after N operations
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
+    pub op_limit: Option<u64>,
+
+    /// Operations per object (a decree, a register) before a new one replaces it
+    #[arg(long, value_name = "N", default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=1_000_000), help_heading = "Load")]
+    pub ops_per_key: u32,
+
+    /// How long clients hold a lock, while others try to get it [default: until their next
+    /// operation]
+    #[arg(long, value_name = "DUR", value_parser = parse_duration, help_heading = "Load")]
+    pub hold: Option<Duration>,
+
+    /// Number of objects in use at the same time
+    #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
+    pub key_count: u32,
+
+    /// Maximum number of reads and updates in a transaction on lists or registers
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=64), help_heading = "Load")]
+    pub max_txn_length: u32,
+
+    /// Approximate maximum number of updates to a key of transactions; most keys get fewer
+    #[arg(long, value_name = "N", default_value_t = 128, value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
+    pub max_writes_per_key: u32,
+
+    /// Time after which a client gives up on an answer; the outcome is then unknown
+    #[arg(long, value_name = "DUR", default_value = "1s", value_parser = parse_duration, help_heading = "Load")]
+    pub client_timeout: Duration,
+
+    /// Faults: partition, kill, terminate, pause, packet, disk, clock, member, client-pause,
+    /// client-kill, upgrade, all, none; with variants, as in partition:halves+bridge,kill:one, or plain and
+    /// long: partition:steady (see `harness list nemeses`). Tests of locks have those of clients by
+    /// default
+    #[arg(long, value_name = "LIST", default_value = "partition,kill,pause,packet", value_parser = parse_nemesis, help_heading = "Faults")]
+    pub nemesis: Nemesis,
+
+    /// Mean time between two changes (a fault begins or ends) of one kind of fault; or a
+    /// distribution: fixed:2s, exponential:500ms, uniform:100ms..2s. Steady faults last 5s or more by
+    /// default
+    #[arg(long, value_name = "DUR", default_value = "500ms", value_parser = parse_interval, help_heading = "Faults")]
+    pub nemesis_interval: nemesis::Interval,
+
+    /// Faults from a file (the schedule.json of a run, or your own), or a scenario of the system
+    /// (see `harness list scenarios`)
+    #[arg(long, value_name = "FILE|SCENARIO", conflicts_with_all = ["nemesis", "nemesis_interval"], help_heading = "Faults")]
+    pub schedule: Option<PathBuf>,
+
+    /// Time that the system may take to recover after the last fault, in addition to its
+    /// descriptor's failover_ms
+    #[arg(long, value_name = "DUR", default_value = "10s", value_parser = parse_duration, help_heading = "Faults")]
+    pub recovery_time: Duration,
+
+    /// Minimum share of successful operations for --maelstrom: 0 to 1, or total; a run below it is
+    /// invalid
+    #[arg(long, value_name = "SHARE", value_parser = maelstrom::parse_availability, requires = "maelstrom", help_heading = "Checking")]
+    pub availability: Option<f64>,
+
+    /// Isolation level that the transactions of txn, rw-register and long-fork must satisfy, also by
+    /// the name of a product: serializable, si, postgres:repeatable-read [default: that of the
+    /// system's descriptor, else strict-serializable]
+    #[arg(long, value_name = "LEVEL", value_parser = parse_isolation, help_heading = "Checking")]
+    pub isolation: Option<isolation::Level>,
+
+    /// What the subscriptions of --workload watch promise about their events: names such as
+    /// ordered,unique,reliable (see `harness docs watches`), or exactly-once, at-least-once,
+    /// at-most-once [default: as the system's descriptor says]
+    #[arg(long, value_name = "LIST", value_parser = EventPromises::parse, conflicts_with = "maelstrom", help_heading = "Checking")]
+    pub promises: Option<EventPromises>,
+
+    /// Maelstrom's name for --isolation; takes a list of Elle's models, all of which must hold
+    #[arg(
+        long,
+        value_name = "LIST",
+        requires = "maelstrom",
+        conflicts_with = "isolation",
+        help_heading = "Checking"
+    )]
+    pub consistency_models: Option<String>,
+
+    /// Stop at the first violation seen during the run, without recovery and final reads
+    #[arg(long, help_heading = "Checking")]
+    pub fail_fast: bool,
+
+    /// Time limit of the check; beyond it the verdict is unknown
+    #[arg(long, value_name = "DUR", default_value = "5m", value_parser = parse_duration, help_heading = "Checking")]
+    pub checker_timeout: Duration,
+
+    /// Memory limit of the check: 512MiB, 2GiB; beyond it the verdict is unknown
+    #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = parse_size, help_heading = "Checking")]
+    pub checker_memory: usize,
+
+    /// Whether and how long counterexamples are minimised.
+    #[command(flatten)]
+    pub shrink: ShrinkOptions,
+
+    /// Evidence that a run without a violation needs to count as valid
+    #[arg(long, default_value = "strict", value_name = "HOW", help_heading = "Checking")]
+    pub evidence: Evidence,
+
+    /// Seed of the operations and the fault schedule; `last` takes that of the newest run, but
+    /// not its other options (see `harness replay`) [default: random, printed]
+    #[arg(long, value_name = "N", value_parser = parse_seed, help_heading = "Repeat")]
+    pub seed: Option<Seed>,
+
+    /// Write every packet to capture.pcapng in the run's directory, annotated with the faults that
+    /// hit it
+    #[arg(long, help_heading = "Output")]
+    pub capture: bool,
+
+    /// Folder in the store [default: the system's name]
+    #[arg(long, value_name = "NAME", value_parser = parse_folder_name, help_heading = "Output")]
+    pub name: Option<String>,
+
+    /// Keep the nodes' disks as they are, even if the run is valid; those of other runs are kept
+    /// compressed
+    #[arg(long, help_heading = "Output")]
+    pub keep_data: bool,
+
+    /// Contents of the report.
+    #[command(flatten)]
+    pub page: PageOptions,
+
+    /// Plant a bug in the built-in Paxos (see `harness list bugs`)
+    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    pub bug: Option<String>,
+
+    /// Where each option was set.
+    #[arg(skip)]
+    pub origins: Origins,
+}
+
+/// The values of `--evidence`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub enum Evidence {
+    /// All rules: faults took effect, operations overlapped, the system worked and recovered
+    Strict,
+    /// The check completed, and each kind of operation succeeded
+    Relaxed,
+    /// The check completed
+    Off,
+}
+
+impl Evidence {
+    /// The rules that count.
+    pub fn strictness(self) -> Strictness {
+        match self {
+            Evidence::Strict => Strictness::Strict,
+            Evidence::Relaxed => Strictness::Relaxed,
+            Evidence::Off => Strictness::Off,
+        }
+    }
+}
+
+impl RunArgs {
+    /// Converts the flags. No code below the command line sees them.
+    pub fn into_config(self) -> RunConfig {
+        // Maelstrom's nodes and other machines have only one network each.
+        let network = match (&self.maelstrom, &self.hosts) {
+            (Some(_), _) => Some(Backend::Messages),
+            (None, Some(_)) => Some(Backend::Hosts),
+            (None, None) => self.network.backend(),
+        };
+        let mut config = RunConfig {
+            nemesis_is_default: self.origins.get("nemesis") == Some(&Origin::Default),
+            system: self.system,
+            maelstrom: self.maelstrom,
+            node_args: self.node_args,
+            node: self.node,
+            nodes: self.nodes,
+            nodes_file: self.nodes_file,
+            hosts: self.hosts,
+            latency: self.latency,
+            latency_dist: self.latency_dist,
+            topology: self.topology,
+            program: self.program,
+            image: self.image,
+            upgrade_to: self.upgrade_to,
+            and_back: self.and_back,
+            from_version: self.from_version,
+            set: self.set,
+            leave_db_running: self.leave_db_running,
+            node_count: self.node_count,
+            network,
+            workload: self.workload,
+            concurrency: self.concurrency,
+            rate: self.rate,
+            read_share: self.read_share,
+            readers: self.readers,
+            time_limit: self.time_limit,
+            op_limit: self.op_limit,
+            ops_per_key: self.ops_per_key,
+            hold: self.hold,
+            key_count: self.key_count,
+            max_txn_length: self.max_txn_length,
+            max_writes_per_key: self.max_writes_per_key,
+            client_timeout: self.client_timeout,
+            nemesis: self.nemesis,
+            nemesis_interval: self.nemesis_interval,
+            schedule: self.schedule,
+            recovery_time: self.recovery_time,
+            availability: self.availability,
+            isolation: self.isolation,
+            promises: self.promises,
+            consistency_models: self.consistency_models,
+            fail_fast: self.fail_fast,
+            checker_timeout: self.checker_timeout,
+            checker_memory: self.checker_memory,
+            shrink: self.shrink.budget(),
+            evidence: self.evidence.strictness(),
+            seed: self.seed,
+            capture: self.capture,
+            name: self.name,
+            keep_data: self.keep_data,
+            redact: self.page.redact,
+            report_max_ops: self.page.report_max_ops,
+            bug: self.bug,
+            origins: self.origins,
+        };
+        config.drop_partitions_of_single_node();
+        config
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::cli::{Cli, Command};
+    use clap::{Args, Parser};
+
+    fn parse(words: &[&str]) -> RunConfig {
+        match Cli::try_parse_from(["harness", "test"].iter().chain(words)) {
+            Ok(Cli {
+                command: Command::Test(options),
+                ..
+            }) => options.run.into_config(),
+            other => panic!("{other:?}"),
+        }
+    }
+
+    #[test]
+    fn the_flags_have_the_defaults_of_the_configuration() {
+        assert_eq!(format!("{:?}", parse(&[])), format!("{:?}", RunConfig::default()));
+    }
+
+    #[test]
+    fn every_option_of_a_run_can_be_written() {
+        const ELSEWHERE: [&str; 9] = [
+            "system",
+            "node_args",
+            "set",
+            "upgrade_to",
+            "node",
+            "nodes",
+            "nodes_file",
+            "node_count",
+            "seed",
+        ];
+        let settings = parse(&[]).settings();
+        let command = RunArgs::augment_args(clap::Command::new("test"));
+        for arg in command.get_arguments() {
+            let id = arg.get_id().as_str();
+            let is_written = settings
+                .iter()
+                .any(|setting| setting.flag.replace('-', "_") == id);
+            assert!(is_written || ELSEWHERE.contains(&id), "{id} is in no setting");
+        }
+    }
+
+    #[test]
+    fn a_command_line_repeats_the_configuration() {
+        let nodes = |config: &RunConfig| config.node_names().unwrap();
+        for typed in [
+            "",
+            "etcd --nemesis kill --rate 10 --time-limit 0.25s --node-count 3",
+            "postgres --set a=1 --set b=2,3 --readers 2n --read-share 90%",
+            "nats --upgrade-to ./nats-2.12 --upgrade-to 2.13=/opt/nats --and-back",
+            "--nodes a,b --schedule q1-missed --no-shrink --capture",
+            "--maelstrom ./node --workload echo --latency 10 --nodes n1,n2 -- -v",
+        ] {
+            let config = parse(&typed.split_whitespace().collect::<Vec<_>>());
+            let words = config.command_line(&nodes(&config), 7);
+            let again = parse(&words[1..].iter().map(String::as_str).collect::<Vec<_>>());
+            assert_eq!(
+                again.stored(&nodes(&again), 7),
+                config.stored(&nodes(&config), 7),
+                "{words:?}"
+            );
+            assert!(words.join(" ").contains("--seed 7"), "{words:?}");
+        }
+    }
+}

@@ -1,0 +1,80 @@
+//! The campaigns of the store: their list, pages and files, and the comparison of two.
+
+use super::query::Query;
+use super::{AppState, files, render, response, send};
+use crate::batch::campaign::page;
+use axum::extract::{Path as UrlPath, RawQuery, State};
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Redirect, Response};
+use response::html;
+use results::browse::campaign::{self, Campaign, changes, list};
+use results::browse::runs;
+use results::text::visible;
+
+/// Number of campaigns above the list of runs.
+const BESIDE_RUNS_MAX: usize = 3;
+
+/// The newest campaigns, for the list of runs.
+pub fn beside_runs(state: &AppState) -> Vec<Campaign> {
+    page::newest(state.store.root(), None, BESIDE_RUNS_MAX)
+}
+
+pub async fn show_list(State(state): State<AppState>) -> Response {
+    render(move || {
+        Ok(html(
+            StatusCode::OK,
+            list::page(&page::newest(state.store.root(), None, usize::MAX))?,
+        ))
+    })
+    .await
+}
+
+pub async fn redirect_to_folder(UrlPath(id): UrlPath<String>) -> Response {
+    Redirect::permanent(&format!("/campaigns/{}/", runs::encoded(&id))).into_response()
+}
+
+pub async fn show(State(state): State<AppState>, UrlPath(id): UrlPath<String>) -> Response {
+    render(move || {
+        let campaigns = page::newest(state.store.root(), Some(&id), 2);
+        Ok(match campaigns.as_slice() {
+            [first, earlier @ ..] if first.id == id => {
+                html(StatusCode::OK, campaign::page(first, earlier.first())?)
+            }
+            _ => response::not_found(),
+        })
+    })
+    .await
+}
+
+pub async fn file(State(state): State<AppState>, UrlPath((id, path)): UrlPath<(String, String)>) -> Response {
+    send(move || {
+        let directory = page::find(state.store.root(), &id)?;
+        files::open(&directory, &path)
+    })
+    .await
+}
+
+pub async fn compare(State(state): State<AppState>, RawQuery(query): RawQuery) -> Response {
+    render(move || {
+        let query = Query::parse(query.as_deref().unwrap_or_default());
+        let mut chosen = Vec::new();
+        for id in query.all("campaign") {
+            let found = page::newest(state.store.root(), Some(id), 1).pop();
+            match found.filter(|campaign| campaign.id == id) {
+                Some(campaign) => chosen.push(campaign),
+                None => {
+                    let message = format!("Campaign {} not found.", visible(id, 80));
+                    return Ok(response::error(StatusCode::NOT_FOUND, &message));
+                }
+            }
+        }
+        Ok(match chosen.as_slice() {
+            [one, other] => html(StatusCode::OK, changes::page(one, other)?),
+            _ => response::error(
+                StatusCode::BAD_REQUEST,
+                "Select two campaigns in the list, then Compare two.",
+            ),
+        })
+    })
+    .await
+}

@@ -1,0 +1,314 @@
+//! `harness doctor SYSTEM`: checks that a system is connected to the harness correctly.
+//!
+//! Starts the nodes, calls every function of every workload, disturbs one node, and reports each
+//! check. A failed check shows what was sent and received. This is no test of the system's
+//! guarantees: operations run one at a time, so a violation usually means a mistake in the
+//! descriptor. The expected results come from the checker; see `oracle`.
+//!
+//! Read next: `script` for the operations, `operations` and `faults` for the checks, `report` and
+//! `hints` for the output.
+
+mod faults;
+mod follower;
+mod hints;
+mod members;
+mod missing_rules;
+mod operations;
+mod oracle;
+mod report;
+mod script;
+mod session;
+mod testbed;
+
+pub use report::Report;
+
+use crate::plan::systems;
+use crate::plan::workload::{self, ALL};
+use anyhow::{Result, bail};
+use cluster::{Capabilities, Need, Placement, PrimaryAnswer, Site, StartError};
+use descriptor::{ServedBy, System};
+use operations::Rating;
+use report::{Evidence, format_duration};
+use session::{Session, Workload};
+use std::collections::BTreeSet;
+use std::path::Path;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use testbed::Testbed;
+
+/// Time in which one of the nodes must be the primary, in addition to the failover time.
+const PRIMARY_MAX: Duration = Duration::from_secs(5);
+
+/// The values of `--with`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Device {
+    Disk,
+    Clock,
+}
+
+/// What the user wants to have checked. The fields are named after the flags.
+pub struct Request {
+    pub system: String,
+    pub program: Option<String>,
+    pub image: Option<String>,
+    pub set: Vec<String>,
+    pub workload: Option<String>,
+    pub node_count: Option<u8>,
+    pub client_timeout: Duration,
+    pub devices: Vec<Device>,
+}
+
+/// The system to check, with everything validated that can be before a node starts.
+pub struct Target {
+    system: System,
+    nodes: Vec<String>,
+    workloads: Vec<Workload>,
+    /// Errors of the workloads in the descriptor that cannot be used.
+    invalid_workloads: Vec<String>,
+    /// Workloads that are checked only if the user names them, each with the reason.
+    skipped: Vec<(String, &'static str)>,
+    timeout: Duration,
+    devices: Vec<Device>,
+}
+
+impl Target {
+    /// Finds the system that the user named, and its workloads.
+    pub fn new(options: &Request, placement: &Placement) -> Result<Target> {
+        let name = &options.system;
+        let mut system = systems::find_configured(name, options.program.as_deref(), &options.set)?;
+        if let (Some(first), None, None) = (system.node.versions.first(), &options.program, &options.image) {
+            system.node = system.node.in_version(first).node;
+        }
+        systems::image::provide(&mut system, options.image.as_deref())?;
+        systems::require_installed(&system, placement)?;
+        let find_workload = |workload: &str| {
+            let chosen = workload::choose(name, Some(&workload::section(workload)), &system)?;
+            let recipe = system.workloads.get(&chosen.section);
+            anyhow::Ok(Workload {
+                served_by: recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by),
+                is_keyless: chosen.is_keyless(),
+                name: chosen.name,
+                kind: chosen.kind,
+                operations: Arc::new(chosen.operations),
+            })
+        };
+        let (mut workloads, mut invalid_workloads, mut skipped) = (Vec::new(), Vec::new(), Vec::new());
+        if let Some(requested) = &options.workload {
+            workloads.push(find_workload(requested)?);
+        } else {
+            let mut names: Vec<&String> = system.workloads.keys().collect();
+            // The order in which `test` chooses its default.
+            names.sort_by_key(|name| ALL.iter().position(|kind| kind.name == name.as_str()));
+            for name in names {
+                match find_workload(name) {
+                    Ok(variant) if name.contains('/') => skipped.push((variant.name, "is a variant")),
+                    // An earlier workload may have changed its only object.
+                    Ok(workload) if workload.is_keyless && !workloads.is_empty() => {
+                        skipped.push((workload.name, "has no {key}, so it needs a new cluster"));
+                    }
+                    Ok(workload) => workloads.push(workload),
+                    Err(error) => invalid_workloads.push(format!("{error:#}")),
+                }
+            }
+            if workloads.is_empty() && invalid_workloads.is_empty() {
+                bail!("{name} has no [workload]; `harness list workloads` prints the supported ones");
+            }
+        }
+        let nodes: Vec<String> = match options.node_count {
+            None if !system.nodes.0.is_empty() => system.nodes.0.clone(),
+            count => (1..=count.unwrap_or(5))
+                .map(|number| format!("n{number}"))
+                .collect(),
+        };
+        placement.check(&system.node, &nodes)?;
+        Ok(Target {
+            system,
+            nodes,
+            workloads,
+            invalid_workloads,
+            skipped,
+            timeout: options.client_timeout,
+            devices: options.devices.clone(),
+        })
+    }
+
+    pub fn nodes(&self) -> &[String] {
+        &self.nodes
+    }
+
+    /// The system to check.
+    pub fn system(&self) -> &System {
+        &self.system
+    }
+
+    /// Writes the programs of a built-in system below `dir`.
+    pub fn unpack(&mut self, dir: &Path) -> Result<()> {
+        systems::unpack(&mut self.system, dir)
+    }
+
+    pub fn name(&self) -> &str {
+        &self.system.name
+    }
+}
+
+/// Runs all checks. Nodes and clients write to `dir`.
+///
+/// # Errors
+/// If the environment of the nodes cannot be set up. Failed checks are reported instead.
+pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<()> {
+    for error in &target.invalid_workloads {
+        report.fail(error, &Evidence::default());
+    }
+    if target.nodes.len() > 1 && !check_single_node(target, report, &dir.join("alone"), site).await? {
+        return Ok(());
+    }
+    let mut testbed = Testbed::new(
+        &target.system,
+        &target.nodes,
+        &target.devices,
+        dir.join("together"),
+        site,
+    )?;
+    if !start_all(&testbed, report).await {
+        return Ok(());
+    }
+    testbed.ready_at = Instant::now();
+    let mut missing_rules = BTreeSet::new();
+    let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
+    if target.system.node.primary.is_some() {
+        check_primary(&testbed, report).await;
+    }
+    report.heading("faults");
+    match working_session {
+        Some(mut session) => {
+            faults::check(&mut testbed, &mut session, report).await?;
+            missing_rules.extend(session.missing_rules.lines(&session.workload.name));
+            if target.system.node.member.is_some()
+                && site.backend().info().obstacle(Need::Membership).is_none()
+            {
+                members::check(&mut testbed, report).await;
+            }
+        }
+        None => report.note("skipped, because no workload passed"),
+    }
+    testbed.cluster.stop_all().await;
+    if !missing_rules.is_empty() {
+        report.heading("missing in `answers`");
+        missing_rules.iter().for_each(|line| report.note(line));
+    }
+    Ok(())
+}
+
+/// Checks every workload. Returns the session of the first one that passed, or at least works.
+async fn check_workloads(
+    target: &Target,
+    testbed: &mut Testbed,
+    report: &mut Report,
+    missing_rules: &mut BTreeSet<String>,
+) -> Result<Option<Session>> {
+    let (mut working_session, mut usable_session) = (None, None);
+    for (number, workload) in (0..).zip(&target.workloads) {
+        report.heading(&workload.name);
+        if workload.is_keyless {
+            report.note("no request contains {key}, so all operations use one object");
+        }
+        let mut session = Session::new(workload.clone(), number, testbed, target)?;
+        let rating = operations::check(testbed, &mut session, report).await?;
+        testbed.report_exits(report);
+        missing_rules.extend(session.missing_rules.lines(&workload.name));
+        match rating {
+            Rating::Passed => working_session = working_session.or(Some(session)),
+            Rating::Usable => usable_session = usable_session.or(Some(session)),
+            Rating::Failed => {}
+        }
+    }
+    for (workload, reason) in &target.skipped {
+        report.note(&format!(
+            "{workload} {reason}; check it with --workload {workload}"
+        ));
+    }
+    Ok(working_session.or(usable_session))
+}
+
+/// Checks that one of the nodes takes itself for the primary. Some systems have one only once clients
+/// have used them.
+async fn check_primary(testbed: &Testbed, report: &mut Report) {
+    const PAUSE: Duration = Duration::from_millis(100);
+    report.heading("primary");
+    let deadline = Instant::now() + PRIMARY_MAX + testbed.failover;
+    loop {
+        let answers = testbed.cluster.ask_for_primary().await;
+        if let Some(primary) = answers.iter().find(|node| node.answer.is_ok()) {
+            return report.pass(&format!("{} is the primary", primary.node));
+        }
+        if Instant::now() >= deadline {
+            let reason =
+                |node: &PrimaryAnswer| Some(format!("{}: {}", node.node, node.answer.as_ref().err()?));
+            let reasons: Vec<String> = answers.iter().filter_map(reason).collect();
+            let hint = "check the question in [node.primary], and the answer that means yes";
+            let evidence = Evidence::default()
+                .text("received", &reasons.join("\n"))
+                .hints(vec![hint.to_owned()]);
+            return report.fail("one of the nodes is the primary: none says so", &evidence);
+        }
+        tokio::time::sleep(PAUSE).await;
+    }
+}
+
+/// Time limit for a node that is started alone. Many need others before they are ready.
+const ALONE_MAX: Duration = Duration::from_secs(10);
+
+/// Starts a single node. Returns whether starting all of them makes sense.
+async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<bool> {
+    let node = &target.nodes[0];
+    let mut system = target.system.clone();
+    system.node.ready.timeout = system.node.ready.timeout.min(ALONE_MAX);
+    let start_one_of = async |nodes: &[String]| {
+        let dir = dir.join(nodes.len().to_string());
+        let testbed = Testbed::new(&system, nodes, &target.devices, dir, site)?;
+        let result = testbed.cluster.start(node).await;
+        anyhow::Ok((testbed, result))
+    };
+    let (mut testbed, mut result) = start_one_of(&target.nodes[..1]).await?;
+    if let Err(StartError::Exited { .. }) = result {
+        // Some systems refuse a cluster of one node.
+        testbed.cluster.stop_all().await;
+        drop(testbed);
+        (testbed, result) = start_one_of(&target.nodes).await?;
+    }
+    let go_on = match &result {
+        // Some nodes answer only after they have found others. Starting all of them will tell.
+        Err(StartError::NotReady { after, .. }) => {
+            report.note(&format!(
+                "{node} alone is not ready after {}; it may need the other nodes",
+                format_duration(*after)
+            ));
+            true
+        }
+        _ => {
+            testbed.report_start(report, node, "alone is ready", &result);
+            result.is_ok()
+        }
+    };
+    testbed.cluster.stop_all().await;
+    Ok(go_on)
+}
+
+/// Starts all nodes, and creates the tables that the descriptor defines. Returns whether all are
+/// ready.
+async fn start_all(testbed: &Testbed, report: &mut Report) -> bool {
+    for nodes in testbed.cluster.start_groups() {
+        let starts = testbed.cluster.start_together(nodes).await;
+        for (node, start) in &starts {
+            testbed.report_start(report, node, "is ready", start);
+        }
+        if !starts.iter().all(|(_, start)| start.is_ok()) {
+            return false;
+        }
+    }
+    if let Err(error) = testbed.cluster.set_up_database().await {
+        report.fail(&error.to_string(), &Evidence::default());
+        return false;
+    }
+    true
+}

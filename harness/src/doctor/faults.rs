@@ -1,0 +1,364 @@
+//! Checks how clients and one node behave when nodes are killed, terminated and paused, or their
+//! clocks jump: the outcomes that clients report must be true, and the node must serve requests
+//! again afterwards.
+
+use super::operations::{self, StepResult, outcome_name};
+use super::oracle::Expected;
+use super::report::{Evidence, Report, format_duration};
+use super::session::{Probe, Session, Until};
+use super::testbed::{RECOVERY_MAX, Testbed};
+use anyhow::Result;
+use cluster::EndedBy;
+use descriptor::ServedBy;
+use history::EventType;
+use history::fault::ClockEffect;
+use results::text::counted;
+use std::time::Duration;
+
+/// Time in which a node must exit after its stop signal.
+const TERMINATION_MAX: Duration = Duration::from_secs(10);
+
+/// The longest jump of `--nemesis clock`.
+const CLOCK_JUMP_MS: i64 = 300_000;
+/// Time between two jumps, in which a program that sleeps for a second wakes up.
+const CLOCK_PHASE: Duration = Duration::from_millis(1500);
+
+/// Hint for a program that ended when its clock jumped.
+const CLOCK_EXIT: &str = "it ended while its clock was wrong. A program that only helps can keep the right time: begin its command \
+                          with \"env\", \"-u\", \"LD_PRELOAD\"";
+
+/// Hint for updates that a kill has undone.
+const DATA_LOST: &str = "acknowledged data is gone after the kill: sync it to {data} before the acknowledgement, and read it at \
+                         the next start. A system that keeps everything in memory fails here by design, and in `harness test \
+                         --nemesis kill`; test it with other faults";
+
+pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
+    if !check_kill(testbed, session, report).await? {
+        return Ok(());
+    }
+    if !check_termination(testbed, session, report).await? {
+        return Ok(());
+    }
+    check_pause(testbed, session, report).await?;
+    if session.node_count() > 1 {
+        check_pause_of_others(testbed, session, report).await?;
+    }
+    if testbed.cluster.clock(session.node_name(session.home)).is_ok() {
+        check_clocks(testbed, session, report).await?;
+    }
+    Ok(())
+}
+
+/// Sets all clocks ahead and behind. Programs that a script starts cannot be examined beforehand, and
+/// libfaketime breaks the sleeps of some.
+async fn check_clocks(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
+    for ms in [CLOCK_JUMP_MS, -CLOCK_JUMP_MS, 0] {
+        for node in testbed.cluster.nodes() {
+            let set = testbed
+                .cluster
+                .clock(node)
+                .and_then(|clock| clock.set(ClockEffect::Offset { ms }));
+            set?;
+        }
+        tokio::time::sleep(CLOCK_PHASE).await;
+    }
+    if testbed.has_exits() {
+        testbed.report_exits(report);
+        report.hint(CLOCK_EXIT);
+        return Ok(());
+    }
+    serves_again(testbed, session, report, "after jumps of the clock")
+        .await
+        .map(drop)
+}
+
+/// Kills the node with SIGKILL, calls it while it is down, restarts it, and checks that it still
+/// has its data. Returns whether it serves requests again.
+async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<bool> {
+    let home = session.home;
+    let node = session.node_name(home).to_owned();
+    session
+        .probe_until_ok(
+            testbed,
+            &[home],
+            testbed.patience,
+            Probe::Update,
+            Until::LastingError,
+        )
+        .await?;
+    let (key_before, attempt) = session.update(home).await?;
+    if operations::check_outcome(testbed, session, report, &attempt, false).await != StepResult::Passed {
+        return Ok(false);
+    }
+    if let Err(error) = testbed.cluster.kill(&node).await {
+        testbed.report_exits(report);
+        report.fail(&error.to_string(), &Evidence::default());
+        return Ok(false);
+    }
+    let (key_during, attempt) = session.update(home).await?;
+    let line = format!("{} while {node} is down", operations::describe(session, &attempt));
+    match attempt.completion.kind {
+        EventType::Ok => {
+            let evidence =
+                operations::evidence(testbed, session, report, &attempt, &Expected::Fail, None).await;
+            report.fail(
+                &format!("{line}: expected fail or info, was ok"),
+                &evidence.hints(vec![other_node_answered(&node, "down")]),
+            );
+        }
+        kind => report.pass(&format!("{line}: {}", outcome_name(kind))),
+    }
+    let result = testbed.cluster.start(&node).await;
+    testbed.report_start(report, &node, "is ready again", &result);
+    if result.is_err() || !serves_again(testbed, session, report, "after SIGKILL").await? {
+        return Ok(false);
+    }
+    let timeout = RECOVERY_MAX + testbed.failover;
+    let mut attempt = session
+        .verify_until_answered(session.home, key_before, timeout)
+        .await?;
+    attempt.step.when = "of data from before the kill";
+    match operations::check_outcome(testbed, session, report, &attempt, false).await {
+        StepResult::Passed => {
+            let when = "of the update sent while it was down";
+            check_reported_outcome(testbed, session, report, key_during, when).await?;
+        }
+        StepResult::Contradiction => {
+            report.hint(DATA_LOST);
+            session.is_contradicted = session.workload.is_keyless;
+        }
+        StepResult::Refused | StepResult::Failed => {}
+    }
+    Ok(true)
+}
+
+/// Terminates the node with its stop signal and restarts it. Returns whether it serves requests again.
+async fn check_termination(
+    testbed: &mut Testbed,
+    session: &mut Session,
+    report: &mut Report,
+) -> Result<bool> {
+    let node = session.node_name(session.home).to_owned();
+    let signal = testbed.cluster.stop_signal();
+    // Some primaries hand over their role first.
+    let patience = TERMINATION_MAX + testbed.failover;
+    match testbed.cluster.terminate(&node, patience).await {
+        Ok(terminated) if terminated.by == EndedBy::Sigterm => {
+            report.pass(&format!(
+                "{node} exits {} after {signal} ({})",
+                format_duration(terminated.took),
+                terminated.status
+            ));
+        }
+        Ok(_) => {
+            let line = format!(
+                "{node} exits after {signal}: not within {}",
+                format_duration(patience)
+            );
+            let hint = format!(
+                "the node ignores {signal}, or its handler hangs; the handler must end the process. `stop_signal` of \
+                 [node] selects another signal"
+            );
+            let evidence = Evidence::default()
+                .log(&format!("{node} log"), &testbed.log(&node))
+                .hints(vec![hint]);
+            report.fail(&line, &evidence);
+        }
+        Err(error) => {
+            testbed.report_exits(report);
+            report.fail(&error.to_string(), &Evidence::default());
+            return Ok(false);
+        }
+    }
+    let result = testbed.cluster.start(&node).await;
+    testbed.report_start(report, &node, "is ready again", &result);
+    Ok(result.is_ok() && serves_again(testbed, session, report, &format!("after {signal}")).await?)
+}
+
+/// Pauses the node and calls it: without an answer, the outcome must be info.
+async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
+    let home = session.home;
+    let node = session.node_name(home).to_owned();
+    // Some clients create an object at its first use. If that gets no answer, the update was not sent.
+    let key = session.fresh_key(home).await?;
+    session.verify(home, key).await?;
+    if let Err(error) = testbed.cluster.pause(&node).await {
+        testbed.report_exits(report);
+        report.fail(&error.to_string(), &Evidence::default());
+        return Ok(());
+    }
+    let attempt = session.update_object(home, key).await?;
+    let outcome = attempt.completion.kind;
+    // The evidence has to be collected before the node is resumed.
+    let evidence = match outcome {
+        EventType::Info => Evidence::default(),
+        _ => operations::evidence(testbed, session, report, &attempt, &Expected::Unknown, None).await,
+    };
+    let resumed = testbed.cluster.resume(&node).await;
+    let line = format!(
+        "{} while {node} is paused",
+        operations::describe(session, &attempt)
+    );
+    if outcome == EventType::Info {
+        let reason = attempt.completion.error.as_deref().unwrap_or("no reason given");
+        report.pass(&format!("{line}: info ({reason})"));
+    } else {
+        let hint = match outcome {
+            EventType::Fail => {
+                "without an answer the request may still take effect, which is info. Use fail only for requests that were \
+                 refused, or certainly never sent"
+                    .to_owned()
+            }
+            _ => other_node_answered(&node, "paused"),
+        };
+        report.fail(
+            &format!("{line}: expected info, was {}", outcome_name(outcome)),
+            &evidence.hints(vec![hint]),
+        );
+    }
+    if let Err(error) = resumed {
+        testbed.report_exits(report);
+        report.fail(&error.to_string(), &Evidence::default());
+        return Ok(());
+    }
+    if serves_again(testbed, session, report, "after the pause").await? {
+        let when = "of the update sent while it was paused";
+        check_reported_outcome(testbed, session, report, key, when).await?;
+    }
+    Ok(())
+}
+
+/// Pauses all other nodes and calls this one. Any outcome is fine, if it is true.
+async fn check_pause_of_others(
+    testbed: &mut Testbed,
+    session: &mut Session,
+    report: &mut Report,
+) -> Result<()> {
+    let home = session.home;
+    let node = session.node_name(home).to_owned();
+    let nodes = testbed.cluster.nodes().to_vec();
+    let mut paused = Vec::new();
+    for other in nodes.iter().filter(|other| **other != node) {
+        match testbed.cluster.pause(other).await {
+            Ok(_) => paused.push(other),
+            Err(error) => report.note(&error.to_string()),
+        }
+    }
+    let (key, attempt) = session.update(home).await?;
+    let reason = match &attempt.completion.error {
+        Some(error) => format!(" ({error})"),
+        None => String::new(),
+    };
+    report.note(&format!(
+        "{} while all others are paused: {}{reason}",
+        operations::describe(session, &attempt),
+        outcome_name(attempt.completion.kind)
+    ));
+    for other in paused {
+        if let Err(error) = testbed.cluster.resume(other).await {
+            report.fail(&error.to_string(), &Evidence::default());
+        }
+    }
+    if serves_again(testbed, session, report, "after the pause of all others").await? {
+        let when = "of the update sent while all others were paused";
+        check_reported_outcome(testbed, session, report, key, when).await?;
+    }
+    Ok(())
+}
+
+/// Waits until the node serves updates again, or any node if only the primary serves them. If the node
+/// refuses them, and another one serves them, the session moves there.
+async fn serves_again(
+    testbed: &mut Testbed,
+    session: &mut Session,
+    report: &mut Report,
+    when: &str,
+) -> Result<bool> {
+    let home = session.home;
+    let node = session.node_name(home).to_owned();
+    let timeout = RECOVERY_MAX + testbed.failover;
+    let others: Vec<usize> = (0..session.node_count()).filter(|other| *other != home).collect();
+    let candidates = match session.workload.served_by {
+        ServedBy::Primary => [&[home], &others[..]].concat(),
+        ServedBy::EveryNode => vec![home],
+    };
+    let (attempt, took, attempts) = session
+        .probe_until_ok(testbed, &candidates, timeout, Probe::KeepingState, Until::Timeout)
+        .await?;
+    if attempt.completion.kind == EventType::Ok {
+        session.home = attempt.node;
+        let took = format_duration(took);
+        report.pass(&match attempt.node == home {
+            true => format!("{node} serves again {when}, in {took}"),
+            false => format!(
+                "{} serves in place of {node} {when}, in {took}",
+                session.node_name(attempt.node)
+            ),
+        });
+        return Ok(true);
+    }
+    // Otherwise the others had their chance, or there are none.
+    if attempt.is_refusal() && candidates == [home] && !others.is_empty() {
+        let reason = attempt.completion.error.clone().unwrap_or_default();
+        let (other_attempt, ..) = session
+            .probe_until_ok(testbed, &others, timeout, Probe::KeepingState, Until::Timeout)
+            .await?;
+        if other_attempt.completion.kind == EventType::Ok {
+            session.home = other_attempt.node;
+            let other = session.node_name(other_attempt.node);
+            report.note(&format!(
+                "{node} refuses updates {when} ({reason}); {other} serves them"
+            ));
+            return Ok(true);
+        }
+    }
+    let line = format!(
+        "{node} serves again {when}: not within {}; still {} after {} ({})",
+        format_duration(timeout),
+        outcome_name(attempt.completion.kind),
+        format_duration(took),
+        counted(attempts, "attempt")
+    );
+    let evidence = operations::evidence(testbed, session, report, &attempt, &Expected::Unknown, None).await;
+    testbed.report_exits(report);
+    report.fail(&line, &evidence);
+    Ok(false)
+}
+
+/// Reads an object that was updated during a fault, and checks that the result is consistent with
+/// the outcome that the client reported then.
+async fn check_reported_outcome(
+    testbed: &Testbed,
+    session: &mut Session,
+    report: &mut Report,
+    key: u64,
+    when: &'static str,
+) -> Result<()> {
+    if session.is_contradicted {
+        return Ok(());
+    }
+    let mut attempt = session.verify(session.home, key).await?;
+    attempt.step.when = when;
+    let line = operations::describe(session, &attempt);
+    let Some(violation) = attempt.oracle.violation() else {
+        // A read without a result proves nothing.
+        if attempt.completion.kind == EventType::Ok {
+            report.pass(&format!("{line} is consistent with its outcome"));
+        }
+        return Ok(());
+    };
+    session.is_contradicted = session.workload.is_keyless;
+    let expected = attempt.oracle.expected();
+    let evidence =
+        operations::evidence(testbed, session, report, &attempt, &expected, Some(&violation)).await;
+    let hint = "the client reported a wrong outcome: fail means that the operation has no effect, ok that it took effect";
+    report.fail(
+        &format!("{line} contradicts its outcome"),
+        &evidence.hints(vec![hint.to_owned()]),
+    );
+    Ok(())
+}
+
+fn other_node_answered(node: &str, state: &str) -> String {
+    format!("{node} is {state}, so another node answered: a client may only talk to its own node, {{ip}}")
+}

@@ -1,0 +1,353 @@
+//! Likely causes of failed checks, each with a way to fix it.
+//!
+//! Hints only help the reader; nothing depends on them. Where the data sent and received shows no
+//! cause, there is none. `locate` searches an answer for the expected value, and `encoding`
+//! recognises one that is written differently.
+
+mod encoding;
+mod locate;
+
+use super::oracle::Expected;
+use super::{follower, missing_rules};
+use crate::run::client::{Exchange, Failure};
+use cluster::{ReadinessError, StartError};
+use history::{Event, EventType};
+use protocols::CompletionKind;
+use serde_json::Value;
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+
+/// Hint for client programs that write more than answers.
+const STDOUT_IS_FOR_ANSWERS: &str =
+    "every line on the program's stdout is taken as an answer; write everything else to stderr";
+
+/// Codes of a statement that names an unknown table, in PostgreSQL and MySQL.
+const NO_SUCH_TABLE: [&str; 2] = ["42P01", "1146 "];
+
+/// An operation whose outcome is not the expected one.
+pub struct Mismatch<'a> {
+    /// The event that ended the operation.
+    pub completion: &'a Event,
+    pub expected: &'a Expected,
+    /// The data sent and received.
+    pub exchange: &'a Exchange,
+    /// Whether earlier operations on the same object used another node.
+    pub is_other_node: bool,
+    /// Whether the client is a program of the user.
+    pub is_program: bool,
+    /// The TCP addresses on which the node listens.
+    pub listening: &'a BTreeSet<SocketAddr>,
+}
+
+/// Hints for a node that did not start.
+pub fn for_start(error: &StartError) -> Vec<String> {
+    let hint = match error {
+        StartError::Spawn { program, source, .. } if source.kind() == ErrorKind::NotFound => format!(
+            "program {program} not found: install it, or set its path in `command` of [node] or with --program"
+        ),
+        StartError::Exited { stderr, .. } if stderr.iter().any(|line| refuses_root(line)) => {
+            "the program refuses to run as root: set `user` in [node] to an account of this machine, such as user = \
+             \"postgres\""
+                .to_owned()
+        }
+        StartError::Exited { companion: Some(name), .. } => format!(
+            "a node ends when one of its programs does, so {name} of [[node.also]] must keep running: see its log, \
+             or run it by hand"
+        ),
+        StartError::Exited { .. } => {
+            "the command exits by itself: see its log, or run it by hand".to_owned()
+        }
+        StartError::NotReady {
+            probe,
+            last_try,
+            listening,
+            ..
+        } => {
+            let address = probe.split_whitespace().rev().find_map(address_in);
+            match (&**last_try, address) {
+                (ReadinessError::Refused | ReadinessError::Reset, Some(address)) => {
+                    for_port(&address, listening, "[node.ready]")
+                }
+                (ReadinessError::UnexpectedStatus { .. }, _) => {
+                    "the node answers, but not as [node.ready] expects: check the path of `url`, and `status`, which \
+                     lists the statuses that mean ready"
+                        .to_owned()
+                }
+                (ReadinessError::TimedOut(_), _) => {
+                    "no answer in time: in [node.ready], `try_timeout_ms` limits one attempt and `timeout_ms` all of \
+                     them. `send` is sent unchanged; most line-based protocols need \\r\\n at its end"
+                        .to_owned()
+                }
+                _ => return Vec::new(),
+            }
+        }
+        _ => return Vec::new(),
+    };
+    vec![hint]
+}
+
+/// Whether a server complains about its user, as PostgreSQL and MySQL do.
+fn refuses_root(line: &str) -> bool {
+    ["run as root", "\"root\" execution", "mysqld as root"]
+        .iter()
+        .any(|words| line.contains(words))
+}
+
+/// Hints for a client program that did not start.
+pub fn for_program_start(error: &anyhow::Error) -> Vec<String> {
+    match Failure::of_program(error) {
+        Failure::ProgramNotFound => {
+            vec!["program not found: install or build it, or correct `client` of this workload".to_owned()]
+        }
+        Failure::InvalidGreeting => vec![STDOUT_IS_FOR_ANSWERS.to_owned()],
+        _ => Vec::new(),
+    }
+}
+
+/// Finds the address in a word of a readiness probe: a URL, or the address itself.
+fn address_in(word: &str) -> Option<String> {
+    if word.parse::<SocketAddr>().is_ok() {
+        return Some(word.to_owned());
+    }
+    let url = reqwest::Url::parse(word).ok()?;
+    Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
+}
+
+/// Hint for a request to an address that refuses connections. `setting` is the part of the
+/// descriptor that has the address.
+fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> String {
+    if listening.is_empty() {
+        return format!("nothing listens at {address}; the node has no open TCP port");
+    }
+    let port = address
+        .rsplit(':')
+        .next()
+        .and_then(|port| port.parse::<u16>().ok());
+    let has_port = |listener: &&SocketAddr| Some(listener.port()) == port;
+    let same_port: Vec<&SocketAddr> = listening.iter().filter(has_port).collect();
+    if let Some(loopback) = same_port.first().filter(|listener| listener.ip().is_loopback()) {
+        return format!(
+            "the node listens at {loopback}, which only itself can reach: let it listen at {{ip}}, in `command` of [node]"
+        );
+    }
+    let all: Vec<String> = listening.iter().map(SocketAddr::to_string).collect();
+    let all = all.join(", ");
+    match same_port.is_empty() {
+        false => format!("the node listens at {all}, but {address} does not answer"),
+        true => format!(
+            "nothing listens at {address}; the node listens at {all}: correct the port in {setting}, or in `command` of \
+             [node]"
+        ),
+    }
+}
+
+/// Hints for an operation whose outcome is not the expected one.
+pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
+    let Mismatch {
+        completion, exchange, ..
+    } = mismatch;
+    let error = completion.error.as_deref().unwrap_or_default();
+    let failure = exchange.failure;
+    if exchange.received.is_empty() {
+        return for_missing_answer(mismatch, failure).into_iter().collect();
+    }
+    if mismatch.is_program {
+        return for_program(mismatch, failure).into_iter().collect();
+    }
+    let Some(rule) = &exchange.rule else {
+        return for_unmatched_answer(mismatch);
+    };
+    let hint = match completion.kind {
+        EventType::Fail if NO_SUCH_TABLE.iter().any(|code| error.starts_with(code)) => {
+            Some("create the table in `setup` of [node.database]".to_owned())
+        }
+        EventType::Ok => for_wrong_value(mismatch),
+        EventType::Info if rule.outcome == CompletionKind::Ok => for_missing_value(mismatch),
+        EventType::Info if *mismatch.expected == Expected::Fail => Some(
+            "if this answer guarantees that the operation has no effect, now or later, its outcome is \"fail\""
+                .to_owned(),
+        ),
+        _ => None,
+    };
+    hint.into_iter().collect()
+}
+
+fn for_missing_answer(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
+    match (&mismatch.exchange.address, failure) {
+        (Some(address), Failure::NotListening) => Some(for_port(
+            address,
+            mismatch.listening,
+            "the `url` or `port` of this function",
+        )),
+        (Some(_), Failure::TimedOut) => {
+            Some("the node did not answer in time; --client-timeout sets the limit".to_owned())
+        }
+        (None, Failure::TimedOut) if mismatch.is_program => Some(
+            "the program did not answer in time: does it flush stdout after each line? --client-timeout sets the limit"
+                .to_owned(),
+        ),
+        (None, Failure::ProgramExited) => Some("the program exited: see its stderr".to_owned()),
+        _ => None,
+    }
+}
+
+/// Hint for the answer of a client program.
+fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
+    let is_json = || serde_json::from_slice::<Value>(&mismatch.exchange.received).is_ok();
+    if failure == Failure::InvalidResponse && !is_json() {
+        return Some(format!("not JSON: {STDOUT_IS_FOR_ANSWERS}"));
+    }
+    match mismatch.completion.kind {
+        EventType::Ok => for_wrong_value(mismatch),
+        _ => None,
+    }
+}
+
+/// Hints for an answer that no rule matches.
+fn for_unmatched_answer(mismatch: &Mismatch<'_>) -> Vec<String> {
+    let received = String::from_utf8_lossy(&mismatch.exchange.received);
+    let status = http_status(&received);
+    if follower::is_not_leader(&mismatch.exchange.received) {
+        return vec![follower::hint(&missing_rules::condition(mismatch.exchange))];
+    }
+    if mismatch.exchange.unmet_conditions.is_some() {
+        return vec![format!(
+            "`where` excludes this response from the rule with outcome ok: correct `where` if the response is a \
+             success, otherwise add a rule with {}",
+            missing_rules::condition(mismatch.exchange)
+        )];
+    }
+    let Some(status) = status else {
+        let reply = received.lines().next().unwrap_or_default();
+        return vec![format!(
+            "add a rule for the reply {:?} to `answers` of this function",
+            results::text::visible(reply, 60)
+        )];
+    };
+    let expects_null = matches!(mismatch.expected, Expected::Ok(values) if values.contains(&Value::Null));
+    let mut hints: Vec<String> = for_status(status, expects_null)
+        .map(str::to_owned)
+        .into_iter()
+        .collect();
+    if *mismatch.expected == Expected::Fail {
+        hints.push(format!(
+            "if {status} guarantees that the operation has no effect, now or later, add {{ status = {status}, outcome = \
+             \"fail\" }}"
+        ));
+    }
+    if hints.is_empty() {
+        hints.push(format!(
+            "add a rule for status {status} to `answers` of this function"
+        ));
+    }
+    hints
+}
+
+/// The usual meaning of an HTTP status, and what to change.
+fn for_status(status: u16, expects_null: bool) -> Option<&'static str> {
+    match status {
+        404 if expects_null => Some(
+            "if 404 means that the object is empty, add { status = 404, outcome = \"ok\", empty = true }; otherwise correct \
+             the path in `url`",
+        ),
+        404 => Some("the server does not know the path in `url`: correct it"),
+        405 => Some("the server knows the path, but does not support this `method` for it"),
+        400 | 415 | 422 => Some(
+            "the server does not understand the request: compare `body` and `headers` (content-type) with what it expects",
+        ),
+        401 | 403 => Some("the server requires authentication: add it to `headers`"),
+        300..=399 => Some(
+            "redirects are not followed, because they may lead to another node: use the URL to which this one leads",
+        ),
+        500..=599 => Some("the server failed: see its stderr"),
+        _ => None,
+    }
+}
+
+/// Hint for an answer that means ok, but has no value where its rule expects it.
+fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
+    let Some(document) = http_body(&mismatch.exchange.received) else {
+        return Some("the body is not JSON, so `value` cannot point into it".to_owned());
+    };
+    let expected = match mismatch.expected {
+        Expected::Ok(expected) => expected.as_slice(),
+        _ => &[],
+    };
+    if let Some(hint) = locate::hint(&document, expected, true) {
+        return Some(hint);
+    }
+    Some(match expected.contains(&Value::Null) {
+        true => {
+            "if this answer means that the object is empty, set value = { at = .., missing = \"null\" }; otherwise correct \
+             the pointer"
+        }
+        false => "the pointer in `value` matches nothing in this answer: correct it",
+    }
+    .to_owned())
+}
+
+/// Hint for an operation that succeeded with a wrong result.
+fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
+    let actual = &mismatch.completion.value;
+    let expected = match mismatch.expected {
+        Expected::Ok(expected) => expected,
+        Expected::Fail => {
+            return Some(
+                "this operation cannot have succeeded: does a rule with the outcome ok match a refusal?"
+                    .to_owned(),
+            );
+        }
+        Expected::Described(_) | Expected::Unknown => return None,
+    };
+    if let Some(encoding) = encoding::detect(actual, expected) {
+        let description = encoding::describe(encoding);
+        return Some(match mismatch.is_program {
+            true => format!("the value is {description}: answer with the decoded value"),
+            false => format!(
+                "the value is {description}: set value = {{ at = .., encoding = {:?} }} in `answers`",
+                encoding::name(encoding)
+            ),
+        });
+    }
+    if let Value::Array(elements) = actual
+        && elements.iter().any(Value::is_object)
+    {
+        return Some(
+            "the value is a list of objects: set `each` to the pointer to the element in each of them"
+                .to_owned(),
+        );
+    }
+    // What a program answers has a fixed form, so there is nothing to search.
+    let document = http_body(&mismatch.exchange.received).filter(|_| !mismatch.is_program);
+    if let Some(hint) = document.and_then(|document| locate::hint(&document, expected, false)) {
+        return Some(hint);
+    }
+    if mismatch.is_other_node {
+        return Some(
+            "this node lacks an update made through another one: do the nodes know each other ({peers} in `command` of \
+             [node]), and does a node ask the others before it answers? Check a system of one node with --node-count 1"
+                .to_owned(),
+        );
+    }
+    actual.is_null().then(|| {
+        "the object is empty: do all functions use {key} for the same object, and does `empty` match only answers that \
+         mean so?"
+            .to_owned()
+    })
+}
+
+/// The status in the first line of an HTTP answer.
+pub fn http_status(received: &str) -> Option<u16> {
+    let rest = received.strip_prefix("HTTP/")?;
+    rest.split(' ').nth(1)?.parse().ok()
+}
+
+/// The JSON document in the body of an HTTP answer.
+pub fn http_body(received: &[u8]) -> Option<Value> {
+    let end = received.windows(2).position(|pair| pair == b"\n\n")?;
+    serde_json::from_slice(received.get(end + 2..)?).ok()
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,146 @@
+//! Hints for wrong answers, and for ports where nothing listens.
+
+use super::*;
+use serde_json::json;
+
+/// The hints for a read that ended like this, in one line.
+fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule: Option<&str>) -> String {
+    let completion = Event {
+        index: 1,
+        time: 1,
+        process: 0,
+        kind,
+        f: "read".to_owned(),
+        key: None,
+        value,
+        node: None,
+        error: None,
+    };
+    let exchange = Exchange {
+        received: received.into(),
+        rule: rule.map(|description| descriptor::MatchedRule {
+            description: description.to_owned(),
+            outcome: CompletionKind::Ok,
+        }),
+        ..Exchange::default()
+    };
+    let mismatch = Mismatch {
+        completion: &completion,
+        expected: &expected,
+        exchange: &exchange,
+        is_other_node: false,
+        is_program: false,
+        listening: &BTreeSet::new(),
+    };
+    for_operation(&mismatch).join("; ")
+}
+
+const OK_RULE: Option<&str> = Some("answers[0]: status 200, so ok with the value at \"/v\"");
+
+#[test]
+fn the_pointer_to_the_expected_value_is_suggested() {
+    let five = || Expected::Ok(vec![json!(5)]);
+    let answer = "HTTP/1.1 200 OK\n\n{\"data\": {\"a/b\": [0, 5]}}";
+    let text = hints(EventType::Info, Value::Null, five(), answer, OK_RULE);
+    assert!(text.contains(r#"value = "/data/a~1b/1""#), "{text}");
+}
+
+#[test]
+fn the_encoding_of_a_value_is_suggested() {
+    let empty = "HTTP/1.1 200 OK\n\n{}";
+    for (value, expected, encoding) in [
+        (json!("5"), json!(5), "text"),
+        (json!("NQ=="), json!(5), "base64"),
+        (json!(["MQ==", "Mg=="]), json!([1, 2]), "base64"),
+        // A string that is not JSON.
+        (json!("Zmlyc3Q="), json!("first"), "base64"),
+    ] {
+        let text = hints(EventType::Ok, value, Expected::Ok(vec![expected]), empty, OK_RULE);
+        assert!(text.contains(&format!("encoding = {encoding:?}")), "{text}");
+    }
+    let five = Expected::Ok(vec![json!(5)]);
+    let text = hints(EventType::Ok, json!("Ng=="), five, empty, OK_RULE);
+    assert!(!text.contains("base64"), "another value: {text}");
+}
+
+#[test]
+fn an_encoded_value_is_found_behind_a_wrong_pointer() {
+    let five = || Expected::Ok(vec![json!(5)]);
+    let answer = "HTTP/1.1 200 OK\n\n{\"kvs\": [{\"key\": \"MQ==\", \"value\": \"NQ==\"}]}";
+    let hint =
+        r#"at "/kvs/0/value", as JSON in base64: set value = { at = "/kvs/0/value", encoding = "base64" }"#;
+    let text = hints(EventType::Info, Value::Null, five(), answer, OK_RULE);
+    assert!(text.contains(hint), "the pointer matches nothing: {text}");
+    let text = hints(EventType::Ok, json!("MQ=="), five(), answer, OK_RULE);
+    assert!(text.contains(hint), "the pointer matches another value: {text}");
+}
+
+#[test]
+fn a_status_without_a_rule_is_explained() {
+    for (status, expected, fragment) in [
+        (404, Expected::Ok(vec![json!(5)]), "the path in `url`"),
+        (404, Expected::Ok(vec![Value::Null]), "empty = true"),
+        (
+            405,
+            Expected::Ok(vec![json!(5)]),
+            "does not support this `method`",
+        ),
+        (409, Expected::Fail, "{ status = 409, outcome = \"fail\" }"),
+        (418, Expected::Ok(vec![json!(5)]), "add a rule for status 418"),
+    ] {
+        let received = format!("HTTP/1.1 {status} No\n\n");
+        let text = hints(EventType::Info, Value::Null, expected, &received, None);
+        assert!(text.contains(fragment), "{status}: {text}");
+    }
+}
+
+#[test]
+fn the_refusal_of_a_follower_is_explained() {
+    let ok = || Expected::Ok(vec![json!(5)]);
+    let answer = "HTTP/1.1 421 Misdirected\n\nnot the leader";
+    let text = hints(EventType::Info, Value::Null, ok(), answer, None);
+    assert!(text.contains("{ status = 421, outcome = \"fail\" }"), "{text}");
+    let reply = "-NOTLEADER ask n2\r\n";
+    let text = hints(EventType::Info, Value::Null, ok(), reply, None);
+    assert!(
+        text.contains("{ reply = \"-NOTLEADER *\", outcome = \"fail\" }"),
+        "{text}"
+    );
+}
+
+#[test]
+fn a_wrong_port_is_distinguished_from_a_loopback_address() {
+    let listening = |address: &str| BTreeSet::from([address.parse().unwrap()]);
+    let hint = for_port("10.0.0.1:7000", &listening("10.0.0.1:8000"), "[node.ready]");
+    assert!(
+        hint.contains("listens at 10.0.0.1:8000: correct the port in [node.ready]"),
+        "{hint}"
+    );
+    let hint = for_port("10.0.0.1:7000", &listening("127.0.0.1:7000"), "");
+    assert!(hint.contains("let it listen at {ip}"), "{hint}");
+    assert!(for_port("10.0.0.1:7000", &BTreeSet::new(), "").contains("no open TCP port"));
+    assert_eq!(
+        address_in("http://10.0.0.1:7000/health").as_deref(),
+        Some("10.0.0.1:7000")
+    );
+}
+
+#[test]
+fn the_search_for_a_value_is_bounded_in_size_and_depth() {
+    let wide = json!(vec![1; 10_000]);
+    assert!(locate::values(&wide).len() <= 10_001);
+    let deep = (0..100).fold(json!(1), |inner, _| json!([inner]));
+    assert!(locate::values(&deep).len() <= locate::DEPTH_MAX + 2);
+}
+
+#[test]
+fn servers_that_refuse_root_are_recognised() {
+    for line in [
+        "initdb: error: cannot be run as root",
+        "\"root\" execution of the PostgreSQL server is not permitted.",
+        "[ERROR] Please consult the Knowledge Base to find out how to run mysqld as root!",
+    ] {
+        assert!(refuses_root(line), "{line}");
+    }
+    assert!(!refuses_root("cannot open /root/data"));
+}

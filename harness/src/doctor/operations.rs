@@ -1,0 +1,336 @@
+//! Checks every function of a workload through one node, then some of them through each other node.
+
+use super::hints::{self, Mismatch};
+use super::oracle::Expected;
+use super::report::{Evidence, Report, format_duration};
+use super::session::{Attempt, PAUSE, Probe, Session, Until};
+use super::testbed::{RECOVERY_MAX, Testbed, log_tail};
+use anyhow::Result;
+use history::EventType;
+use results::text::visible;
+use serde_json::Value;
+use std::time::{Duration, Instant};
+
+/// Number of characters of a value that are shown in a line.
+const VALUE_CHARS_MAX: usize = 60;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum StepResult {
+    Passed,
+    /// The node refused the operation, which it may do.
+    Refused,
+    /// The outcome is wrong or unknown.
+    Failed,
+    /// The answer contradicts earlier ones, so the results of further operations mean nothing.
+    Contradiction,
+}
+
+/// Result of the check of a workload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Rating {
+    Passed,
+    /// Some answers were not understood, but updates and reads work. That suffices to check faults.
+    Usable,
+    Failed,
+}
+
+pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<Rating> {
+    if !start_programs(session, report).await {
+        return Ok(Rating::Failed);
+    }
+    let (key, attempts) = run_when_serving(testbed, session, report).await?;
+    let mut results = Vec::new();
+    for attempt in &attempts {
+        results.push(check_outcome(testbed, session, report, attempt, false).await);
+    }
+    if results.contains(&StepResult::Contradiction) {
+        report.note(&format!("skipped the rest of {}", session.workload.name));
+        return Ok(Rating::Failed);
+    }
+    let passed = !results.contains(&StepResult::Failed);
+    if !passed && !is_usable(session).await? {
+        return Ok(Rating::Failed);
+    }
+    let home = session.home;
+    for node in (0..session.node_count()).filter(|node| *node != home) {
+        match check_other_node(testbed, session, report, node, key).await? {
+            StepResult::Passed | StepResult::Refused => {}
+            // The others would answer alike.
+            StepResult::Failed => return Ok(Rating::Usable),
+            StepResult::Contradiction => return Ok(Rating::Failed),
+        }
+    }
+    Ok(if passed { Rating::Passed } else { Rating::Usable })
+}
+
+/// Waits until a node serves an update, makes it the home of the session, and runs the steps there on a
+/// new object. While one of them fails although it may soon succeed, as during an election, this repeats
+/// them on another object. Returns the object's key.
+async fn run_when_serving(
+    testbed: &mut Testbed,
+    session: &mut Session,
+    report: &mut Report,
+) -> Result<(u64, Vec<Attempt>)> {
+    let begin = Instant::now();
+    let all_nodes: Vec<usize> = (0..session.node_count()).collect();
+    // Only the first round can see the initial state of a system without keys.
+    let mut probe = Probe::KeepingState;
+    loop {
+        let left = testbed.patience.saturating_sub(begin.elapsed());
+        let (first, ..) = session
+            .probe_until_ok(testbed, &all_nodes, left, probe, Until::LastingError)
+            .await?;
+        probe = Probe::Update;
+        let is_served = first.completion.kind == EventType::Ok;
+        if is_served {
+            session.home = first.node;
+        }
+        let key = session.fresh_key(session.home).await?;
+        let mut attempts = Vec::new();
+        for step in session.script.steps.clone() {
+            let attempt = session.run(session.home, &step, key).await?;
+            let is_contradiction = attempt.oracle.violation().is_some();
+            attempts.push(attempt);
+            // The results of further operations would mean nothing.
+            if is_contradiction {
+                break;
+            }
+        }
+        let has_trouble = attempts
+            .iter()
+            .any(|attempt| attempt.is_temporary() && !attempt.is_correct());
+        if has_trouble && begin.elapsed() < testbed.patience && !testbed.has_exits() {
+            tokio::time::sleep(PAUSE).await;
+            continue;
+        }
+        testbed.patience = match has_trouble {
+            true => Duration::ZERO,
+            false => RECOVERY_MAX + testbed.failover,
+        };
+        if is_served && (session.home != 0 || begin.elapsed() > Duration::from_secs(1)) {
+            report.note(&format!(
+                "{} was the first node to serve a request, after {}",
+                session.node_name(session.home),
+                format_duration(begin.elapsed())
+            ));
+        }
+        return Ok((key, attempts));
+    }
+}
+
+/// Whether updates and reads through the home of the session work.
+async fn is_usable(session: &mut Session) -> Result<bool> {
+    let (key, update) = session.update(session.home).await?;
+    let read = session.verify(session.home, key).await?;
+    Ok(update.is_correct() && read.is_correct())
+}
+
+/// Checks some operations on the same object through another node. Returns the result of the last one: each
+/// depends on the one before it.
+async fn check_other_node(
+    testbed: &mut Testbed,
+    session: &mut Session,
+    report: &mut Report,
+    node: usize,
+    key: u64,
+) -> Result<StepResult> {
+    let begin = Instant::now();
+    for step in session.script.other_nodes.clone() {
+        let attempt = loop {
+            let attempt = session.run(node, &step.for_node(node), key).await?;
+            // The node may learn of the leader later than the first one. Elements are added only once.
+            let is_final = attempt.is_refusal() && !testbed.is_young();
+            let has_trouble = attempt.is_temporary() && !is_final && !attempt.is_correct();
+            if !has_trouble || step.f == "enqueue" || testbed.has_exits() {
+                break attempt;
+            }
+            if begin.elapsed() >= testbed.patience {
+                testbed.patience = Duration::ZERO;
+                break attempt;
+            }
+            tokio::time::sleep(PAUSE).await;
+        };
+        let result = check_outcome(testbed, session, report, &attempt, true).await;
+        if result != StepResult::Passed {
+            return Ok(result);
+        }
+    }
+    Ok(StepResult::Passed)
+}
+
+/// Starts the client programs, if the workload has them. Returns whether all are ready.
+async fn start_programs(session: &mut Session, report: &mut Report) -> bool {
+    if !session.has_programs() {
+        return true;
+    }
+    for node in 0..session.node_count() {
+        let start = Instant::now();
+        let result = session.start_client(node).await;
+        let line = format!(
+            "{} client program for {}",
+            session.workload.name,
+            session.node_name(node)
+        );
+        match result {
+            Ok(()) => report.pass(&format!(
+                "{line} is ready after {}",
+                format_duration(start.elapsed())
+            )),
+            Err(error) => {
+                let reason = format!("{error:#}");
+                let evidence = Evidence::default()
+                    .text("reason", &reason)
+                    .hints(hints::for_program_start(&error));
+                report.fail(&format!("{line}: expected {{\"ready\": true}}"), &evidence);
+                return false;
+            }
+        }
+    }
+    true
+}
+
+/// Reports whether the outcome of an operation is correct. With `may_refuse`, the node may also
+/// refuse the operation.
+pub async fn check_outcome(
+    testbed: &mut Testbed,
+    session: &Session,
+    report: &mut Report,
+    attempt: &Attempt,
+    may_refuse: bool,
+) -> StepResult {
+    let line = describe(session, attempt);
+    let completion = &attempt.completion;
+    let violation = attempt.oracle.violation();
+    if completion.kind == EventType::Ok && violation.is_none() {
+        report.pass(&match returns_value(session, attempt) {
+            true => format!("{line}: {}", format_value(&completion.value)),
+            false => line,
+        });
+        return StepResult::Passed;
+    }
+    let expected = attempt.oracle.expected();
+    if completion.kind == EventType::Fail && violation.is_none() && expected == Expected::Fail {
+        report.pass(&format!("{line}: fail"));
+        return StepResult::Passed;
+    }
+    if completion.kind == EventType::Fail && violation.is_none() && attempt.oracle.may_fail() {
+        report.note(&format!(
+            "{line}: fail, because an earlier request without an answer may have taken effect"
+        ));
+        return StepResult::Passed;
+    }
+    if may_refuse && attempt.is_refusal() && violation.is_none() {
+        let reason = completion.error.as_deref().unwrap_or("no reason given");
+        report.note(&format!("{line}: refused ({reason})"));
+        return StepResult::Refused;
+    }
+    let line = format!(
+        "{line}: expected {}, was {}",
+        format_expected(session, attempt, &expected),
+        format_actual(session, attempt)
+    );
+    let evidence = evidence(testbed, session, report, attempt, &expected, violation.as_deref()).await;
+    testbed.report_exits(report);
+    report.fail(&line, &evidence);
+    match completion.kind {
+        EventType::Info => StepResult::Failed,
+        _ if violation.is_some() => StepResult::Contradiction,
+        _ => StepResult::Failed,
+    }
+}
+
+/// Collects what explains the wrong outcome of an operation.
+pub async fn evidence(
+    testbed: &Testbed,
+    session: &Session,
+    report: &mut Report,
+    attempt: &Attempt,
+    expected: &Expected,
+    violation: Option<&str>,
+) -> Evidence {
+    let node = session.node_name(attempt.node);
+    let is_program = session.has_programs();
+    let mut evidence = Evidence::default().exchange(&attempt.exchange, !is_program);
+    if let Some(error) = &attempt.completion.error {
+        evidence = evidence.text("reason", error);
+    }
+    if let Some(violation) = violation.filter(|_| attempt.completion.kind == EventType::Ok) {
+        evidence = evidence.text("because", violation);
+    }
+    let listening = testbed.cluster.listening(node).await;
+    let hints = hints::for_operation(&Mismatch {
+        completion: &attempt.completion,
+        expected,
+        exchange: &attempt.exchange,
+        is_other_node: attempt.node != session.home,
+        is_program,
+        listening: &listening,
+    });
+    let logs = [
+        (format!("{node} log"), testbed.log(node)),
+        ("program".to_owned(), log_tail(&session.client_log(attempt.node))),
+    ];
+    for (label, lines) in logs {
+        // Lines that an earlier failure showed add nothing.
+        if !lines.is_empty() && report.is_first(lines.concat()) {
+            evidence = evidence.log(&label, &lines);
+        }
+    }
+    evidence.hints(hints)
+}
+
+/// Describes an operation: `register read before the first write`.
+pub fn describe(session: &Session, attempt: &Attempt) -> String {
+    let step = &attempt.step;
+    let mut line = session.workload.name.clone();
+    // The functions of `txn` and `append` have the same names.
+    if line != step.f {
+        line.push_str(&format!(" {}", step.f));
+    }
+    if !step.argument.is_null() {
+        line.push_str(&format!(" {}", format_value(&step.argument)));
+    }
+    if !step.when.is_empty() {
+        line.push_str(&format!(" {}", step.when));
+    }
+    if attempt.node != session.home {
+        line.push_str(&format!(" through {}", session.node_name(attempt.node)));
+    }
+    line
+}
+
+/// Whether the operation has a result, besides that it succeeded.
+fn returns_value(session: &Session, attempt: &Attempt) -> bool {
+    session.workload.kind.returning.contains(&attempt.step.f)
+}
+
+fn format_expected(session: &Session, attempt: &Attempt, expected: &Expected) -> String {
+    match expected {
+        Expected::Ok(values) if returns_value(session, attempt) => {
+            values.iter().map(format_value).collect::<Vec<_>>().join(" or ")
+        }
+        Expected::Ok(_) => "ok".to_owned(),
+        Expected::Described(description) => (*description).to_owned(),
+        Expected::Fail => "fail".to_owned(),
+        Expected::Unknown => "another outcome".to_owned(),
+    }
+}
+
+fn format_actual(session: &Session, attempt: &Attempt) -> String {
+    match attempt.completion.kind {
+        EventType::Ok if returns_value(session, attempt) => format_value(&attempt.completion.value),
+        kind => outcome_name(kind).to_owned(),
+    }
+}
+
+pub fn outcome_name(kind: EventType) -> &'static str {
+    match kind {
+        EventType::Ok => "ok",
+        EventType::Fail => "fail",
+        EventType::Info | EventType::Invoke => "info",
+    }
+}
+
+fn format_value(value: &Value) -> String {
+    visible(&value.to_string(), VALUE_CHARS_MAX)
+}

@@ -1,0 +1,220 @@
+//! Output of `harness doctor SYSTEM`: a line for each check as soon as its result is known, with
+//! the evidence below it if it failed.
+//!
+//! Everything that comes from the system is shortened and escaped here. The text of the hints is in
+//! `hints`.
+
+use crate::process::stdout::print;
+use crate::run::client::Exchange;
+use results::text::visible;
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+/// Number of bytes of a request or an answer that are shown.
+const SHOWN_BYTES_MAX: usize = 1024;
+/// Number of characters of any other line that are shown.
+const LINE_CHARS_MAX: usize = 400;
+const INDENT: &str = "    ";
+/// Width of the column with the labels of the evidence.
+const LABEL_WIDTH: usize = 10;
+
+/// Data that explains a failed check.
+#[derive(Clone, Debug, Default)]
+pub struct Evidence {
+    items: Vec<Item>,
+}
+
+#[derive(Clone, Debug)]
+struct Item {
+    label: String,
+    lines: Vec<String>,
+}
+
+impl Evidence {
+    /// Adds a text, which may have several lines.
+    pub fn text(self, label: &str, text: &str) -> Evidence {
+        let lines = text.lines().map(|line| visible(line, LINE_CHARS_MAX));
+        self.item(label, lines.collect())
+    }
+
+    /// Adds the last lines of a log.
+    pub fn log(self, label: &str, lines: &[String]) -> Evidence {
+        let lines = lines.iter().map(|line| visible(line, LINE_CHARS_MAX));
+        self.item(label, lines.collect())
+    }
+
+    /// Adds the data sent and received. `has_rules` tells whether rules of the descriptor interpret
+    /// the answers.
+    pub fn exchange(self, exchange: &Exchange, has_rules: bool) -> Evidence {
+        let received = match exchange.received.is_empty() {
+            true => vec!["nothing".to_owned()],
+            false => escape(&exchange.received),
+        };
+        let evidence = self
+            .item("sent", escape(&exchange.sent))
+            .item("received", received);
+        match &exchange.rule {
+            Some(rule) => evidence.item("rule", vec![visible(&rule.description, LINE_CHARS_MAX)]),
+            None if has_rules && !exchange.received.is_empty() => {
+                evidence.text("rule", "none of `answers` matches, so info")
+            }
+            None => evidence,
+        }
+    }
+
+    /// Adds likely causes, each with a way to fix it.
+    pub fn hints(self, hints: Vec<String>) -> Evidence {
+        hints
+            .iter()
+            .fold(self, |evidence, hint| evidence.text("hint", hint))
+    }
+
+    fn item(mut self, label: &str, lines: Vec<String>) -> Evidence {
+        let label = label.to_owned();
+        self.items.push(Item { label, lines });
+        self
+    }
+}
+
+/// Splits bytes into lines, with escapes for everything that a terminal would interpret or not
+/// show. Stops after [`SHOWN_BYTES_MAX`].
+fn escape(bytes: &[u8]) -> Vec<String> {
+    let shown = &bytes[..bytes.len().min(SHOWN_BYTES_MAX)];
+    let mut text = String::new();
+    for chunk in shown.utf8_chunks() {
+        text.push_str(chunk.valid());
+        for byte in chunk.invalid() {
+            text.push_str(&format!("\\x{byte:02x}"));
+        }
+    }
+    let mut lines: Vec<String> = text
+        .split_terminator('\n')
+        // An escaped byte takes four characters.
+        .map(|line| visible(line, 4 * SHOWN_BYTES_MAX))
+        .collect();
+    if bytes.len() > SHOWN_BYTES_MAX {
+        lines.push(format!("… and {} more bytes", bytes.len() - SHOWN_BYTES_MAX));
+    }
+    lines
+}
+
+/// Formats a duration: `32 ms`, `1.2 s`.
+pub fn format_duration(duration: Duration) -> String {
+    match duration.as_millis() {
+        millis @ 0..100 => format!("{millis} ms"),
+        _ => format!("{:.1} s", duration.as_secs_f64()),
+    }
+}
+
+/// Prints the results of the checks, and counts them.
+pub struct Report {
+    color: bool,
+    /// Keys of the evidence that was shown already; see [`Report::is_first`].
+    shown: BTreeSet<String>,
+    passed: usize,
+    failed: usize,
+}
+
+impl Report {
+    pub fn new(color: bool) -> Report {
+        Report {
+            color,
+            shown: BTreeSet::new(),
+            passed: 0,
+            failed: 0,
+        }
+    }
+
+    pub fn heading(&mut self, text: &str) {
+        print(&format!("\n{}\n", visible(text, LINE_CHARS_MAX)));
+    }
+
+    pub fn pass(&mut self, line: &str) {
+        self.passed += 1;
+        self.print_line('✓', "32", line);
+    }
+
+    pub fn fail(&mut self, line: &str, evidence: &Evidence) {
+        self.failed += 1;
+        self.print_line('✕', "31", line);
+        let mut text = String::new();
+        for Item { label, lines } in &evidence.items {
+            let first = lines.first().map_or("nothing", String::as_str);
+            text.push_str(&format!("{INDENT}{label:LABEL_WIDTH$}{first}\n"));
+            for line in lines.iter().skip(1) {
+                text.push_str(format!("{INDENT}{:LABEL_WIDTH$}{line}", "").trim_end());
+                text.push('\n');
+            }
+        }
+        print(&text);
+    }
+
+    /// Adds a hint to the check that failed last.
+    pub fn hint(&mut self, hint: &str) {
+        let hint = visible(hint, LINE_CHARS_MAX);
+        print(&format!("{INDENT}{:LABEL_WIDTH$}{hint}\n", "hint"));
+    }
+
+    /// Prints information that is not the result of a check.
+    pub fn note(&mut self, line: &str) {
+        self.print_line('–', "2", line);
+    }
+
+    /// Whether this is the first call with this key. Evidence is shown once, even if it explains
+    /// several failures.
+    pub fn is_first(&mut self, key: String) -> bool {
+        self.shown.insert(key)
+    }
+
+    /// Prints the summary. Returns whether all checks passed.
+    pub fn finish(&mut self, system: &str) -> bool {
+        let system = visible(system, 60);
+        let total = self.passed + self.failed;
+        print(&match self.failed {
+            0 => format!("\n{system}: all {total} checks passed.\n"),
+            failed => format!("\n{system}: {failed} of {total} checks failed.\n"),
+        });
+        self.failed == 0
+    }
+
+    fn print_line(&self, mark: char, style: &str, line: &str) {
+        let line = visible(line, LINE_CHARS_MAX);
+        print(&match self.color {
+            true => format!("\u{1b}[{style}m{mark}\u{1b}[0m {line}\n"),
+            false => format!("{mark} {line}\n"),
+        });
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn received_data_is_escaped_and_shortened() {
+        assert_eq!(
+            escape(b"HTTP/1.1 200 OK\n\n\x1b[2J\xff\r\n"),
+            ["HTTP/1.1 200 OK", "", "\\u{1b}[2J\\xff\\u{d}"]
+        );
+        let lines = escape(&[b'x'; SHOWN_BYTES_MAX + 7]);
+        assert_eq!(lines[1], "… and 7 more bytes");
+        // A character that is cut in half is shown as bytes.
+        let half = [vec![b'x'; SHOWN_BYTES_MAX - 1], "é".into()].concat();
+        assert!(escape(&half)[0].ends_with("x\\xc3"));
+    }
+
+    #[test]
+    fn a_missing_rule_is_shown_only_if_rules_interpret_the_answers() {
+        let exchange = Exchange {
+            received: b"x".to_vec(),
+            ..Exchange::default()
+        };
+        let labels = |evidence: Evidence| -> Vec<String> {
+            evidence.items.into_iter().map(|item| item.label).collect()
+        };
+        let with_rules = Evidence::default().exchange(&exchange, true);
+        assert_eq!(labels(with_rules), ["sent", "received", "rule"]);
+        let without_rules = Evidence::default().exchange(&exchange, false);
+        assert_eq!(labels(without_rules), ["sent", "received"]);
+    }
+}

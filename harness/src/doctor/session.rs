@@ -1,0 +1,334 @@
+//! Runs the operations of one workload: a client for each node, and a history that the checker
+//! evaluates after every operation.
+
+use super::missing_rules::MissingRules;
+use super::oracle::{Expected, Oracle};
+use super::script::{KEY_DISTANCE, Script, Step, is_lock};
+use super::testbed::Testbed;
+use super::{Target, follower, hints};
+use crate::plan::workload::{Argument, Kind, PlannedOperation};
+use crate::recorder::Recorder;
+use crate::run::client::{Client, ClientSpec, Exchange, Failure, KeyShift};
+use anyhow::{Context, Result};
+use descriptor::{Operations, ServedBy};
+use history::{Event, EventType, Header};
+use protocols::CompletionKind;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::mpsc;
+
+/// Number of keys reserved for each workload. Workloads do not share keys, because a system may
+/// store a register and a list under the same one.
+const KEYS: u64 = 2 * KEY_DISTANCE;
+/// Pause between two rounds of attempts.
+pub const PAUSE: Duration = Duration::from_millis(100);
+
+#[derive(Clone)]
+pub struct Workload {
+    /// Its name in the descriptor.
+    pub name: String,
+    pub kind: &'static Kind,
+    /// Its operations, as the descriptor defines them.
+    pub operations: Arc<Operations>,
+    pub served_by: ServedBy,
+    /// Whether the system has one object, because no request contains a key. Checks that want an unused
+    /// object then get this object again, with other values.
+    pub is_keyless: bool,
+}
+
+/// The clients of one workload.
+pub struct Session {
+    pub workload: Workload,
+    pub script: Script,
+    /// Index of the node that serves all operations which are not about a certain node.
+    pub home: usize,
+    clients: Vec<Client>,
+    history: PathBuf,
+    logs: PathBuf,
+    nodes: Vec<String>,
+    first_key: u64,
+    /// Number of calls of [`Session::fresh_key`].
+    fresh_keys: u64,
+    /// Whether the only object of a keyless workload has contradicted its history. The checker would
+    /// blame all later operations too.
+    pub is_contradicted: bool,
+    /// Rules that the descriptor lacks.
+    pub missing_rules: MissingRules,
+}
+
+/// The operation with which [`Session::probe_until_ok`] finds out whether a node serves.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Probe {
+    /// An update of a new object.
+    Update,
+    /// The same, but a read if the system has only one object, whose state the next check examines.
+    KeepingState,
+}
+
+/// What ends the attempts of [`Session::probe_until_ok`], besides a success.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Until {
+    /// An answer that stays the same, such as one that the descriptor does not expect.
+    LastingError,
+    /// Only the timeout. After a fault, a node may answer with temporary errors that the
+    /// descriptor does not list.
+    Timeout,
+}
+
+/// An operation that was carried out.
+pub struct Attempt {
+    pub node: usize,
+    pub step: Step,
+    /// All operations on this object so far.
+    pub oracle: Oracle,
+    pub completion: Event,
+    /// The data sent and received.
+    pub exchange: Exchange,
+}
+
+impl Attempt {
+    /// Whether the same request may succeed a moment later: no answer came, or the node had trouble, such
+    /// as an election.
+    pub fn is_temporary(&self) -> bool {
+        let received = &self.exchange.received;
+        match &self.exchange.rule {
+            _ if self.completion.kind == EventType::Ok => false,
+            // A rule with the outcome ok has not found its value.
+            Some(rule) => rule.outcome != CompletionKind::Ok,
+            None if self.exchange.failure == Failure::InvalidResponse => false,
+            _ if received.is_empty() || follower::is_not_leader(received) => true,
+            _ => {
+                let text = String::from_utf8_lossy(received);
+                let status = hints::http_status(&text);
+                // A client program reports in JSON. Redis begins errors of the client with ERR.
+                let is_trouble = text.starts_with('{') || text.starts_with('-') && !text.starts_with("-ERR ");
+                status.map_or(is_trouble, |status| {
+                    matches!(status, 408 | 425 | 429 | 500 | 502..=504)
+                })
+            }
+        }
+    }
+
+    /// Whether this outcome is right after all earlier ones.
+    pub fn is_correct(&self) -> bool {
+        self.oracle.violation().is_none()
+            && match self.completion.kind {
+                EventType::Ok => true,
+                EventType::Fail => self.oracle.expected() == Expected::Fail || self.oracle.may_fail(),
+                EventType::Info | EventType::Invoke => false,
+            }
+    }
+
+    /// Whether the node itself refused the operation: an answer came, and it means *fail*.
+    pub fn is_refusal(&self) -> bool {
+        self.completion.kind == EventType::Fail && !self.exchange.received.is_empty()
+    }
+}
+
+impl Session {
+    /// Creates a client for each node. `number` distinguishes the workload from others. Client
+    /// programs are not started yet.
+    pub fn new(workload: Workload, number: u64, testbed: &Testbed, target: &Target) -> Result<Session> {
+        let folder = testbed
+            .dir
+            .join("workloads")
+            .join(workload.name.replace('/', "-"));
+        let logs = folder.join("clients");
+        std::fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
+        let history = folder.join("history.jsonl");
+        let cluster = &testbed.cluster;
+        let nodes = cluster.nodes().to_vec();
+        // Notes are about faults, and nothing here needs them.
+        let (notes, _) = mpsc::unbounded_channel();
+        let header = header(&workload, &nodes, target.timeout);
+        let promises = history::Promises::default();
+        let recorder = Recorder::create(&history, &header, promises, testbed.epoch, notes)
+            .context("cannot record the operations")?;
+        let spec = ClientSpec {
+            keys: KeyShift::default(),
+            operations: Arc::clone(&workload.operations),
+            recorder: Arc::new(recorder),
+            clients: nodes.len() as u64,
+            timeout: target.timeout,
+            dir: logs.clone(),
+            descriptor_dir: target.system.dir.clone(),
+            workload: workload.name.clone(),
+            keeps_exchanges: true,
+            backlog: Arc::default(),
+            resources: None,
+            // The checks explain results of another form themselves.
+            model: None,
+        };
+        let new_client = |(number, node): (u64, &String)| {
+            let asking = cluster.network().asking(number + 1);
+            Client::new(number, node, &cluster.ip(node).to_string(), asking, &spec)
+        };
+        let clients = (0..).zip(&nodes).map(new_client).collect::<Result<_>>()?;
+        let has_function = |function: &str| workload.operations.has_optional(function);
+        let script = Script::new(workload.kind, &has_function);
+        Ok(Session {
+            workload,
+            script,
+            home: 0,
+            clients,
+            history,
+            logs,
+            nodes,
+            first_key: number * KEYS + 1,
+            fresh_keys: 0,
+            is_contradicted: false,
+            missing_rules: MissingRules::default(),
+        })
+    }
+
+    /// Starts the client program of a node, if the workload has one.
+    pub async fn start_client(&mut self, node: usize) -> Result<()> {
+        self.clients[node].open().await
+    }
+
+    /// Whether the clients are programs of the user.
+    pub fn has_programs(&self) -> bool {
+        matches!(*self.workload.operations, Operations::Program(_))
+    }
+
+    pub fn node_name(&self, node: usize) -> &str {
+        &self.nodes[node]
+    }
+
+    pub fn node_count(&self) -> usize {
+        self.nodes.len()
+    }
+
+    /// The key of an unused object, or of the only one if there is a single object. The only lock of a
+    /// system is released first, through this node.
+    pub async fn fresh_key(&mut self, node: usize) -> Result<u64> {
+        self.fresh_keys += 1;
+        if self.workload.is_keyless && is_lock(self.workload.kind.model) && self.fresh_keys > 1 {
+            self.verify(node, self.first_key).await?;
+        }
+        Ok(match self.workload.is_keyless || self.script.has_single_object {
+            true => self.first_key,
+            false => self.first_key + self.fresh_keys - 1,
+        })
+    }
+
+    /// Carries out one step through a node.
+    pub async fn run(&mut self, node: usize, step: &Step, key: u64) -> Result<Attempt> {
+        let step = match self.workload.is_keyless {
+            true => step.for_used_object(self.workload.kind.model, self.fresh_keys.saturating_sub(1)),
+            false => step.for_object(key),
+        };
+        let operation = PlannedOperation::new(key, step.f, Argument::Fixed(step.argument.clone()));
+        let client = &mut self.clients[node];
+        client.perform(&operation).await;
+        let exchange = client.exchange().cloned().unwrap_or_default();
+        let oracle = Oracle::from_file(&self.history, self.workload.kind.model, key)?;
+        let completion = oracle
+            .last()
+            .cloned()
+            .context("the last operation is missing in the history")?;
+        let attempt = Attempt {
+            node,
+            step,
+            oracle,
+            completion,
+            exchange,
+        };
+        self.missing_rules.add(&attempt, self.workload.kind.returning);
+        Ok(attempt)
+    }
+
+    /// Updates a new object through a node; see [`Script::update`]. Returns the object's key.
+    pub async fn update(&mut self, node: usize) -> Result<(u64, Attempt)> {
+        let key = self.fresh_key(node).await?;
+        Ok((key, self.update_object(node, key).await?))
+    }
+
+    /// Updates an object through a node; see [`Script::update`].
+    pub async fn update_object(&mut self, node: usize, key: u64) -> Result<Attempt> {
+        let step = self.script.update.clone();
+        self.run(node, &step, key).await
+    }
+
+    /// Sends a probe through these nodes in turn, until it succeeds, a node exits or the timeout ends.
+    /// Returns the last attempt, the time it took in all, and the number of attempts.
+    pub async fn probe_until_ok(
+        &mut self,
+        testbed: &Testbed,
+        nodes: &[usize],
+        timeout: Duration,
+        probe: Probe,
+        until: Until,
+    ) -> Result<(Attempt, Duration, usize)> {
+        let reads =
+            probe == Probe::KeepingState && self.workload.is_keyless && !is_lock(self.workload.kind.model);
+        let start = Instant::now();
+        let mut attempts = 0;
+        loop {
+            for node in nodes {
+                let attempt = match reads {
+                    true => self.verify(*node, self.first_key).await?,
+                    false => self.update(*node).await?.1,
+                };
+                let took = start.elapsed();
+                attempts += 1;
+                let is_final = match until {
+                    Until::LastingError => !attempt.is_temporary(),
+                    Until::Timeout => attempt.completion.kind == EventType::Ok,
+                };
+                if is_final || took > timeout || testbed.has_exits() {
+                    return Ok((attempt, took, attempts));
+                }
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Reads an object like [`Session::verify`], and again as long as the node has trouble. After a
+    /// restart, an object may take longer than its node.
+    pub async fn verify_until_answered(
+        &mut self,
+        node: usize,
+        key: u64,
+        timeout: Duration,
+    ) -> Result<Attempt> {
+        let start = Instant::now();
+        loop {
+            let attempt = self.verify(node, key).await?;
+            if attempt.is_correct() || !attempt.is_temporary() || start.elapsed() > timeout {
+                return Ok(attempt);
+            }
+            tokio::time::sleep(PAUSE).await;
+        }
+    }
+
+    /// Reads an object after an update; see [`Script::verify`].
+    pub async fn verify(&mut self, node: usize, key: u64) -> Result<Attempt> {
+        let step = self.script.verify.clone();
+        self.run(node, &step, key).await
+    }
+
+    /// The log with the stderr of a node's client program.
+    pub fn client_log(&self, node: usize) -> PathBuf {
+        self.logs.join(format!("{node}.log"))
+    }
+}
+
+fn header(workload: &Workload, nodes: &[String], timeout: Duration) -> Header {
+    Header {
+        schema: history::SCHEMA.to_owned(),
+        run: "doctor".to_owned(),
+        system: String::new(),
+        workload: workload.name.clone(),
+        model: workload.kind.model.name().to_owned(),
+        seed: 0,
+        nodes: nodes.to_vec(),
+        clients: nodes.len() as u64,
+        nemesis: Vec::new(),
+        client_timeout_ns: u64::try_from(timeout.as_nanos()).unwrap_or(u64::MAX),
+        failover_ns: None,
+        served_by_primary: false,
+        started_at: jiff::Timestamp::now().strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
+    }
+}

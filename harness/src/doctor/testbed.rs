@@ -1,0 +1,173 @@
+//! The cluster under test, with its directory, its logs and its unexpected exits.
+
+use super::hints;
+use super::report::{Evidence, Report, format_duration};
+use crate::doctor::Device;
+use crate::process;
+use anyhow::{Context, Result};
+use cluster::{Cluster, ClusterSpec, Site, StartError, Started, UnexpectedExit};
+use descriptor::System;
+use disk::DiskSpec;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+use tokio::sync::mpsc::UnboundedReceiver;
+
+/// Number of log lines that are shown.
+const LOG_LINES: usize = 5;
+
+/// Time in which the system must serve requests after the start and after each fault, in addition to its
+/// failover time. It is the default of a test run.
+pub const RECOVERY_MAX: Duration = Duration::from_secs(10);
+
+/// Time after the start in which a node may refuse requests only because it knows no leader yet. Later, it
+/// counts as one that leaves them to the primary.
+const FIRST_ELECTION: Duration = Duration::from_secs(3);
+
+pub struct Testbed {
+    pub cluster: Arc<Cluster>,
+    exits: UnboundedReceiver<UnexpectedExit>,
+    /// Directory of the nodes and clients.
+    pub dir: PathBuf,
+    /// Zero of the clock that all timestamps use.
+    pub epoch: Instant,
+    /// Time that the system may need to fail over, from its descriptor.
+    pub failover: Duration,
+    /// Time that it still gets to serve a workload. None is left after a workload that used it up, so
+    /// that a wrong descriptor does not take as long for each.
+    pub patience: Duration,
+    /// When all nodes were ready for the first time.
+    pub ready_at: Instant,
+}
+
+impl Testbed {
+    /// Sets up a cluster of these nodes, and starts none of them.
+    pub fn new(
+        system: &System,
+        nodes: &[String],
+        devices: &[Device],
+        dir: PathBuf,
+        site: &Site,
+    ) -> Result<Testbed> {
+        let epoch = Instant::now();
+        std::fs::create_dir_all(&dir).with_context(|| format!("cannot create {}", dir.display()))?;
+        let cluster = Cluster::new(ClusterSpec {
+            system: system.clone(),
+            nodes: nodes.to_vec(),
+            dir: dir.clone(),
+            disks: devices.contains(&Device::Disk).then_some(DiskSpec {
+                seed: 0,
+                sync_backing: true,
+                directories: system.node.directory_sync,
+            }),
+            epoch,
+            harness: process::program()?,
+            seed: 0,
+            extra_args: Vec::new(),
+            clocks: devices.contains(&Device::Clock),
+            site: site.clone(),
+        })?;
+        let failover = system.failover.map_or(Duration::ZERO, |failover| failover.0);
+        Ok(Testbed {
+            exits: cluster.exits(),
+            cluster: Arc::new(cluster),
+            dir,
+            epoch,
+            failover,
+            patience: RECOVERY_MAX + failover,
+            ready_at: epoch,
+        })
+    }
+
+    /// Whether some nodes may not have seen the end of the first election.
+    pub fn is_young(&self) -> bool {
+        self.ready_at.elapsed() < FIRST_ELECTION
+    }
+
+    /// Whether a node has exited although nobody stopped it, and this is not reported yet.
+    pub fn has_exits(&self) -> bool {
+        !self.exits.is_empty()
+    }
+
+    /// The last lines that a node wrote to stderr, or to stdout if it writes its log there.
+    pub fn log(&self, node: &str) -> Vec<String> {
+        let logs = ["stderr.log", "stdout.log"].map(|name| self.dir.join("nodes").join(node).join(name));
+        let mut tails = logs.iter().map(|log| log_tail(log));
+        tails.find(|lines| !lines.is_empty()).unwrap_or_default()
+    }
+
+    pub fn report_exits(&mut self, report: &mut Report) {
+        while let Ok(exit) = self.exits.try_recv() {
+            let line = format!("{} exited unexpectedly: {}", exit.node, exit.status);
+            report.fail(&line, &Evidence::default().log("log", &exit.stderr));
+        }
+    }
+
+    /// Reports whether a node became ready, and if not, why. `expectation` completes the sentence
+    /// that begins with the node's name: "is ready again".
+    pub fn report_start(
+        &self,
+        report: &mut Report,
+        node: &str,
+        expectation: &str,
+        result: &Result<Started, StartError>,
+    ) {
+        let error = match result {
+            Ok(started) => {
+                let took = format_duration(started.took);
+                return report.pass(&format!("{node} {expectation} after {took}"));
+            }
+            Err(error) => error,
+        };
+        let message = error.to_string();
+        let summary = message.lines().next().unwrap_or_default();
+        let line = match error {
+            StartError::NotReady { after, .. } => {
+                format!("{node} {expectation}: not within {}", format_duration(*after))
+            }
+            StartError::Exited {
+                companion, status, ..
+            } => match companion {
+                Some(name) => format!("{node} {expectation}: {name} ended with {status}"),
+                None => format!("{node} {expectation}: ended with {status}"),
+            },
+            _ => format!("{node} {expectation}: {summary}"),
+        };
+        // If several nodes have the same problem, its evidence is shown once.
+        let evidence = match report.is_first(format!("start {}", summary.replace(node, "n?"))) {
+            true => self.start_evidence(node, error),
+            false => Evidence::default(),
+        };
+        report.fail(&line, &evidence);
+    }
+
+    fn start_evidence(&self, node: &str, error: &StartError) -> Evidence {
+        let path = self.dir.join("nodes").join(node).join("command.txt");
+        let command = std::fs::read_to_string(path).unwrap_or_default();
+        let mut evidence = Evidence::default().text("command", &command);
+        if let StartError::NotReady { probe, last_try, .. } = error {
+            evidence = evidence
+                .text("sent", probe)
+                .text("received", &last_try.to_string());
+        }
+        let stderr = error.output();
+        let is_of_companion = matches!(
+            error,
+            StartError::Exited {
+                companion: Some(_),
+                ..
+            }
+        );
+        let evidence = match stderr.is_empty() && !is_of_companion {
+            true => evidence.log("log", &self.log(node)),
+            false => evidence.log("log", stderr),
+        };
+        evidence.hints(hints::for_start(error))
+    }
+}
+
+/// The last lines of a program's log, or earlier ones if only those name an error. Empty if the log
+/// cannot be read: it only illustrates a failure that is reported anyway.
+pub fn log_tail(path: &Path) -> Vec<String> {
+    cluster::log::last_lines(path, 0, LOG_LINES)
+}

@@ -1,0 +1,482 @@
+//! The plan of a run: everything that is fixed before the run starts, as a function of the
+//! configuration and the seed.
+//!
+//! Read next: `config` for the configuration, `systems` and `workload` for what is tested, `schedule` for the
+//! faults, `placement` for the machines, `info` for the description of the run in its files.
+
+pub mod config;
+pub mod final_limits;
+mod info;
+mod mix;
+pub mod network;
+pub mod placement;
+mod schedule;
+pub mod shard;
+pub mod systems;
+pub mod workload;
+
+use crate::process;
+use anyhow::{Context, Result, anyhow, bail};
+use checker::Model;
+use cluster::{Backend, Capabilities, Need, Placement, Site};
+use config::{RunConfig, Seed, parse_bug, parse_consistency_models, parse_isolation};
+use descriptor::{
+    CommandLine, NodeVariables, Operations, Redelivery, ServedBy, SubscriptionRecipe, System, WATCH,
+    WATCH_ALL, WorkloadPromises,
+};
+use disk::DiskSpec;
+use history::timeline::CATCH_UP_NS;
+use mix::Mix;
+use nemesis::availability::{self, Unsupported};
+use nemesis::{Package, PlannedFault, Schedule};
+use placement::FaultChoice;
+use std::collections::BTreeMap;
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use std::time::Duration;
+use workload::{Chosen, Workload};
+
+pub const SUBSCRIBERS_PER_NODE: usize = 2;
+/// Time in which a broker delivers its remaining messages, unless the descriptor says otherwise: if
+/// it delivers each once, and if it delivers some again.
+const DELIVERED_WITHIN: Duration = Duration::from_secs(1);
+const REDELIVERED_WITHIN: Duration = Duration::from_secs(10);
+
+/// How to subscribe, by function.
+pub type Subscriptions = BTreeMap<String, Arc<SubscriptionRecipe>>;
+/// Workloads whose objects have fixed names, or concern all data of a cluster.
+const NEEDS_NEW_CLUSTER: [&str; 3] = ["bank", "guarded", "watch"];
+
+/// The system, the operations and the faults of a run. It is plain data, and never changes.
+pub struct Plan {
+    /// The configuration. It has the seed, the network, and only the faults that are available.
+    pub config: RunConfig,
+    pub seed: u64,
+    pub system: System,
+    pub nodes: Vec<String>,
+    /// The versions that the cluster has one after another.
+    pub versions: Vec<String>,
+    /// Number of clients in the main phase.
+    pub workers: usize,
+    pub readers: usize,
+    /// Number of all clients: at least one per node, for the final reads.
+    pub clients: usize,
+    /// Number of clients that only subscribe.
+    pub subscribers: usize,
+    /// How to subscribe, by function. Client programs subscribe themselves.
+    pub subscriptions: Subscriptions,
+    pub workload_name: String,
+    /// The section of the descriptor with the functions of the workload.
+    pub section: String,
+    pub kind: &'static workload::Kind,
+    /// Whether all operations use one object, because no request contains a key.
+    pub is_keyless: bool,
+    /// Isolation level that the transactions of the workload have to satisfy, if they are checked at
+    /// one.
+    pub isolation: Option<isolation::Level>,
+    pub workload: Arc<dyn Workload>,
+    /// The workload's functions in the system's protocol.
+    pub operations: Arc<Operations>,
+    pub schedule: Schedule,
+    /// Arguments that are added to each node's command, to plant a bug.
+    pub extra_args: Vec<String>,
+    pub placement: Placement,
+    /// Notes for the user, such as on faults that were left out.
+    pub notes: Vec<String>,
+    fault_choice: FaultChoice,
+}
+
+impl Plan {
+    /// Finds the system, chooses the workload and draws the faults that `backend` supports.
+    pub fn new(config: RunConfig, backend: Backend) -> Result<Plan> {
+        // Mistakes in the descriptor and the options come first: they are the same on every machine.
+        let plan = Plan::as_requested(config, backend)?;
+        // The line about the network names its limits, so they need no note.
+        let notes = plan.notes.clone();
+        let plan = Plan {
+            notes,
+            ..plan.restricted_to(backend.info())?
+        };
+        plan.placement.check(&plan.system.node, &plan.nodes)?;
+        match plan.placement.known_limits() {
+            Some(limits) => plan.restricted_to(limits),
+            None => Ok(plan),
+        }
+    }
+
+    /// The plan with all requested faults, available or not.
+    fn as_requested(mut config: RunConfig, backend: Backend) -> Result<Plan> {
+        let mut system = systems::for_run(&config)?;
+        let placement = placement::choose(&mut config, &mut system, backend)?;
+        let fault_choice = FaultChoice::of(&config);
+        let has_upgrades = schedule::has_upgrades(&config, &system);
+        let versions = systems::versions::provide(&mut system, &mut config, has_upgrades)?;
+        systems::require_installed(&system, &placement)?;
+        let nodes = config.node_names()?;
+
+        let seed = config.seed_number().unwrap_or_else(draw_seed);
+        config.seed = Some(Seed::Number(seed));
+        config.nemesis.packages = schedule::possible_packages(&config, &system, nodes.len());
+        schedule::add_upgrades(&mut config, &versions)?;
+        config.nemesis_interval = schedule::interval(&config, &system);
+        let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
+        let lease = system.promises(&chosen.section).lease.map(|lease| lease.0);
+        if lease.is_some_and(|lease| lease.is_zero()) && chosen.kind.model == Model::OwnedMutex {
+            bail!(
+                "{}: [workload.{}]: lease_ms = 0 promises growing fencing tokens alone, which only fenced-lock has",
+                config.system,
+                chosen.section
+            );
+        }
+        if chosen.has_locks() {
+            let frees_locks = lease.is_some() || matches!(chosen.operations, Operations::Program(_));
+            schedule::add_faults_of_clients(&mut config, frees_locks);
+        } else if config.hold.is_some() {
+            bail!("--hold is for locks; use it with --workload lock, fenced-lock, jobs or fenced-jobs");
+        }
+        let mut notes = Vec::new();
+        if chosen.is_keyless() {
+            notes.push("no request contains {key}, so all operations use one object".to_owned());
+        }
+        let workers = config.concurrency.clients(nodes.len());
+        let isolation = isolation_level(&config, &chosen, &system)?;
+        let rewrites = system.promises(&chosen.section).rewrites.unwrap_or(true);
+        let subscriptions = subscriptions(&config, &chosen, &system)?;
+        let Mix { workload, readers } =
+            Mix::new(&config, &chosen, rewrites, &subscriptions, seed, nodes.len())?;
+        let schedule = schedule::new(&config, &system, &nodes, &versions, seed, lease)?;
+        Ok(Plan {
+            subscribers: match chosen.kind.model {
+                Model::Watch => SUBSCRIBERS_PER_NODE * nodes.len(),
+                _ => 0,
+            },
+            subscriptions,
+            seed,
+            workers,
+            readers,
+            clients: workers.max(nodes.len()),
+            isolation,
+            workload,
+            is_keyless: chosen.is_keyless(),
+            workload_name: chosen.name,
+            kind: chosen.kind,
+            schedule,
+            section: chosen.section,
+            operations: Arc::new(chosen.operations),
+            extra_args: planted_bug(&config)?,
+            placement,
+            notes,
+            fault_choice,
+            nodes,
+            versions,
+            system,
+            config,
+        })
+    }
+
+    /// The plan without the faults that the machines of this site turn out not to support. Must be called before
+    /// the process starts a thread or enters the sandbox.
+    ///
+    /// # Errors
+    /// If the user has asked for such a fault: what is missing, and how to get it.
+    pub fn fitted_to(self, site: &Site) -> Result<Plan> {
+        let capabilities = site.probe(&self.system.node, self.sample_commands()?)?;
+        self.restricted_to(&*capabilities)
+    }
+
+    fn restricted_to(self, capabilities: &dyn Capabilities) -> Result<Plan> {
+        let (mut config, mut notes) = (self.config.clone(), self.notes.clone());
+        let note = self.fault_choice.restrict(&mut config.nemesis, capabilities)?;
+        let lease = self.promises().lease.map(|lease| lease.0);
+        let schedule = match note {
+            Some(_) => schedule::new(
+                &config,
+                &self.system,
+                &self.nodes,
+                &self.versions,
+                self.seed,
+                lease,
+            )?,
+            None => self.schedule,
+        };
+
+        notes.extend(note);
+        let plan = Plan {
+            config,
+            notes,
+            schedule,
+            ..self
+        };
+        plan.check_needs(capabilities)?;
+        Ok(plan)
+    }
+
+    /// [`Plan::fitted_to`], unless that would need connections to other machines.
+    pub fn fitted_without_connections(self) -> Result<Plan> {
+        match self.placement.unopened_site() {
+            Some(site) => self.fitted_to(&site),
+            None => Ok(self),
+        }
+    }
+
+    /// Checks that the schedule, the workload and the options need nothing else.
+    fn check_needs(&self, capabilities: &dyn Capabilities) -> Result<(), Unsupported> {
+        availability::check_schedule(&self.schedule, capabilities)?;
+        let require = |need, subject: &str, remedy| match capabilities.obstacle(need) {
+            Some(reason) => Err(Unsupported::new(subject, capabilities, &reason, remedy)),
+            None => Ok(()),
+        };
+        if self.config.leave_db_running {
+            require(Need::LeaveRunning, "--leave-db-running", "omit the flag")?;
+        }
+        if self.is_keyless {
+            let subject = format!(
+                "[workload.{}], in which no request contains {{key}},",
+                self.section
+            );
+            require(Need::EmptyCluster, &subject, "add {key} to the requests")?;
+        }
+        if NEEDS_NEW_CLUSTER.contains(&self.kind.name) {
+            let subject = format!(
+                "--workload {}, which needs a cluster without data,",
+                self.workload_name
+            );
+            require(Need::EmptyCluster, &subject, "choose another workload")?;
+        }
+        Ok(())
+    }
+
+    /// The command of the first node, then those of its companions. Addresses and directories in them are
+    /// placeholders; only the programs are right.
+    pub fn sample_commands(&self) -> Result<Vec<CommandLine>> {
+        let harness = process::program()?;
+        let hosts: Vec<_> = self
+            .nodes
+            .iter()
+            .map(|node| (node.clone(), Ipv4Addr::LOCALHOST))
+            .collect();
+        let variables = NodeVariables {
+            node: &self.nodes[0],
+            index: 1,
+            ip: Ipv4Addr::LOCALHOST,
+            data: "/",
+            harness: harness
+                .to_str()
+                .context("the path of the harness must be UTF-8")?,
+            dir: &self.system.dir,
+            hosts: &hosts,
+            joins: &BTreeMap::new(),
+        };
+        let recipe = &self.system.node;
+        let companions = recipe
+            .companions(&variables)
+            .into_iter()
+            .map(|(_, command)| command);
+        Ok(std::iter::once(recipe.command_line(&variables))
+            .chain(companions)
+            .collect())
+    }
+
+    /// Whether the nodes may hold the data of earlier runs.
+    pub fn may_have_old_data(&self) -> bool {
+        self.placement
+            .known_limits()
+            .is_some_and(|limits| limits.obstacle(Need::EmptyCluster).is_some())
+    }
+
+    /// Whether the nodes may need disks that fail or adjustable clocks.
+    pub fn needs_devices(&self) -> bool {
+        self.disks().is_some() || self.kinds().iter().any(|kind| kind == "disk" || kind == "clock")
+    }
+
+    pub fn all_clients(&self) -> u64 {
+        (self.clients + self.subscribers) as u64
+    }
+
+    /// What the system promises about the queues or locks of the workload.
+    pub fn promises(&self) -> WorkloadPromises {
+        self.system.promises(&self.section)
+    }
+
+    /// How long queues are polled at the end for messages that are missing.
+    pub fn redelivered_within(&self) -> Duration {
+        if self.kind.name != "queue" {
+            return Duration::ZERO;
+        }
+        let promises = self.promises();
+        let default = match promises.redelivery {
+            None | Some(Redelivery::Never) => DELIVERED_WITHIN,
+            Some(Redelivery::Announced | Redelivery::Always) => REDELIVERED_WITHIN,
+        };
+        promises.redelivered_within.map_or(default, |within| within.0)
+    }
+
+    /// How long the final operations on a key are repeated while no node serves them. If only the primary
+    /// serves, an election cannot be told from the usual refusals, so it gets the whole time of a recovery.
+    pub fn election_time_max(&self) -> Duration {
+        let failover = self.system.failover.map_or(Duration::ZERO, |failover| failover.0);
+        match self.served_by() {
+            ServedBy::Primary => failover + self.config.recovery_time,
+            ServedBy::EveryNode => failover,
+        }
+    }
+
+    /// How much longer than usual the final operations may take, to empty queues or wait for an election.
+    pub fn final_ops_delay_max(&self) -> Duration {
+        let drain_time = match self.kind.name {
+            "queue" => final_limits::drain_time_max(self.redelivered_within()),
+            _ => Duration::ZERO,
+        };
+        drain_time + self.election_time_max()
+    }
+
+    pub fn kinds(&self) -> Vec<String> {
+        let kinds: Vec<&str> = match &self.config.schedule {
+            Some(_) => self.schedule.kinds(),
+            None => self.config.nemesis.packages.iter().map(Package::kind).collect(),
+        };
+        kinds.into_iter().map(str::to_owned).collect()
+    }
+
+    /// Options of the nodes' simulated disks, if a fault needs them.
+    pub fn disks(&self) -> Option<DiskSpec> {
+        let needs = self.schedule.faults.iter().any(PlannedFault::needs_disks);
+        needs.then_some(DiskSpec {
+            seed: self.seed,
+            // Syncs take real time, so a power failure can interrupt them.
+            sync_backing: true,
+            directories: self.system.node.directory_sync,
+        })
+    }
+
+    pub fn clocks(&self) -> bool {
+        self.schedule.faults.iter().any(PlannedFault::needs_clocks)
+    }
+
+    /// Time without updates before the final reads, in which nodes that may return old states catch up.
+    pub fn catch_up_time(&self) -> Duration {
+        /// More than the checker asks for, since clients may end late.
+        const SHORTEST: Duration = Duration::from_nanos(CATCH_UP_NS * 6 / 5);
+        let model = self.kind.model;
+        let may_be_stale = match self.isolation {
+            Some(level) => !level.respects_real_time(),
+            None => model == Model::Bank,
+        };
+        let has_replicas = self.nodes.len() > 1 && self.served_by() != ServedBy::Primary;
+        if model.needs_final_reads() || may_be_stale && has_replicas {
+            self.config.recovery_time
+        } else if self.isolation.is_some() || may_be_stale {
+            SHORTEST
+        } else {
+            Duration::ZERO
+        }
+    }
+
+    pub fn served_by(&self) -> ServedBy {
+        let recipe = self.system.workloads.get(&self.section);
+        recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by)
+    }
+}
+
+/// How to subscribe to changes, for the workload that does.
+fn subscriptions(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<Subscriptions> {
+    if chosen.kind.model != Model::Watch {
+        if config.promises.is_some() {
+            bail!("--promises is for subscriptions; use it with --workload watch");
+        }
+        return Ok(BTreeMap::new());
+    }
+    let recipe = system.workloads.get(&chosen.section);
+    let recipes = recipe
+        .map(|recipe| recipe.subscriptions.clone())
+        .unwrap_or_default();
+    if let Operations::Program(program) = &chosen.operations {
+        if ![WATCH, WATCH_ALL].iter().any(|f| program.has_optional(f)) {
+            bail!(
+                "{}: [workload.{}]: the client program cannot subscribe; if it can, add functions = [\"watch\"] or \
+                 [\"watch-all\"]",
+                config.system,
+                chosen.section
+            );
+        }
+        return Ok(BTreeMap::new());
+    }
+    if recipes.is_empty() {
+        bail!(
+            "{}: [workload.{}.watch] is missing; describe how to subscribe to a key, or with watch-all to all keys",
+            config.system,
+            chosen.section
+        );
+    }
+    let database = system.node.database.as_ref();
+    let checked = recipes.into_iter().map(|(name, recipe)| {
+        let place = || format!("{}: [workload.{}.{name}]", config.system, chosen.section);
+        recipe
+            .check(database)
+            .map_err(|problem| anyhow!("{}: {problem}", place()))?;
+        Ok((name, Arc::new(recipe)))
+    });
+    checked.collect()
+}
+
+/// The level at which the transactions of a workload are checked: that of `--isolation`, else that of
+/// the descriptor. `None` for other workloads.
+fn isolation_level(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<Option<isolation::Level>> {
+    if !chosen.kind.has_isolation() {
+        if config.isolation.is_some() {
+            bail!(
+                "--isolation is for transactions, not for --workload {}; use txn, rw-register or long-fork",
+                chosen.name
+            );
+        }
+        return Ok(None);
+    }
+    if let Some(level) = config.isolation {
+        return Ok(Some(level));
+    }
+    if let Some(models) = &config.consistency_models {
+        return parse_consistency_models(models)
+            .map(Some)
+            .map_err(|error| anyhow!("--consistency-models: {error}"));
+    }
+    let Some(name) = system.isolation(&chosen.section) else {
+        return Ok(Some(isolation::Level::default()));
+    };
+    let level = parse_isolation(name);
+    let level = level.map_err(|error| anyhow!("[workload.{}]: isolation: {error}", chosen.section))?;
+    Ok(Some(level))
+}
+
+/// The faults of a configuration that sets none, by option id: they depend on the system, the workload
+/// and the network. Empty if the configuration is invalid.
+pub fn chosen_defaults(config: RunConfig) -> Vec<(&'static str, String)> {
+    let plan = network::decide(config.network).and_then(|network| Plan::new(config.clone(), network.backend));
+    let faults = |plan: Plan| {
+        let mut defaults = vec![("nemesis", plan.config.nemesis.text)];
+        if plan.config.nemesis_interval != config.nemesis_interval {
+            defaults.push(("nemesis_interval", plan.config.nemesis_interval.to_string()));
+        }
+        defaults
+    };
+    plan.map(faults).unwrap_or_default()
+}
+
+/// Draws a random seed. It has seven digits, so that it is easy to type and read aloud.
+pub fn draw_seed() -> u64 {
+    rand::random_range(1_000_000..10_000_000)
+}
+
+/// Returns the node arguments that plant the bug of `--bug`.
+fn planted_bug(config: &RunConfig) -> Result<Vec<String>> {
+    let Some(bug) = &config.bug else {
+        return Ok(Vec::new());
+    };
+    if config.system != "paxos" {
+        bail!(
+            "--bug only works with the built-in Paxos, not with {}",
+            config.system
+        );
+    }
+    parse_bug(bug)?;
+    Ok(vec!["--bug".to_owned(), bug.clone()])
+}

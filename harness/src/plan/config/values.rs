@@ -1,0 +1,154 @@
+//! Values of options, and their lookup by name. An error names the nearest known name.
+
+use anyhow::{Result, anyhow};
+use cluster::network::Latency;
+use descriptor::suggest;
+use nemesis::{Package, PackageError};
+use protocols::maelstrom::Topology;
+use std::fmt;
+use std::time::Duration;
+
+/// The number of clients, absolute or per node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Concurrency {
+    Clients(u32),
+    PerNode(u32),
+}
+
+impl Concurrency {
+    pub fn clients(self, nodes: usize) -> usize {
+        match self {
+            Concurrency::Clients(count) => count as usize,
+            Concurrency::PerNode(count) => count as usize * nodes,
+        }
+    }
+}
+
+impl fmt::Display for Concurrency {
+    /// Writes the value as it is typed: `10`, `2n`.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Concurrency::Clients(count) => write!(f, "{count}"),
+            Concurrency::PerNode(count) => write!(f, "{count}n"),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Seed {
+    Number(u64),
+    /// The seed of the newest run in the store.
+    Last,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Nemesis {
+    pub text: String,
+    /// The parsed kinds of fault with their variants.
+    pub packages: Vec<Package>,
+}
+
+impl Nemesis {
+    /// Whether the value is `all`, which means all faults that the network supports.
+    pub fn is_all(&self) -> bool {
+        self.text.trim() == "all"
+    }
+
+    /// Creates the value that would parse as these packages.
+    pub fn from_packages(packages: Vec<Package>) -> Nemesis {
+        let names: Vec<String> = packages.iter().map(Package::to_string).collect();
+        let text = if names.is_empty() {
+            "none".to_owned()
+        } else {
+            names.join(",")
+        };
+        Nemesis { text, packages }
+    }
+}
+
+/// A model, and its name as the user typed it.
+#[derive(Clone, Copy, Debug)]
+pub struct NamedModel {
+    pub model: checker::Model,
+    /// Whether the name is that of a counter that only grows. The model also has the others.
+    pub only_grows: bool,
+}
+
+impl NamedModel {
+    pub fn parse(text: &str) -> Result<NamedModel> {
+        Ok(NamedModel {
+            model: parse_model(text)?,
+            only_grows: text == "g-counter",
+        })
+    }
+}
+
+pub fn parse_nemesis(text: &str) -> Result<Nemesis> {
+    let packages = nemesis::parse(text).map_err(|error| match error {
+        PackageError::Unknown { what, name, known } => anyhow!(suggest::unknown(&what, &name, known)),
+        other => other.into(),
+    })?;
+    Ok(Nemesis {
+        text: text.to_owned(),
+        packages,
+    })
+}
+
+pub fn parse_model(text: &str) -> Result<checker::Model> {
+    let names = checker::Model::ALL.map(checker::Model::name);
+    checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, names).into())
+}
+
+/// Parses an isolation level, or what a product calls it: `postgres:repeatable-read`.
+pub fn parse_isolation(text: &str) -> Result<isolation::Level> {
+    isolation::Level::from_name(text).ok_or_else(|| {
+        let product = text.split_once(':').map_or("", |(product, _)| product);
+        let names: Vec<String> = isolation::Level::product_names()
+            .map(|(name, _)| name)
+            .filter(|name| name.split_once(':').is_some_and(|(known, _)| known == product))
+            .collect();
+        if !names.is_empty() {
+            return suggest::unknown("isolation level", text, &names).into();
+        }
+        let levels = isolation::Level::ALL.map(isolation::Level::name);
+        let unknown = suggest::unknown("isolation level", text, levels);
+        anyhow!("{unknown}, or the name that a product has for it, such as postgres:repeatable-read")
+    })
+}
+
+pub fn parse_bug(text: &str) -> Result<paxos::Bug> {
+    Ok(suggest::find("bug", text, &paxos::Bug::ALL, paxos::Bug::name)?)
+}
+
+/// The values of `--latency-dist`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum LatencyDistribution {
+    Constant,
+    Uniform,
+    Exponential,
+}
+
+impl LatencyDistribution {
+    pub fn name(self) -> &'static str {
+        match self {
+            LatencyDistribution::Constant => "constant",
+            LatencyDistribution::Uniform => "uniform",
+            LatencyDistribution::Exponential => "exponential",
+        }
+    }
+
+    /// The distribution with this mean.
+    pub fn with_mean(self, mean: Duration) -> Latency {
+        match self {
+            LatencyDistribution::Constant => Latency::Uniform(mean..=mean),
+            LatencyDistribution::Uniform => Latency::Uniform(Duration::ZERO..=mean * 2),
+            LatencyDistribution::Exponential => Latency::Exponential(mean),
+        }
+    }
+}
+
+/// Returns the topology with this name, which the parser has checked.
+pub fn topology(name: &str) -> Topology {
+    let known = Topology::ALL.into_iter().find(|(known, _)| *known == name);
+    known.map_or_else(Topology::default, |(_, topology)| topology)
+}

@@ -1,0 +1,122 @@
+//! Description of a run, written before it starts: `options.json` and the header of the history.
+
+use super::{Plan, schedule};
+use cluster::Backend;
+use descriptor::{self, ServedBy, WorkloadPromises};
+use history::{DeliveryOrder, EventPromise, Header, Promises, Redelivery};
+use jiff::Timestamp;
+use results::{Environment, RunInfo};
+
+impl Plan {
+    pub fn run_info(&self, replay_of: Option<&String>, started: Timestamp) -> RunInfo {
+        let config = &self.config;
+        let command = self.system.node.command_words().into_iter();
+        let node_args = self.extra_args.iter().chain(&config.node_args);
+        RunInfo {
+            id: format!("{}-{}", started.strftime("%Y%m%dT%H%M%SZ"), self.seed),
+            system: self.system.name.clone(),
+            workload: self.workload_name.clone(),
+            nemesis: self.kinds(),
+            scenario: schedule::scenario(config, &self.system),
+            seed: self.seed,
+            replay_of: replay_of.cloned(),
+            argv: config.command_line(&self.nodes, self.seed),
+            options: config.stored(&self.nodes, self.seed),
+            started_at: started.strftime("%Y-%m-%dT%H:%M:%SZ").to_string(),
+            nodes: self.nodes.clone(),
+            clients: self.all_clients(),
+            descriptor: (!self.system.text.is_empty()).then(|| crate::plan::systems::DESCRIPTOR.to_owned()),
+            command: command.chain(self.extra_args.iter().cloned()).collect(),
+            node_args: node_args.cloned().collect(),
+            program: config.program.clone(),
+            // These are known after the run.
+            program_file: None,
+            server_messages: None,
+            observations: Default::default(),
+            environment: environment(self.placement.backend()),
+        }
+    }
+
+    pub fn header(&self, info: &RunInfo) -> Header {
+        Header {
+            schema: history::SCHEMA.to_owned(),
+            run: info.id.clone(),
+            system: info.system.clone(),
+            workload: info.workload.clone(),
+            model: self.kind.model.name().to_owned(),
+            seed: info.seed,
+            nodes: info.nodes.clone(),
+            clients: info.clients,
+            nemesis: info.nemesis.clone(),
+            client_timeout_ns: self.config.client_timeout.as_nanos() as u64,
+            failover_ns: self.system.failover.map(|failover| failover.0.as_nanos() as u64),
+            served_by_primary: self.served_by() == ServedBy::Primary,
+            started_at: info.started_at.clone(),
+        }
+    }
+
+    pub fn history_promises(&self) -> Promises {
+        let mut promises = match self.section == self.workload_name {
+            true => promises(self.promises()),
+            // Jobs use a lock, but are judged by what they add.
+            false => Promises::default(),
+        };
+        let chosen = self.config.promises.as_ref().map(|promises| promises.0.clone());
+        let recipe = self.system.workloads.get(&self.section);
+        promises.events = chosen.or_else(|| recipe?.event_promises.clone());
+        // Over HTTP, it is known which events came in one message.
+        let mut subscriptions = self.subscriptions.values();
+        if promises.events.is_none() && subscriptions.any(|recipe| recipe.is_http()) {
+            promises.events = Some(EventPromise::USUAL.to_vec());
+        }
+        promises.isolation = self.isolation.map(|level| level.name().to_owned());
+        let primary = self.system.node.primary.as_ref();
+        promises.fixed_primary = primary.is_some_and(|primary| primary.is_fixed);
+        promises
+    }
+}
+
+fn promises(promises: WorkloadPromises) -> Promises {
+    Promises {
+        redelivery: promises.redelivery.map(|redelivery| match redelivery {
+            descriptor::Redelivery::Never => Redelivery::Never,
+            descriptor::Redelivery::Announced => Redelivery::Announced,
+            descriptor::Redelivery::Always => Redelivery::Always,
+        }),
+        order: promises.order.map(|order| match order {
+            descriptor::DeliveryOrder::Fifo => DeliveryOrder::Fifo,
+            descriptor::DeliveryOrder::FifoButRedelivered => DeliveryOrder::FifoButRedelivered,
+            descriptor::DeliveryOrder::Unordered => DeliveryOrder::Unordered,
+        }),
+        at_most_once: promises.at_most_once,
+        lease_ns: promises.lease.map(|lease| lease.0.as_nanos() as u64),
+        overdraft: promises.overdraft,
+        ..Promises::default()
+    }
+}
+
+/// Describes the machine and the version of the harness.
+fn environment(network: Backend) -> Environment {
+    let os = match nix::sys::utsname::uname() {
+        Ok(uname) => [uname.sysname(), uname.release(), uname.machine()]
+            .map(|part| part.to_string_lossy().into_owned())
+            .join(" "),
+        Err(_) => "unknown".to_owned(),
+    };
+    // The first line is `MemTotal: 16316412 kB`.
+    let meminfo = std::fs::read_to_string("/proc/meminfo").unwrap_or_default();
+    let total_kib = meminfo
+        .split_whitespace()
+        .nth(1)
+        .and_then(|kib| kib.parse::<u64>().ok());
+    Environment {
+        harness: env!("CARGO_PKG_VERSION").to_owned(),
+        commit: option_env!("HARNESS_COMMIT").map(str::to_owned),
+        os,
+        cpus: std::thread::available_parallelism().map_or(1, std::num::NonZero::get),
+        memory_bytes: total_kib.unwrap_or(0) * 1024,
+        network: network.name().to_owned(),
+        load_max: None,
+        clock_error_ms: None,
+    }
+}

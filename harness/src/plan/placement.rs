@@ -1,0 +1,89 @@
+//! Where the nodes of a run will be, and which of the requested faults are available there.
+
+use super::config::{Nemesis, RunConfig};
+use anyhow::{Context, Result};
+use cluster::{Backend, Capabilities, HostList, Placement};
+use descriptor::System;
+use descriptor::text_file::read_text;
+use nemesis::availability::{self, Unsupported};
+use results::text::visible;
+use std::path::Path;
+
+const HOSTS_FILE_BYTES_MAX: u64 = 1 << 20;
+
+/// Reads the value of `--hosts`: a file, or names separated by commas.
+pub fn load_hosts(option: &str) -> Result<HostList> {
+    let context = || format!("--hosts {}", visible(option, 200));
+    let path = Path::new(option);
+    if path.is_file() || option.ends_with(".toml") {
+        let text = read_text(path, HOSTS_FILE_BYTES_MAX).with_context(context)?;
+        return HostList::parse(&text).with_context(context);
+    }
+    let names = option.split(',').map(str::trim).filter(|name| !name.is_empty());
+    HostList::of_names(names).map_err(|error| anyhow::anyhow!("{}: {error}; or name a file", context()))
+}
+
+/// Chooses the machines, and takes the default names of the nodes from them or from the descriptor.
+pub(super) fn choose(config: &mut RunConfig, system: &mut System, backend: Backend) -> Result<Placement> {
+    config.network = Some(backend);
+    let Some(list) = config.hosts.as_deref().map(load_hosts).transpose()? else {
+        config.set_default_nodes(&system.nodes.0);
+        return Ok(Placement::Local(backend));
+    };
+    if list.has_only_services() {
+        system.node.attach();
+    }
+    let nodes: Vec<&str> = list.hosts.iter().map(|host| host.node.as_str()).collect();
+    config.set_nodes_of_hosts(&nodes)?;
+    Ok(Placement::Hosts(list))
+}
+
+/// How the user has chosen the faults, which decides whether an unavailable one is an error.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum FaultChoice {
+    Named,
+    Default,
+    All,
+    Schedule,
+}
+
+impl FaultChoice {
+    pub fn of(config: &RunConfig) -> FaultChoice {
+        match config {
+            RunConfig {
+                schedule: Some(_), ..
+            } => FaultChoice::Schedule,
+            RunConfig {
+                nemesis_is_default: true,
+                ..
+            } => FaultChoice::Default,
+            _ if config.nemesis.is_all() => FaultChoice::All,
+            _ => FaultChoice::Named,
+        }
+    }
+
+    /// Removes the unavailable faults from the list. Returns a note about them for the user.
+    ///
+    /// # Errors
+    /// If the user has asked for one of them. Upgrades are in the list only if the user has named a version.
+    pub fn restrict(
+        self,
+        nemesis: &mut Nemesis,
+        capabilities: &dyn Capabilities,
+    ) -> Result<Option<String>, Unsupported> {
+        let selection = availability::select(&nemesis.packages, capabilities);
+        selection.check(capabilities, |fault| {
+            self != FaultChoice::Named && fault != "upgrade"
+        })?;
+        if selection.unavailable.is_empty() {
+            return Ok(None);
+        }
+        let omitted = selection.describe_unavailable();
+        *nemesis = Nemesis::from_packages(selection.available);
+        Ok(match self {
+            FaultChoice::Default => Some(format!("the default faults leave out {omitted}")),
+            FaultChoice::All => Some(format!("--nemesis all leaves out {omitted}")),
+            FaultChoice::Named | FaultChoice::Schedule => None,
+        })
+    }
+}

@@ -1,0 +1,274 @@
+//! The fault schedule of a run: random from the seed, from a file, or from a scenario of the
+//! system.
+
+use crate::plan::config::{Nemesis, RunConfig};
+use crate::plan::systems::scenarios;
+use anyhow::{Context, Result, anyhow, bail};
+use descriptor::{System, suggest};
+use history::Fault;
+use nemesis::package::rollout::Rollout;
+use nemesis::{FailoverTime, Interval, Package, Request, Schedule, Shape};
+use results::RunDir;
+use std::path::Path;
+use std::time::Duration;
+
+/// The failover time of systems with a primary whose descriptor has no `failover_ms`.
+const FAILOVER_DEFAULT: Duration = Duration::from_secs(4);
+/// The default interval of `steady` faults. Those of systems with a primary outlast a failover.
+const STEADY_INTERVAL: Duration = Duration::from_secs(5);
+
+/// Maximum size of a schedule file; enough for a hundred thousand faults.
+const BYTES_MAX: u64 = 64 << 20;
+
+/// Creates the schedule of a configuration. `versions` are those that the cluster has one after another, and
+/// `lease` is that of the locks that clients hold.
+pub fn new(
+    config: &RunConfig,
+    system: &System,
+    nodes: &[String],
+    versions: &[String],
+    seed: u64,
+    lease: Option<Duration>,
+) -> Result<Schedule> {
+    let schedule = match &config.schedule {
+        Some(path) => {
+            let option = || format!("--schedule {}", path.display());
+            let text = read_schedule(path, system).with_context(option)?;
+            Schedule::from_json(&text, nodes, config.time_limit).with_context(option)?
+        }
+        None => {
+            let mut schedule = Schedule::generate(&Request {
+                packages: &config.nemesis.packages,
+                versions,
+                nodes,
+                interval: config.nemesis_interval,
+                time_limit: config.time_limit,
+                seed,
+                failover: failover(system),
+            })?;
+            if let Some(lease) = lease.filter(|lease| !lease.is_zero()) {
+                schedule.outlast_lease(lease);
+            }
+            schedule
+        }
+    };
+
+    require_primary(&schedule, nodes, config, system)?;
+    require_member(&schedule, config, system)?;
+    require_versions(&schedule, versions)?;
+    Ok(schedule)
+}
+
+/// The time that a failover may take; `None` for systems that do not tell which node is the primary, or
+/// never replace it.
+fn failover(system: &System) -> Option<FailoverTime> {
+    system.node.primary.as_ref().filter(|primary| !primary.is_fixed)?;
+    Some(match system.failover {
+        Some(failover) => FailoverTime::Declared(failover.0),
+        None => FailoverTime::Assumed(FAILOVER_DEFAULT),
+    })
+}
+
+/// Returns the interval of the faults. Steady faults last a whole one, so the default is longer for
+/// them.
+pub fn interval(config: &RunConfig, system: &System) -> Interval {
+    let is_steady = config.nemesis.packages.iter().any(Package::is_steady);
+    let is_default = config.nemesis_interval == RunConfig::default().nemesis_interval;
+    if !is_steady || !is_default || config.is_set("nemesis_interval") {
+        return config.nemesis_interval;
+    }
+    let beyond_failover = failover(system).map_or(Duration::ZERO, FailoverTime::time) * 3 / 2;
+    STEADY_INTERVAL.max(beyond_failover).into()
+}
+
+/// Returns the requested kinds of fault. From `--nemesis all` it removes those that the system, or
+/// this number of nodes, does not support.
+pub fn possible_packages(config: &RunConfig, system: &System, nodes: usize) -> Vec<Package> {
+    let mut packages = config.nemesis.packages.clone();
+    if config.nemesis.is_all() && config.maelstrom.is_none() {
+        packages.retain(|package| match package.kind() {
+            "member" => system.node.member.is_some() && nodes >= nemesis::MEMBERS_MIN,
+            "partition" => nodes > 1,
+            _ => true,
+        });
+    }
+    packages
+}
+
+/// Whether the faults of a configuration include upgrades. An invalid schedule is reported later.
+pub fn has_upgrades(config: &RunConfig, system: &System) -> bool {
+    match &config.schedule {
+        Some(path) => read_schedule(path, system).is_ok_and(|text| text.contains("\"upgrade\"")),
+        None => requests_upgrades(config),
+    }
+}
+
+/// Whether the faults name upgrades. `all` alone does not lead a cluster to another version.
+fn requests_upgrades(config: &RunConfig) -> bool {
+    let mut packages = config.nemesis.packages.iter();
+    !config.nemesis.is_all() && packages.any(|package| package.kind() == "upgrade")
+}
+
+/// Adds upgrades to the faults if the cluster has several versions, and removes them from `all` if not.
+///
+/// # Errors
+/// If upgrades are requested, and there is only one.
+pub fn add_upgrades(config: &mut RunConfig, versions: &[String]) -> Result<()> {
+    match (requests_upgrades(config), versions.len() > 1) {
+        (false, false) => {
+            let packages = &mut config.nemesis.packages;
+            packages.retain(|package| package.kind() != "upgrade");
+        }
+        (false, true) if config.nemesis.is_all() => {}
+        (true, false) => bail!(
+            "--nemesis upgrade needs another version: add --upgrade-to PROGRAM, or versions to the descriptor \
+             (`harness docs upgrades`)"
+        ),
+        (false, true) if config.schedule.is_none() => {
+            let mut packages = config.nemesis.packages.clone();
+            packages.extend(nemesis::parse("upgrade").expect("it is a kind of fault"));
+            config.nemesis = Nemesis::from_packages(packages);
+        }
+        _ => {}
+    }
+    Ok(())
+}
+
+/// Adds the faults that matter to locks to the default ones: clients that stand still or die, and
+/// partitions with all clients on one side. Clients are not killed if their locks would then be
+/// taken for ever.
+pub fn add_faults_of_clients(config: &mut RunConfig, frees_locks: bool) {
+    if !config.nemesis_is_default || config.schedule.is_some() {
+        return;
+    }
+    let mut packages = config.nemesis.packages.clone();
+    for package in &mut packages {
+        if let Package::Partition(shapes) = package {
+            shapes.push(Shape::Clients);
+        }
+    }
+    let of_clients = match frees_locks {
+        true => "client-pause,client-kill",
+        false => "client-pause",
+    };
+    packages.extend(nemesis::parse(of_clients).expect("both are kinds of fault"));
+    config.nemesis = Nemesis::from_packages(packages);
+}
+
+/// Reads a schedule file, or the scenario of this name if there is no such file.
+fn read_schedule(path: &Path, system: &System) -> Result<String> {
+    if let Some(name) = scenarios::name(path) {
+        let known: Vec<&str> = scenarios::for_system(&system.name)
+            .map(|scenario| scenario.name)
+            .collect();
+        return match scenarios::find(name) {
+            Some(scenario) if known.contains(&name) => Ok(scenario.text.to_owned()),
+            Some(scenario) => Err(anyhow!(
+                "this is a scenario of {0}, not of {1}; use harness test {0} --schedule {name}",
+                scenario.system,
+                system.name
+            )),
+            None if known.is_empty() => Err(anyhow!("no such file, and {} has no scenarios", system.name)),
+            None => Err(anyhow!(
+                "no such file; {}",
+                suggest::unknown("scenario", name, &known)
+            )),
+        };
+    }
+    let length = std::fs::metadata(path)?.len();
+    if length > BYTES_MAX {
+        bail!("the file has {length} bytes; the limit is {BYTES_MAX}");
+    }
+    let text = std::fs::read_to_string(path)?;
+    // Some editors write a byte-order mark.
+    Ok(text.trim_start_matches('\u{feff}').to_owned())
+}
+
+/// The scenario of a configuration, for the report. If the schedule is that of another run, as in a
+/// replay, this is the scenario of that run.
+pub fn scenario(config: &RunConfig, system: &System) -> Option<results::Scenario> {
+    let path = config.schedule.as_deref()?;
+    let Some(name) = scenarios::name(path) else {
+        return scenario_of_run(path);
+    };
+    let scenario = scenarios::for_system(&system.name).find(|scenario| scenario.name == name)?;
+    Some(results::Scenario {
+        name: scenario.name.to_owned(),
+        about: scenario.about(),
+    })
+}
+
+/// The scenario of the run that this schedule file belongs to.
+fn scenario_of_run(schedule: &Path) -> Option<results::Scenario> {
+    if schedule.file_name() != Some("schedule.json".as_ref()) {
+        return None;
+    }
+    RunDir::at(schedule.parent()?).info()?.scenario
+}
+
+/// Checks that the descriptor has `[node.member]` if a fault changes the members.
+fn require_member(schedule: &Schedule, config: &RunConfig, system: &System) -> Result<()> {
+    if system.node.member.is_some() {
+        return Ok(());
+    }
+    let packages = &config.nemesis.packages;
+    let fault = if config.schedule.is_none() {
+        let changes_members = |package: &&Package| match package {
+            Package::Upgrade(rollouts) => rollouts.contains(&Rollout::Replace),
+            other => other.kind() == "member",
+        };
+        packages.iter().find(changes_members).map(Package::to_string)
+    } else {
+        let planned = schedule.faults.iter().find(|planned| planned.changes_members());
+        planned.map(|planned| format!("fault {} of the schedule", planned.id))
+    };
+    let Some(fault) = fault else { return Ok(()) };
+    bail!(
+        "{fault} changes the members of the cluster, but the descriptor of {} has no [node.member], which describes how; \
+         add it (`harness docs plugging-in-a-system`), or use other faults",
+        system.name
+    )
+}
+
+/// Checks that the run has the versions to which a schedule changes nodes.
+fn require_versions(schedule: &Schedule, versions: &[String]) -> Result<()> {
+    for planned in &schedule.faults {
+        if let Fault::Upgrade { to, .. } = &planned.fault
+            && !versions.contains(to)
+        {
+            let (to, versions) = (results::text::visible(to, 60), versions.join(", "));
+            bail!(
+                "fault {} of the schedule changes nodes to the version {to}, but this run has only {versions}; add \
+                 --upgrade-to {to}=PROGRAM",
+                planned.id
+            );
+        }
+    }
+    Ok(())
+}
+
+/// Checks that the descriptor has `[node.primary]` if a fault hits the primary.
+fn require_primary(schedule: &Schedule, nodes: &[String], config: &RunConfig, system: &System) -> Result<()> {
+    if system.node.primary.is_some() {
+        return Ok(());
+    }
+    let packages = &config.nemesis.packages;
+    let fault = if config.schedule.is_none() {
+        // Not from the schedule: a short run may not contain any fault of the package.
+        let package = packages.iter().find(|package| package.names_primary());
+        package.map(|package| match package.kind() {
+            "packet" => "packet:late".to_owned(),
+            "upgrade" => package.to_string(),
+            kind => format!("{kind}:primary"),
+        })
+    } else {
+        let planned = schedule.first_of_primary(nodes);
+        planned.map(|planned| format!("fault {} of the schedule", planned.id))
+    };
+    let Some(fault) = fault else { return Ok(()) };
+    bail!(
+        "{fault} hits the primary, but the descriptor of {} has no [node.primary], which describes how to find it; add it, \
+         or use other targets (`harness list nemeses`)",
+        system.name
+    )
+}

@@ -1,0 +1,272 @@
+//! Finds the system under test: a built-in descriptor, a descriptor file, or a Maelstrom program.
+//!
+//! The crate `descriptor` parses descriptors. Read next: `built_in` for those with a name, `image` for container images,
+//! `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for the schedules that come with
+//! built-in systems.
+
+mod built_in;
+pub mod image;
+pub mod scenarios;
+mod snapshot;
+pub mod versions;
+
+use crate::plan::config::{RunConfig, parse_consistency_models};
+use anyhow::{Context, Result, anyhow, bail};
+pub use built_in::BUILT_IN;
+use cluster::Placement;
+use descriptor::suggest;
+use descriptor::{Settings, System};
+use protocols::maelstrom;
+pub use snapshot::{DESCRIPTOR, changed_since, save_copy};
+use std::ffi::OsStr;
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+/// Directory in a run for the files of its system.
+const FOLDER: &str = "system";
+
+/// Finds a built-in system by name, or reads a descriptor file.
+///
+/// # Errors
+/// When there is no such system, or its descriptor is invalid.
+pub fn find(name: &str) -> Result<System> {
+    find_with_settings(name, &Settings::default())
+}
+
+fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
+    if let Some(built_in) = BUILT_IN.iter().find(|known| known.name == name) {
+        let mut system = System::parse_with(built_in.descriptor, &format!("built-in {name}.toml"), settings)?;
+        system.files = built_in.programs;
+        return Ok(system);
+    }
+    let path = Path::new(name);
+    if path.extension().is_some_and(|extension| extension == "toml") || name.contains('/') {
+        let text =
+            std::fs::read_to_string(path).with_context(|| format!("cannot read the descriptor {name}"))?;
+        let mut system = System::parse_with(&text, name, settings)?;
+        let folder = path.parent().unwrap_or(Path::new(""));
+        let folder = std::path::absolute(folder.join("."))
+            .with_context(|| format!("cannot find the directory of {name}"))?;
+        system.dir = folder
+            .to_str()
+            .with_context(|| format!("the path of {name} must be UTF-8, because of {{dir}}"))?
+            .trim_end_matches('/')
+            .to_owned();
+        return Ok(system);
+    }
+    let unknown = suggest::unknown("system", name, BUILT_IN.iter().map(|known| known.name));
+    bail!("{unknown}, or a descriptor file such as ./{name}.toml");
+}
+
+/// Finds the system that a run tests.
+///
+/// # Errors
+/// When there is no such system, program or workload.
+pub fn for_run(config: &RunConfig) -> Result<System> {
+    let Some(program) = &config.maelstrom else {
+        return find_configured(&config.system, config.program.as_deref(), &config.set);
+    };
+    maelstrom_system(program, config)
+}
+
+/// Finds a system as [`find`] does, with these values of its settings, and replaces the program of
+/// its nodes if one is given.
+///
+/// # Errors
+/// When there is no such system, program or setting.
+pub fn find_configured(name: &str, program: Option<&str>, set: &[String]) -> Result<System> {
+    let settings = Settings::parse(set).map_err(|error| anyhow!("--set {error}"))?;
+    let mut system = find_with_settings(name, &settings).map_err(|error| {
+        // The error names a line of the descriptor, which is right without the settings.
+        match !set.is_empty() && find(name).is_ok() {
+            true => error.context(format!("--set {}", set.join(" --set "))),
+            false => error,
+        }
+    })?;
+    if let Some(program) = program {
+        let program = absolute_program(program)?;
+        system.node.replace_program(&program)?;
+    }
+    Ok(system)
+}
+
+/// Makes the path of a program absolute. A name on the PATH stays as it is.
+fn absolute_program(program: &str) -> Result<String> {
+    let is_here = || find_on_path(Path::new(program)).is_none() && Path::new(program).is_file();
+    if !program.contains('/') && !is_here() {
+        return Ok(program.to_owned());
+    }
+    let path = std::fs::canonicalize(program).with_context(|| format!("--program {program}"))?;
+    if !path.is_file() {
+        bail!("--program {program}: not a file");
+    }
+    Ok(path.display().to_string())
+}
+
+/// The system of a program that speaks Maelstrom's protocol.
+fn maelstrom_system(program: &Path, config: &RunConfig) -> Result<System> {
+    let workload = maelstrom_workload(config)?;
+    let shown = results::text::visible(&program.display().to_string(), 200);
+    let to_text = |path: &Path| match path.to_str() {
+        Some(text) => Ok(text.to_owned()),
+        None => bail!("--maelstrom {shown}: the path must be UTF-8"),
+    };
+    let file = find_executable(program).with_context(|| format!("--maelstrom {shown}"))?;
+    let mut command = vec![to_text(&file)?];
+    // Names of existing files become absolute, because each node runs in its own directory.
+    for argument in &config.node_args {
+        let path = Path::new(argument);
+        command.push(match path.is_file() {
+            true => to_text(&std::path::absolute(path)?)?,
+            false => argument.clone(),
+        });
+    }
+    // The system is named after the program, or after the script of an interpreter: `python3
+    // node.py`. The name is also that of a directory.
+    let script = config.node_args.iter().map(Path::new).find(|path| path.is_file());
+    let stem = script.unwrap_or(program).file_stem().unwrap_or_default();
+    Ok(System {
+        topology: crate::plan::config::topology(&config.topology),
+        ..System::maelstrom(&plain_name(stem, "maelstrom"), &command, workload)
+    })
+}
+
+/// A name for a system from that of a file, without special characters; `default` if nothing remains.
+pub fn plain_name(file: &OsStr, default: &str) -> String {
+    let is_plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
+    let name: String = file.to_string_lossy().chars().filter(is_plain).take(60).collect();
+    if name.is_empty() { default.to_owned() } else { name }
+}
+
+fn maelstrom_workload(config: &RunConfig) -> Result<maelstrom::Workload> {
+    let known = || maelstrom::Workload::ALL.map(maelstrom::Workload::name).join(", ");
+    let Some(name) = &config.workload else {
+        bail!("--maelstrom needs --workload, one of {}", known());
+    };
+    let workload: maelstrom::Workload = name
+        .parse()
+        .map_err(|error| anyhow!("--workload {}: {error}", results::text::visible(name, 60)))?;
+    let is_transactional = matches!(
+        workload,
+        maelstrom::Workload::TxnRwRegister(_) | maelstrom::Workload::TxnListAppend
+    );
+    if config.consistency_models.is_some() && !is_transactional {
+        bail!(
+            "--consistency-models is for --workload txn-rw-register and txn-list-append; `harness docs maelstrom` \
+             describes the model of {name}"
+        );
+    }
+    let models = config.consistency_models.as_deref();
+    let level = models.map(parse_consistency_models).transpose();
+    let requested = level.map_err(|error| anyhow!("--consistency-models: {error}"))?;
+    Ok(match workload {
+        maelstrom::Workload::TxnRwRegister(_) => {
+            let mut levels = maelstrom::Isolation::ALL.into_iter();
+            let level = levels.find(|(name, _)| requested.is_some_and(|level| level.name() == *name));
+            let level = level.map_or(maelstrom::Isolation::Other, |(_, level)| level);
+            maelstrom::Workload::TxnRwRegister(level)
+        }
+        other => other,
+    })
+}
+
+/// Finds the file of a program. A bare name is looked up on the PATH, then in this directory: for
+/// Maelstrom it is the path of a file.
+fn find_executable(program: &Path) -> Result<PathBuf> {
+    if program.components().count() == 1 && !program.as_os_str().as_encoded_bytes().contains(&b'/') {
+        if let Some(file) = find_on_path(program) {
+            return Ok(file);
+        }
+        if !program.exists() {
+            bail!("not on the PATH, and there is no file of this name in this directory");
+        }
+    }
+    let file = std::path::absolute(program)?;
+    let is_executable = std::fs::metadata(&file)?.permissions().mode() & 0o111 != 0;
+    if !file.is_file() {
+        bail!("not a file");
+    }
+    if !is_executable {
+        bail!(
+            "not executable: chmod +x it, or name its interpreter: --maelstrom python3 -- {}",
+            program.display()
+        );
+    }
+    Ok(file)
+}
+
+/// Finds the file of a program on the PATH.
+pub fn find_on_path(program: &Path) -> Option<PathBuf> {
+    find_in_folders(program, &std::env::var_os("PATH").unwrap_or_default())
+}
+
+/// Finds the file of a program in a list of folders such as the PATH.
+pub fn find_in_folders(program: &Path, folders: &OsStr) -> Option<PathBuf> {
+    let mut files = std::env::split_paths(folders).map(|folder| folder.join(program));
+    files.find(|file| file.is_file())
+}
+
+/// Writes the programs of a built-in system into the directory of a run, which becomes its `{dir}`.
+/// They stay there, so that it is known which clients the run used.
+pub fn unpack(system: &mut System, run: &Path) -> Result<()> {
+    if system.files.is_empty() {
+        return Ok(());
+    }
+    let dir = std::path::absolute(run.join(FOLDER))?;
+    for (path, text) in system.files {
+        let file = dir.join(path);
+        let folder = file.parent().unwrap_or(&dir);
+        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
+    }
+    let dir = dir.to_str();
+    dir.context("the path of the run must be UTF-8, because of {dir}")?
+        .clone_into(&mut system.dir);
+    Ok(())
+}
+
+/// Checks that the program of a system is installed, if its descriptor tells how to install it.
+///
+/// # Errors
+/// Names the missing program, and the way to install it.
+pub fn require_installed(system: &System, placement: &Placement) -> Result<()> {
+    if !placement.runs_installed_programs(&system.node) {
+        return Ok(());
+    }
+    let words = system.node.command_words();
+    let (program, Some(install)) = (&words[0], &system.install) else {
+        return Ok(());
+    };
+    // Programs with a variable or a path are not looked up on the PATH.
+    let is_bare_name = !program.contains(['{', '/']);
+    if is_bare_name && find_on_path(Path::new(program)).is_none() {
+        bail!(
+            "{} needs the program `{program}`, which is not on the PATH; install it: {install}",
+            system.name
+        );
+    }
+    if let Some(missing) = system.needs.iter().find(|file| !Path::new(file).exists()) {
+        bail!(
+            "{} needs {missing}, which does not exist; install it: {install}",
+            system.name
+        );
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn every_built_in_descriptor_is_valid_and_names_exactly_its_programs() {
+        for name in BUILT_IN.iter().map(|system| system.name) {
+            let system = find(name).unwrap();
+            assert_eq!(system.name, name);
+            let files = system.files.iter();
+            let built_in: BTreeSet<String> = files.map(|(path, _)| (*path).to_owned()).collect();
+            assert_eq!(system.named_files(), built_in, "{name}");
+        }
+    }
+}

@@ -1,0 +1,41 @@
+//! The systems that the harness knows by name. Their files are in `cluster/systems/`.
+
+pub struct BuiltIn {
+    pub name: &'static str,
+    pub descriptor: &'static str,
+    /// Its clients, and the programs that start nodes or find the primary: path in its `{dir}`, and text.
+    pub programs: &'static [(&'static str, &'static str)],
+}
+
+/// One row for each system: its name, which is that of its descriptor, and the paths of its programs.
+macro_rules! systems {
+    ($($name:literal: [$($program:literal),*],)*) => {
+        &[$(BuiltIn {
+            name: $name,
+            descriptor: include_str!(concat!("../../../../cluster/systems/", $name, ".toml")),
+            programs: &[$(($program, include_str!(concat!("../../../../cluster/systems/", $program)))),*],
+        }),*]
+    };
+}
+
+/// All of them, in the order of `harness list systems`.
+pub const BUILT_IN: &[BuiltIn] = systems! {
+    "paxos": [],
+    "etcd": ["locks/client.py"],
+    "postgres": ["postgres/start.sh"],
+    "patroni": [],
+    "mariadb": ["mariadb/start.sh"],
+    "redis": ["locks/client.py", "redis/changes.py"],
+    "nats": ["nats/client.py", "nats/is_primary.py"],
+    "nats-synced": ["nats/client.py", "nats/is_primary.py"],
+    "zookeeper": ["locks/client.py", "zookeeper/client.py", "zookeeper/is_primary.py"],
+    "minidb": ["minidb/server.py"],
+    "rabbitmq": ["rabbitmq/client.py", "rabbitmq/start.sh"],
+    "valkey": ["valkey/discover.sh", "valkey/switchover.sh"],
+    "valkey-cluster": ["valkey-cluster/admin.py", "valkey-cluster/client.py"],
+    "tarantool": ["tarantool/client.lua", "tarantool/server.lua"],
+    "seaweedfs": ["seaweedfs/client.py", "seaweedfs/etcd.sh"],
+    "mosquitto": ["mosquitto/client.py"],
+    "openraft": [],
+    "omnipaxos": [],
+};

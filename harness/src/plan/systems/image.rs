@@ -1,0 +1,178 @@
+//! The container image in which the nodes of a system run: found among those of earlier runs, or fetched.
+//!
+//! The crate `images` fetches and unpacks images, the crate `cluster` runs nodes in them.
+
+use anyhow::{Result, anyhow};
+use descriptor::{HealthCheck, Image, ImageUser, NodeRecipe, StopSignal, System};
+use images::{Config, ImageError, Options, Progress, Source, Step, Store};
+use indicatif::{ProgressBar, ProgressStyle};
+use results::ProgramFile;
+use results::observations::Storage;
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+/// Lets the nodes run in the image that the user names, or else the descriptor. Does nothing if neither does.
+/// Returns the name of exactly this image, for replays.
+///
+/// # Errors
+/// When the image cannot be fetched, or says too little to start a node.
+pub fn provide(system: &mut System, requested: Option<&str>) -> Result<Option<String>> {
+    provide_in(&mut system.node, &system.dir, requested)
+}
+
+/// The same for nodes whose descriptor is in the folder `dir`.
+pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> Result<Option<String>> {
+    let source = match (requested, &node.image_name) {
+        (Some(name), _) => Source::in_folder(name, Path::new("")),
+        (None, Some(name)) => Source::in_folder(name, Path::new(dir)),
+        (None, None) => return Ok(None),
+    }?;
+    let image = find_or_fetch(&source)?;
+    let user = user(&image, node.user.as_deref())?;
+    let pinned = image.pinned.clone();
+    // Other commands do not delete the image until this process ends.
+    std::mem::forget(image.clone());
+    let image = convert(image, user);
+    node.run_in(image).map_err(|error| anyhow!("{source}: {error}"))?;
+    Ok(Some(pinned))
+}
+
+/// Fetches an image, also if an earlier one of this name is here. A registry is asked before the engines of this
+/// machine, which may have an older one.
+pub fn fetch_newest(name: &str) -> Result<images::Image> {
+    let without_engines = Options {
+        engines: Vec::new(),
+        ..Options::default()
+    };
+    let source = Source::in_folder(name, Path::new(""))?;
+    match fetch(&source, without_engines) {
+        Err(error) if error.problem.is_missing() => Ok(fetch(&source, Options::default())?),
+        fetched => Ok(fetched?),
+    }
+}
+
+fn fetch(source: &Source, options: Options) -> Result<images::Image, ImageError> {
+    let bar = FetchBar::new(source);
+    let fetched = Store::of_user()?.with(options).fetch(source, None, &bar);
+    bar.0.finish_and_clear();
+    fetched
+}
+
+/// The image of the nodes for `options.json`, if they have one.
+pub fn identity(system: &System) -> Option<ProgramFile> {
+    let image = system.node.image.as_ref()?;
+    Some(ProgramFile {
+        path: image.pinned.clone(),
+        bytes: 0,
+        sha256: image.sha256.clone(),
+        version: Some(results::text::visible(&image.name, 120)),
+    })
+}
+
+/// Where the nodes have to keep their data.
+pub fn storage(system: &System) -> Storage {
+    match system.node.image {
+        Some(_) => Storage::Volumes,
+        None => Storage::DataDirectory,
+    }
+}
+
+fn find_or_fetch(source: &Source) -> Result<images::Image> {
+    match Store::of_user()?.find(source)? {
+        Some(image) => Ok(image),
+        None => Ok(fetch(source, Options::default())?),
+    }
+}
+
+/// The user that runs the nodes: the requested one, or that of the image. If the image starts as root, it
+/// usually changes to the owner of its data, which needs more rights than most people have. So the nodes are
+/// that user from the beginning.
+fn user(image: &images::Image, requested: Option<&str>) -> Result<ImageUser> {
+    let config = &image.config;
+    let mut user = image.user(requested.unwrap_or(&config.user))?;
+    let owner = config.volumes.iter().find(|volume| volume.user != 0);
+    if let Some(owner) = owner.filter(|_| user.uid == 0 && requested.is_none()) {
+        user = image.user(&format!("{}:{}", owner.user, owner.group))?;
+    }
+    Ok(ImageUser {
+        user: user.uid,
+        group: user.gid,
+        home: user.home,
+    })
+}
+
+fn convert(image: images::Image, user: ImageUser) -> Image {
+    let Config {
+        entrypoint,
+        command,
+        env,
+        working_dir,
+        volumes,
+        stop_signal,
+        health,
+        ports,
+        ..
+    } = image.config;
+    Image {
+        name: image.name,
+        pinned: image.pinned,
+        sha256: image.id.trim_start_matches("sha256:").to_owned(),
+        root: image.root,
+        entrypoint,
+        command,
+        env: env.into_iter().collect::<BTreeMap<_, _>>(),
+        user,
+        working_dir: working_dir.into(),
+        volumes: volumes.into_iter().map(|volume| volume.path).collect(),
+        stop_signal: stop_signal.as_deref().and_then(StopSignal::parse),
+        health: health.map(|health| HealthCheck {
+            command: health.test,
+            timeout: health.timeout,
+            start_period: health.start_period,
+        }),
+        port: ports.first().copied(),
+    }
+}
+
+/// The progress of a download, on a terminal.
+struct FetchBar(ProgressBar);
+
+impl FetchBar {
+    fn new(source: &Source) -> FetchBar {
+        let bar = ProgressBar::no_length();
+        bar.set_prefix(results::text::visible(&source.to_string(), 80));
+        FetchBar(bar)
+    }
+}
+
+impl Progress for FetchBar {
+    fn begin(&self, step: Step, bytes: Option<u64>) {
+        let step = match step {
+            Step::Waiting => "waiting for another process that is fetching it",
+            Step::Reading => "reading",
+            Step::Downloading => "downloading",
+            Step::Unpacking => "unpacking",
+        };
+        let template = match bytes {
+            Some(_) => "{prefix}: {msg}  {bar:30}  {bytes} of {total_bytes}",
+            None => "{prefix}: {msg}  {bytes}",
+        };
+        self.0
+            .set_style(ProgressStyle::with_template(template).expect("the template is valid"));
+        self.0.set_position(0);
+        self.0.set_message(step);
+        if let Some(bytes) = bytes {
+            self.0.set_length(bytes);
+        }
+    }
+
+    fn advance(&self, bytes: u64) {
+        self.0.inc(bytes);
+    }
+
+    fn pause(&self, reason: &str, pause: Duration) {
+        self.0
+            .set_message(format!("{reason}; next try in {} s", pause.as_secs().max(1)));
+    }
+}

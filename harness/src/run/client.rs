@@ -1,0 +1,534 @@
+//! A client of one node, which performs one operation at a time.
+//!
+//! The outcome is *ok* if the response confirms the operation. It is *fail* only if the operation
+//! certainly had no effect: the connection was refused, or the response reports it. Everything else
+//! is *info* (unknown), because a wrong *fail* makes the verdict wrong. After *info* the client
+//! continues under a new process number: its old operation may still take effect.
+//!
+//! Read next: `http`, `resp`, `sql`, `messages` and `program` for the protocols; `lock` and `job` for
+//! clients that hold locks; `recorded` for results in the history, and `steps` for those of transactions;
+//! `subscription` for streams of events; `deadline` for time limits; `usage` for connections with more
+//! answers than requests; `switch` for faults of clients; `update_gate` for faults that wait for updates;
+//! `backlog` for messages on their way; `exchange` for recording what went over the wire.
+
+mod backlog;
+mod deadline;
+mod earlier_runs;
+mod exchange;
+mod failure;
+mod http;
+mod job;
+mod lock;
+mod messages;
+mod program;
+mod recorded;
+mod resp;
+mod sql;
+mod steps;
+mod subscription;
+mod switch;
+mod update_gate;
+mod usage;
+
+pub use backlog::Backlog;
+pub use earlier_runs::KeyShift;
+pub use exchange::Exchange;
+pub use failure::Failure;
+pub use job::Resources;
+pub use sql::sql_script;
+pub use subscription::{Ended, Subscription, SubscriptionSource};
+pub use switch::ClientSwitches;
+
+use crate::plan::workload::{Argument, PlannedOperation, is_update};
+use crate::recorder::Recorder;
+use anyhow::{Context, Result};
+use checker::Model;
+use cluster::network::Asking;
+use descriptor::{Operations, RequestVariables};
+use exchange::Tap;
+use futures_util::FutureExt;
+use history::EventType;
+use http::HttpConnection;
+use lock::HeldLock;
+use messages::MessageConnection;
+pub use program::ClientProgram;
+use program::ProgramConnection;
+use protocols::{Completion, CompletionKind};
+use resp::RespConnection;
+use serde_json::{Value, json};
+use sql::SqlConnection;
+use std::collections::HashMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use switch::ClientSwitch;
+use usage::{ClientHandle, LAST_ANSWER_MAX};
+
+/// Maximum number of keys of which a client remembers the last value.
+const LAST_VALUES_MAX: usize = 1024;
+/// Number of the last request. All clients share it, because a server that remembers requests must
+/// not take a new one for a repetition.
+static LAST_REQUEST: AtomicU64 = AtomicU64::new(0);
+
+/// A client of one node.
+pub struct Client {
+    spec: ClientSpec,
+    node: String,
+    ip: String,
+    process: u64,
+    connection: Connection,
+    tap: Tap,
+    /// The last value that this client saw of each key, for compare-and-set.
+    last_values: HashMap<u64, Value>,
+    /// The lock that this client holds, or may hold.
+    held_lock: Option<HeldLock>,
+    /// Number of owner names that this client has used for locks.
+    owners: u64,
+    last_result_is_empty: bool,
+    last_was_update: bool,
+    switch: Arc<ClientSwitch>,
+    /// How often the client had lost everything when it began its last operation.
+    ends: u64,
+    /// Whether its job, or the last one, has added its one. This remains known if the client is killed.
+    has_job_written: bool,
+}
+
+/// A planned operation with its actual function, key and argument.
+struct Request {
+    f: &'static str,
+    key: u64,
+    argument: Value,
+}
+
+impl Request {
+    /// A compare-and-set from the `last` value that the client saw to a `new` one, or a read if it has
+    /// seen none.
+    fn replace(f: &'static str, key: u64, new: &Value, last: Option<&Value>) -> Request {
+        let (f, argument) = match last {
+            Some(last) => (f, json!([last, new])),
+            None => ("read", Value::Null),
+        };
+        Request { f, key, argument }
+    }
+
+    fn is_update(&self) -> bool {
+        is_update(self.f, &self.argument)
+    }
+}
+
+/// Connection to the node.
+enum Connection {
+    Http(HttpConnection),
+    Resp(RespConnection),
+    Sql(SqlConnection),
+    Program(Box<ProgramConnection>),
+    Messages(MessageConnection),
+}
+
+/// Outcome of an operation, as far as its client knows.
+struct Outcome {
+    kind: EventType,
+    /// The result, if the operation succeeded and returned one.
+    value: Option<Value>,
+    /// Why the operation failed, or why its outcome is unknown.
+    error: Option<String>,
+    failure: Failure,
+    /// Whether a release failed because the lock was no longer held.
+    is_expired: bool,
+    /// Whether the broker announced that it had delivered this message before.
+    is_redelivery: bool,
+    /// The revision that the operation created or saw.
+    revision: Option<u64>,
+}
+
+impl Outcome {
+    fn done(value: Option<Value>) -> Outcome {
+        Outcome {
+            kind: EventType::Ok,
+            value,
+            error: None,
+            failure: Failure::Other,
+            is_expired: false,
+            is_redelivery: false,
+            revision: None,
+        }
+    }
+
+    fn caused_by(self, failure: Failure) -> Outcome {
+        Outcome { failure, ..self }
+    }
+
+    /// The operation has certainly had no effect.
+    fn failed(reason: impl ToString) -> Outcome {
+        Outcome {
+            kind: EventType::Fail,
+            error: Some(reason.to_string()),
+            ..Outcome::done(None)
+        }
+    }
+
+    /// The operation may have had an effect, or may still have one.
+    fn unknown(reason: impl ToString) -> Outcome {
+        Outcome {
+            kind: EventType::Info,
+            ..Outcome::failed(reason)
+        }
+    }
+}
+
+impl From<Completion> for Outcome {
+    fn from(completion: Completion) -> Outcome {
+        let kind = match completion.kind {
+            CompletionKind::Ok => EventType::Ok,
+            CompletionKind::Fail | CompletionKind::Expired => EventType::Fail,
+            CompletionKind::Info => EventType::Info,
+        };
+        let is_expired = completion.kind == CompletionKind::Expired;
+        let error = match (is_expired, completion.error) {
+            (true, Some(error)) => Some(format!("expired: {error}")),
+            (true, None) => Some("expired".to_owned()),
+            (false, error) => error,
+        };
+        Outcome {
+            kind,
+            value: completion.value,
+            error,
+            failure: Failure::Other,
+            is_expired,
+            is_redelivery: completion.redelivered,
+            revision: completion.revision,
+        }
+    }
+}
+
+/// Options that all clients of a run share.
+#[derive(Clone)]
+pub struct ClientSpec {
+    /// The workload's functions in the system's protocol.
+    pub operations: Arc<Operations>,
+    pub recorder: Arc<Recorder>,
+    pub clients: u64,
+    /// Time after which the client gives up on a response.
+    pub timeout: Duration,
+    /// Working directory and logs of client programs. It must exist if there are any.
+    pub dir: PathBuf,
+    /// Directory of the system's descriptor.
+    pub descriptor_dir: String,
+    pub workload: String,
+    /// Whether to record what goes over the wire, for [`Client::exchange`].
+    pub keeps_exchanges: bool,
+    /// Receives the messages that queues confirm.
+    pub backlog: Arc<Backlog>,
+    /// Shared numbers for clients that do jobs under a lock.
+    pub resources: Option<Arc<Resources>>,
+    /// The model that results have to fit. Without one, all are recorded as they are.
+    pub model: Option<Model>,
+    /// The difference between the keys in the history and those that are sent.
+    pub keys: KeyShift,
+}
+
+impl Client {
+    /// Creates client `number` for the node at `ip`. `asking` connects it to a network of messages.
+    pub fn new(
+        number: u64,
+        node: &str,
+        ip: &str,
+        asking: Option<Asking>,
+        spec: &ClientSpec,
+    ) -> Result<Client> {
+        let switch = ClientSwitch::new(number, Arc::clone(&spec.recorder));
+        let handle = ClientHandle {
+            number,
+            timeout: spec.timeout,
+            recorder: Arc::clone(&spec.recorder),
+        };
+        let connection = match &*spec.operations {
+            Operations::Maelstrom(_) => {
+                let asking = asking.context("Maelstrom nodes need a network of messages")?;
+                Connection::Messages(MessageConnection::new(asking, spec.timeout))
+            }
+            Operations::Http(_) => Connection::Http(HttpConnection::new(handle)),
+            Operations::Resp(_) => Connection::Resp(RespConnection::new(handle)),
+            Operations::Sql(..) => Connection::Sql(SqlConnection::new(handle)),
+            Operations::Program(command) => {
+                let program = ClientProgram::new(command, spec)?;
+                Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&switch))))
+            }
+        };
+        Ok(Client {
+            spec: spec.clone(),
+            node: node.to_owned(),
+            ip: ip.to_owned(),
+            process: number,
+            connection,
+            tap: Tap::new(spec.keeps_exchanges),
+            last_values: HashMap::new(),
+            held_lock: None,
+            owners: 0,
+            last_result_is_empty: false,
+            last_was_update: false,
+            switch,
+            ends: 0,
+            has_job_written: false,
+        })
+    }
+
+    /// The number of the client, from 0.
+    pub fn number(&self) -> u64 {
+        self.switch.number
+    }
+
+    /// The name of the node at which it is.
+    pub fn node(&self) -> &str {
+        &self.node
+    }
+
+    /// Whether [`Client::move_to`] has an effect. A client program stays at its node, because it would
+    /// have to start again.
+    pub fn can_move(&self) -> bool {
+        matches!(
+            self.connection,
+            Connection::Http(_) | Connection::Resp(_) | Connection::Sql(_)
+        )
+    }
+
+    /// Sends the next operations to another node.
+    pub fn move_to(&mut self, node: &str, ip: &str) {
+        if self.node == node || !self.can_move() {
+            return;
+        }
+        // An HTTP client has a connection for each address.
+        if !matches!(self.connection, Connection::Http(_)) {
+            // Without a time to wait, this ends at once.
+            let _ = self.close(Duration::ZERO).now_or_never();
+        }
+        node.clone_into(&mut self.node);
+        ip.clone_into(&mut self.ip);
+    }
+
+    /// Closes the connection at the end of a run, and notes whether it had more answers than requests.
+    pub async fn end(&mut self) {
+        // Only a system that is known to send extra answers is worth the whole timeout.
+        let wait = match self.spec.recorder.has_extra_answers() {
+            true => self.spec.timeout.max(LAST_ANSWER_MAX),
+            false => LAST_ANSWER_MAX,
+        };
+        self.close(wait).await;
+    }
+
+    async fn close(&mut self, wait: Duration) {
+        match &mut self.connection {
+            Connection::Http(connection) => connection.close(wait).await,
+            Connection::Resp(connection) => connection.close(wait).await,
+            Connection::Sql(connection) => connection.close(wait).await,
+            // Their answers name the request.
+            Connection::Program(_) | Connection::Messages(_) => {}
+        }
+    }
+
+    /// Starts the client program if there is one and it is not running.
+    pub async fn open(&mut self) -> Result<()> {
+        let Connection::Program(program) = &mut self.connection else {
+            return Ok(());
+        };
+        let (number, node) = (self.switch.number, &self.node);
+        let context = || format!("cannot start the client program of client {number} for {node}");
+        program.open().await.with_context(context)
+    }
+
+    /// Whether the last operation succeeded with an empty result.
+    pub fn last_result_is_empty(&self) -> bool {
+        self.last_result_is_empty
+    }
+
+    /// Whether the last operation was an update. A planned compare-and-set may have become a read.
+    pub fn last_was_update(&self) -> bool {
+        self.last_was_update
+    }
+
+    /// What the last operation sent and received, if [`ClientSpec::keeps_exchanges`] is set.
+    pub fn exchange(&self) -> Option<&Exchange> {
+        self.tap.exchange()
+    }
+
+    /// Performs an operation and records it. Returns the type of its completion.
+    pub async fn perform(&mut self, operation: &PlannedOperation) -> EventType {
+        // Before the invocation, because the start of a program is not part of an operation.
+        let opened = self.prepare().await;
+        let request = self.resolve(operation);
+        self.carry_out(request, opened).await
+    }
+
+    /// Waits until no fault stops the client, and starts its program if necessary.
+    async fn prepare(&mut self) -> Result<()> {
+        self.switch.running().await;
+        self.tap.reset();
+        let opened = self.open().await;
+        let ends = self.switch.ends();
+        if ends != self.ends {
+            // The client was killed. It starts again with nothing.
+            self.ends = ends;
+            self.held_lock = None;
+            self.last_values.clear();
+            self.process += self.spec.clients;
+        }
+        opened
+    }
+
+    async fn carry_out(&mut self, request: Request, opened: Result<()>) -> EventType {
+        self.last_was_update = request.is_update();
+        let Request { f, key, ref argument } = request;
+        self.begin_lock(&request);
+        self.spec.backlog.begin(f, key, argument);
+        let recorder = &self.spec.recorder;
+        let mut pending = recorder.invoke(self.process, f, key, argument, &self.node);
+        let outcome = match opened {
+            Ok(()) => self.send_unless_killed(f, key, argument).await,
+            // Nothing was sent.
+            Err(error) => Outcome::failed(results::text::visible(&format!("{error:#}"), 300))
+                .caused_by(Failure::of_program(&error)),
+        };
+        self.tap.record(|exchange| exchange.failure = outcome.failure);
+        let outcome = match f {
+            "txn" => steps::checked(argument, outcome),
+            _ => outcome,
+        };
+        let outcome = recorded::recorded(self.spec.model, f, argument, outcome);
+        self.complete_lock(f, &outcome);
+        pending.is_redelivery = outcome.is_redelivery;
+        pending.revision = outcome.revision;
+        let Outcome {
+            kind, value, error, ..
+        } = outcome;
+        let value = value.unwrap_or_default();
+        self.last_result_is_empty = kind == EventType::Ok && is_empty_result(&value);
+        let message = if f == "enqueue" { argument } else { &value };
+        self.spec.backlog.complete(f, key, kind, message);
+        if kind == EventType::Ok && self.spec.operations.has("cas") {
+            // The result of an update may be a mere acknowledgement.
+            self.remember_value(f, key, if argument.is_null() { &value } else { argument });
+        }
+        self.spec.recorder.complete(pending, kind, value, error);
+        if kind == EventType::Info {
+            self.process += self.spec.clients;
+        }
+        kind
+    }
+
+    /// Sends an operation, or does a job. A client that is paused notices the response when it goes
+    /// on; one that is killed never does.
+    async fn send_unless_killed(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
+        let (switch, ends) = (Arc::clone(&self.switch), self.ends);
+        let resources = self.spec.resources.clone();
+        let answered = async {
+            let outcome = match &resources {
+                Some(resources) => self.work(resources, f, key).await,
+                None => self.send(f, key, argument).await,
+            };
+            switch.running().await;
+            outcome
+        };
+        let outcome = tokio::select! {
+            outcome = answered => Some(outcome),
+            () = switch.ended_after(ends) => None,
+        };
+        match outcome {
+            Some(outcome) => outcome,
+            None if resources.is_some() => self.killed_job(),
+            None => Outcome::unknown("the client was killed"),
+        }
+    }
+
+    async fn send(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
+        let keys = self.spec.keys;
+        let (key, argument) = (keys.key(key), &*keys.argument(argument));
+        let variables = RequestVariables {
+            node: &self.node,
+            ip: &self.ip,
+            key: &key.to_string(),
+            value: argument,
+            client: self.process,
+            request: keys.key(LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1),
+        };
+        let tap = &mut self.tap;
+        // An error is the outcome of a request without an answer.
+        let answered = match (&mut self.connection, &*self.spec.operations) {
+            (Connection::Http(connection), Operations::Http(operations)) => {
+                connection.send(&operations[f], &variables, tap).await
+            }
+            (Connection::Resp(connection), Operations::Resp(operations)) => {
+                connection.send(&operations[f], &variables, tap).await
+            }
+            (Connection::Sql(connection), Operations::Sql(database, operations)) => {
+                connection.send(database, &operations[f], &variables, tap).await
+            }
+            (Connection::Messages(connection), Operations::Maelstrom(workload)) => {
+                Ok(connection.send(*workload, f, &variables).await)
+            }
+            (Connection::Program(connection), _) => {
+                let phase = self.spec.recorder.phase();
+                Ok(connection.send(phase, (f, key, argument), tap).await)
+            }
+            (Connection::Http(_) | Connection::Resp(_) | Connection::Sql(_) | Connection::Messages(_), _) => {
+                unreachable!("the connection was created for these operations")
+            }
+        };
+        let (Ok(mut outcome) | Err(mut outcome)) = answered;
+        outcome.value = outcome.value.map(|value| keys.result(value));
+        outcome
+    }
+
+    /// Determines what depends on earlier results: the old value of a compare-and-set, and the lock
+    /// to release.
+    fn resolve(&mut self, operation: &PlannedOperation) -> Request {
+        let PlannedOperation { f, key, .. } = *operation;
+        let request = |f, argument| Request { f, key, argument };
+        match &operation.argument {
+            Argument::Fixed(value) => request(f, value.clone()),
+            Argument::Replace(new) => Request::replace(f, key, new, self.last_values.get(&key)),
+            Argument::Revision { is_deletion } => {
+                request(f, self.spec.recorder.latest_revision(*is_deletion).into())
+            }
+            Argument::Owner => match &self.held_lock {
+                Some(lock) => lock.release(),
+                None => request(f, self.new_owner()),
+            },
+        }
+    }
+
+    /// Remembers the value of a key after a successful operation.
+    fn remember_value(&mut self, f: &str, key: u64, value: &Value) {
+        let current = if f == "cas" { &value[1] } else { value };
+        if current.is_null() {
+            return;
+        }
+        // Clients rarely return to old keys.
+        if self.last_values.len() >= LAST_VALUES_MAX {
+            self.last_values.clear();
+        }
+        self.last_values.insert(key, current.clone());
+    }
+}
+
+/// Whether a result is empty: null, or a poll without messages.
+fn is_empty_result(value: &Value) -> bool {
+    let is_poll = value.pointer("/0/0").is_some_and(|f| f == "poll");
+    let logs = value.pointer("/0/1").and_then(Value::as_object);
+    value.is_null() || (is_poll && logs.is_some_and(serde_json::Map::is_empty))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_compare_and_set_without_a_known_value_is_a_read_and_no_update() {
+        let last = json!(4);
+        let request = |last| Request::replace("cas", 7, &json!(5), last);
+        let (known, unknown) = (request(Some(&last)), request(None));
+        assert_eq!((known.f, &known.argument), ("cas", &json!([4, 5])));
+        assert_eq!((unknown.f, &unknown.argument), ("read", &Value::Null));
+        assert!(known.is_update() && !unknown.is_update());
+    }
+}

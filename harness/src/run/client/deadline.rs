@@ -1,0 +1,32 @@
+//! The time limits of an operation, and its outcome when one of them passes.
+
+use super::{Failure, Outcome};
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+/// The times by which the connection of an operation must be open, and by which it must have its answer.
+/// The connection gets half of the time. This separates a failed connection (no effect) from a lost request
+/// (outcome unknown).
+pub(super) fn deadlines(timeout: Duration) -> (Instant, Instant) {
+    let deadline = Instant::now() + timeout;
+    (deadline - timeout / 2, deadline)
+}
+
+/// Waits for a connection. Without one, no byte of the request has left, so it cannot have had an effect.
+pub(super) async fn connected_by<T, E: std::error::Error + 'static>(
+    deadline: Instant,
+    connecting: impl Future<Output = Result<T, E>>,
+) -> Result<T, Outcome> {
+    match timeout_at(deadline, connecting).await {
+        Ok(connection) => {
+            connection.map_err(|error| Outcome::failed(&error).caused_by(Failure::of_connection(&error)))
+        }
+        Err(_) => Err(Outcome::failed("timed out while connecting")),
+    }
+}
+
+/// Waits for the answer to a request. Without one, the request may still take effect.
+pub(super) async fn answered_by<T>(deadline: Instant, answer: impl Future<Output = T>) -> Result<T, Outcome> {
+    let answer = timeout_at(deadline, answer).await;
+    answer.map_err(|_| Outcome::unknown("timed out").caused_by(Failure::TimedOut))
+}

@@ -1,0 +1,114 @@
+//! What went over the wire for one operation, for `harness doctor SYSTEM`. Runs do not record it.
+//!
+//! The bytes are recorded unchanged. Whoever prints them has to escape them.
+
+use super::Failure;
+use crate::process::mutex::lock;
+use descriptor::{HttpRequest, MatchedRule};
+use serde_json::Value;
+use std::sync::{Arc, Mutex};
+
+/// One request and its response.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Exchange {
+    /// Address of the request, if known: `10.0.0.1:7000`.
+    pub address: Option<String>,
+    /// The request, also if there was no connection to send it on.
+    pub sent: Vec<u8>,
+    /// The response; empty if none arrived.
+    pub received: Vec<u8>,
+    /// The rule in the descriptor's `answers` that matched. `None` if none did, or
+    /// if there are no rules.
+    pub rule: Option<MatchedRule>,
+    /// Why there is no usable response.
+    pub failure: Failure,
+    /// Set if only its `where` kept a rule with outcome ok from matching: the values of the response that
+    /// differ, by pointer.
+    pub unmet_conditions: Option<Vec<(String, Value)>>,
+}
+
+/// Records the exchange of the current operation, if enabled. Values are only computed then.
+#[derive(Default)]
+pub(super) struct Tap {
+    exchange: Option<Exchange>,
+    /// Bytes that inspectors have seen and [`Tap::add_inspected`] has not moved to the exchange
+    /// yet.
+    inspected: Arc<Mutex<Vec<u8>>>,
+}
+
+/// Callback for every piece that is read from a connection.
+pub(super) type Inspector = Box<dyn FnMut(&[u8]) + Send>;
+
+impl Tap {
+    pub fn new(is_enabled: bool) -> Tap {
+        Tap {
+            exchange: is_enabled.then(Exchange::default),
+            inspected: Arc::default(),
+        }
+    }
+
+    pub fn reset(&mut self) {
+        if let Some(exchange) = &mut self.exchange {
+            *exchange = Exchange::default();
+            lock(&self.inspected).clear();
+        }
+    }
+
+    pub fn exchange(&self) -> Option<&Exchange> {
+        self.exchange.as_ref()
+    }
+
+    /// Fills in a part of the exchange, if it is recorded.
+    pub fn record(&mut self, fill: impl FnOnce(&mut Exchange)) {
+        if let Some(exchange) = &mut self.exchange {
+            fill(exchange);
+        }
+    }
+
+    /// Adds the bytes that inspectors have seen to the response.
+    pub fn add_inspected(&mut self) {
+        if let Some(exchange) = &mut self.exchange {
+            exchange.received.append(&mut lock(&self.inspected));
+        }
+    }
+
+    pub fn inspector(&self) -> Inspector {
+        match self.exchange {
+            None => Box::new(|_| {}),
+            Some(_) => {
+                let inspected = Arc::clone(&self.inspected);
+                Box::new(move |piece| lock(&inspected).extend_from_slice(piece))
+            }
+        }
+    }
+}
+
+/// Formats a request in the style of HTTP, with its whole URL and plain line ends. Headers that the
+/// HTTP library adds are missing: host, accept, content-length.
+pub(super) fn format_request(request: &HttpRequest) -> Vec<u8> {
+    let mut text = format!("{} {}\n", request.method, request.url);
+    for (name, value) in &request.headers {
+        text.push_str(&format!("{name}: {value}\n"));
+    }
+    if let Some(body) = &request.body {
+        text.push_str(&format!("\n{body}"));
+    }
+    text.into_bytes()
+}
+
+/// Host and port of a request.
+pub(super) fn address(request: &HttpRequest) -> Option<String> {
+    let url = reqwest::Url::parse(&request.url).ok()?;
+    Some(format!("{}:{}", url.host_str()?, url.port_or_known_default()?))
+}
+
+/// Formats the status line and the headers of a response, and the empty line after them.
+pub(super) fn format_head<B>(response: &hyper::Response<B>) -> Vec<u8> {
+    let mut bytes = format!("{:?} {}\n", response.version(), response.status()).into_bytes();
+    for (name, value) in response.headers() {
+        bytes.extend(name.as_str().bytes().chain(*b": "));
+        bytes.extend(value.as_bytes().iter().chain(b"\n"));
+    }
+    bytes.push(b'\n');
+    bytes
+}

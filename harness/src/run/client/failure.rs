@@ -1,0 +1,72 @@
+//! Why a client got no usable response, for the hints and retries of `harness doctor`.
+
+use std::error::Error;
+use std::io;
+
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum Failure {
+    /// The connection was refused or reset. With proxies, both mean that nothing listens.
+    NotListening,
+    /// The request was sent, and no response came in time.
+    TimedOut,
+    ProgramNotFound,
+    /// The first line of the client program is not its greeting.
+    InvalidGreeting,
+    /// The client program exited during the operation.
+    ProgramExited,
+    /// The client program responded with something that is not an outcome.
+    InvalidResponse,
+    /// Any other reason, or none.
+    #[default]
+    Other,
+}
+
+impl Failure {
+    /// Classifies an error of a connection by the I/O error among its sources.
+    pub(super) fn of_connection(error: &(dyn Error + 'static)) -> Failure {
+        let mut sources = std::iter::successors(Some(error), |&error| error.source());
+        match sources
+            .find_map(|error| error.downcast_ref::<io::Error>())
+            .map(io::Error::kind)
+        {
+            Some(io::ErrorKind::ConnectionRefused | io::ErrorKind::ConnectionReset) => Failure::NotListening,
+            _ => Failure::Other,
+        }
+    }
+
+    /// Classifies an error that has a [`ProgramError`] among its sources.
+    pub fn of_program(error: &anyhow::Error) -> Failure {
+        error
+            .downcast_ref::<ProgramError>()
+            .map_or(Failure::Other, |error| error.failure)
+    }
+
+    pub(super) fn with_message(self, message: impl Into<String>) -> ProgramError {
+        ProgramError {
+            failure: self,
+            message: message.into(),
+        }
+    }
+}
+
+/// A client program did not start, or broke the protocol.
+#[derive(Debug, thiserror::Error)]
+#[error("{message}")]
+pub(super) struct ProgramError {
+    pub failure: Failure,
+    message: String,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use protocols::sql::SqlError;
+
+    #[test]
+    fn the_kind_of_an_error_decides_and_not_its_text() {
+        let refused = SqlError::Connect(io::ErrorKind::ConnectionRefused.into());
+        assert_eq!(Failure::of_connection(&refused), Failure::NotListening);
+        let quoted = SqlError::Lost("connection refused".to_owned());
+        assert_eq!(Failure::of_connection(&quoted), Failure::Other);
+    }
+}

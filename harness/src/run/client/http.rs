@@ -1,0 +1,310 @@
+//! Client connection over HTTP.
+//!
+//! A pool of connections would hide that a node has sent more answers than it got requests. This
+//! client has one connection for each address, and looks at what is left of it at its end.
+
+use super::deadline::{answered_by, connected_by, deadlines};
+use super::exchange::{self, Tap};
+use super::usage::{ClientHandle, Usage};
+use super::{Failure, Outcome};
+use descriptor::{HttpOperation, HttpRequest, RequestVariables};
+use futures_util::future::join_all;
+use http_body_util::{BodyExt, Full};
+use hyper::body::{Bytes, Incoming};
+use hyper::client::conn::http1::{self, SendRequest};
+use hyper::header::{ACCEPT, HOST, HeaderValue};
+use hyper::{Request, Response};
+use hyper_util::rt::TokioIo;
+use protocols::unsolicited::Unsolicited;
+use std::collections::HashMap;
+use std::future::poll_fn;
+use std::io;
+use std::time::Duration;
+use tokio::net::TcpStream;
+use tokio::task::JoinHandle;
+use tokio::time::{Instant, timeout, timeout_at};
+
+/// Maximum length of a response body. A longer one leaves the outcome unknown.
+const BODY_BYTES_MAX: usize = 1 << 20;
+/// Time limit for the task of a connection that has ended.
+const END_MAX: Duration = Duration::from_secs(1);
+
+/// At most one connection for each address, which is opened on demand and closed after any error.
+pub(super) struct HttpConnection {
+    handle: ClientHandle,
+    /// Connections that can be used again, by host and port. Functions may have different ports.
+    idle: HashMap<String, (OpenConnection, Usage)>,
+}
+
+pub(super) struct OpenConnection {
+    pub requests: SendRequest<Full<Bytes>>,
+    /// Sends and receives. Returns the bytes that belong to no answer.
+    exchange: JoinHandle<Bytes>,
+}
+
+impl HttpConnection {
+    pub fn new(handle: ClientHandle) -> HttpConnection {
+        HttpConnection {
+            handle,
+            idle: HashMap::new(),
+        }
+    }
+
+    /// Closes all connections, after waiting this long for extra answers.
+    pub async fn close(&mut self, wait: Duration) {
+        join_all(self.idle.drain().map(|(_, (open, usage))| open.end(usage, wait))).await;
+    }
+
+    pub async fn send(
+        &mut self,
+        operation: &HttpOperation,
+        variables: &RequestVariables<'_>,
+        tap: &mut Tap,
+    ) -> Result<Outcome, Outcome> {
+        let (status, body) = self.exchange(&operation.request(variables), tap).await?;
+        tap.record(|it| it.rule = operation.matching_rule(status, &body));
+        tap.record(|it| it.unmet_conditions = operation.unmet_conditions(status, &body));
+        Ok(operation
+            .judge_with_argument(status, &body, variables.value)
+            .into())
+    }
+
+    /// Returns the status and the body of the response, or the outcome if there is none.
+    async fn exchange(&mut self, request: &HttpRequest, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
+        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
+        let address = exchange::address(request).unwrap_or_default();
+        tap.record(|it| it.address = Some(address.clone()));
+        tap.record(|it| it.sent = exchange::format_request(request));
+        let request = build(request).map_err(|error| unknown(&error))?;
+        let (mut open, mut usage) = match self.reuse(&address, connect_deadline).await {
+            Some(reused) => reused,
+            None => self.open(&address, connect_deadline).await?,
+        };
+        let exchange = async {
+            usage.begin_request();
+            let response = match open.requests.try_send_request(request).await {
+                Ok(response) => response,
+                Err(mut error) => {
+                    let Some(unsent) = error.take_message() else {
+                        return Err(unknown(&error.into_error()));
+                    };
+                    // The connection ended before anything was written.
+                    open.end(usage, END_MAX).await;
+                    (open, usage) = self.open(&address, connect_deadline).await?;
+                    usage.begin_request();
+                    let sent = open.requests.try_send_request(unsent).await;
+                    sent.map_err(|error| unknown(&error.into_error()))?
+                }
+            };
+            Ok((read(response, tap).await?, (open, usage)))
+        };
+        let (answer, connection) = answered_by(deadline, exchange).await??;
+        self.idle.insert(address, connection);
+        Ok(answer)
+    }
+
+    async fn open(&self, address: &str, deadline: Instant) -> Result<(OpenConnection, Usage), Outcome> {
+        Ok((connect(address, deadline).await?, Usage::new(&self.handle)))
+    }
+
+    /// The open connection to an address, if it can be used again.
+    async fn reuse(&mut self, address: &str, deadline: Instant) -> Option<(OpenConnection, Usage)> {
+        let (mut open, usage) = self.idle.remove(address)?;
+        if matches!(timeout_at(deadline, open.requests.ready()).await, Ok(Ok(()))) {
+            return Some((open, usage));
+        }
+        open.end(usage, END_MAX).await;
+        None
+    }
+}
+
+impl OpenConnection {
+    /// Closes it, and notes whether it had an extra answer. Waits at most this long for its end.
+    async fn end(mut self, usage: Usage, wait: Duration) {
+        let unasked = match timeout(wait, &mut self.exchange).await {
+            Err(_) => Unsolicited::Nothing,
+            Ok(Ok(rest)) if is_answer(&rest) => Unsolicited::Answer,
+            Ok(_) => Unsolicited::End,
+        };
+        usage.end(unasked, wait);
+    }
+}
+
+impl Drop for OpenConnection {
+    fn drop(&mut self) {
+        // Otherwise the connection would stay open until the node answers.
+        self.exchange.abort();
+    }
+}
+
+pub(super) async fn connect(address: &str, deadline: Instant) -> Result<OpenConnection, Outcome> {
+    let connecting = async {
+        let stream = TcpStream::connect(address).await?;
+        stream.set_nodelay(true)?;
+        http1::handshake(TokioIo::new(stream))
+            .await
+            .map_err(io::Error::other)
+    };
+    let (requests, mut connection) = connected_by(deadline, connecting).await?;
+    let exchange = tokio::spawn(async move {
+        // The client sees the same error, in its request or as a closed connection.
+        let _ = poll_fn(|context| connection.poll_without_shutdown(context)).await;
+        connection.into_parts().read_buf
+    });
+    Ok(OpenConnection { requests, exchange })
+}
+
+pub(super) fn build(request: &HttpRequest) -> Result<Request<Full<Bytes>>, hyper::http::Error> {
+    let url = reqwest::Url::parse(&request.url).ok();
+    let target = url.as_ref().map_or_else(String::new, |url| {
+        let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
+        format!("{}{query}", url.path())
+    });
+    let mut builder = Request::builder().method(request.method.as_str()).uri(target);
+    for (name, value) in &request.headers {
+        builder = builder.header(name, value);
+    }
+    let body = request.body.clone().unwrap_or_default();
+    let mut built = builder.body(Full::new(Bytes::from(body)))?;
+    let headers = built.headers_mut();
+    headers.entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
+    if let Some(host) = url.as_ref().and_then(reqwest::Url::host_str) {
+        // A port that the URL need not name is missing here.
+        let port = url.as_ref().and_then(reqwest::Url::port);
+        let port = port.map(|port| format!(":{port}")).unwrap_or_default();
+        let host = HeaderValue::from_str(&format!("{host}{port}"))?;
+        headers.entry(HOST).or_insert(host);
+    }
+    Ok(built)
+}
+
+async fn read(response: Response<Incoming>, tap: &mut Tap) -> Result<(u16, Vec<u8>), Outcome> {
+    tap.record(|it| it.received.extend(exchange::format_head(&response)));
+    let (head, mut rest) = response.into_parts();
+    let mut body = Vec::new();
+    while let Some(frame) = rest.frame().await {
+        let frame = frame.map_err(|error| unknown(&error))?;
+        let Ok(chunk) = frame.into_data() else { continue };
+        if body.len() + chunk.len() > BODY_BYTES_MAX {
+            let reason = format!("the response is longer than {BODY_BYTES_MAX} bytes");
+            return Err(Outcome::unknown(reason));
+        }
+        body.extend_from_slice(&chunk);
+        tap.record(|it| it.received.extend_from_slice(&chunk));
+    }
+    Ok((head.status.as_u16(), body))
+}
+
+/// Whether the bytes behind an answer begin another one. Some servers send an empty line or the text of
+/// an answer that must have none, and some announce with status 408 that they close an idle connection.
+fn is_answer(rest: &[u8]) -> bool {
+    let rest = rest.trim_ascii_start();
+    let is_timeout = rest.get(8..12) == Some(b" 408");
+    rest.starts_with(b"HTTP/") && !is_timeout
+}
+
+/// The outcome of a request that may have had an effect. The innermost error is the reason.
+fn unknown(error: &(dyn std::error::Error + 'static)) -> Outcome {
+    let mut cause = error;
+    while let Some(inner) = cause.source() {
+        cause = inner;
+    }
+    Outcome::unknown(cause).caused_by(Failure::of_connection(error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::client::usage::tests::handle;
+    use history::EventType;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpListener;
+
+    /// A server that writes one text after each request. It closes a connection when its texts have been
+    /// written.
+    async fn serve(listener: TcpListener, connections: Vec<Vec<String>>) {
+        for texts in connections {
+            let (mut stream, _) = listener.accept().await.unwrap();
+            for text in texts {
+                let mut request = Vec::new();
+                while !request.ends_with(b"\r\n\r\n") {
+                    request.push(stream.read_u8().await.unwrap());
+                }
+                stream.write_all(text.as_bytes()).await.unwrap();
+            }
+        }
+    }
+
+    fn answer(body: &str) -> String {
+        format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())
+    }
+
+    /// The bodies of the answers to so many requests, and after each whether earlier answers may be wrong.
+    async fn bodies(count: usize, connections: Vec<Vec<String>>) -> Vec<(String, bool)> {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let request = HttpRequest {
+            method: "GET".to_owned(),
+            url: format!("http://{}/keys/1?a=b", listener.local_addr().unwrap()),
+            headers: Vec::new(),
+            body: None,
+        };
+        let server = tokio::spawn(serve(listener, connections));
+        let (handle, mut notes) = handle();
+        let mut client = HttpConnection::new(handle);
+        let mut bodies = Vec::new();
+        for _ in 0..count {
+            let answer = client.exchange(&request, &mut Tap::new(false)).await;
+            let body = match answer {
+                Ok((_, body)) => String::from_utf8(body).unwrap(),
+                Err(outcome) => outcome.error.unwrap(),
+            };
+            bodies.push((body, notes.try_recv().is_ok()));
+        }
+        server.abort();
+        bodies
+    }
+
+    fn right(bodies: &[&str]) -> Vec<(String, bool)> {
+        bodies.iter().map(|body| ((*body).to_owned(), false)).collect()
+    }
+
+    #[tokio::test]
+    async fn an_extra_answer_shows_before_the_next_request() {
+        // The second request gets the first answer again.
+        let shifted = vec![answer("1"), answer("1") + &answer("2")];
+        let bodies = bodies(3, vec![shifted, vec![answer("3")]]).await;
+        assert_eq!(bodies[..2], right(&["1", "1"]));
+        assert_eq!(bodies[2], ("3".to_owned(), true));
+    }
+
+    #[tokio::test]
+    async fn a_connection_that_ends_is_replaced_without_suspicion() {
+        let empty_line = answer("1") + "\r\n";
+        let no_content = "HTTP/1.1 204 No Content\r\n\r\n{}".to_owned();
+        let timeout = "HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\n\r\n";
+        for first in [answer("1"), empty_line, answer("1") + timeout, no_content] {
+            let bodies = bodies(2, vec![vec![first], vec![answer("2")]]).await;
+            assert_eq!(bodies[1..], right(&["2"]));
+            assert!(!bodies[0].1);
+        }
+        let bodies = bodies(2, vec![vec![answer("1"), answer("2")]]).await;
+        assert_eq!(bodies, right(&["1", "2"]));
+    }
+
+    #[tokio::test]
+    async fn a_request_has_an_unknown_outcome_once_it_was_sent() {
+        let cut_off = answer("12").trim_end_matches('2').to_owned();
+        let (reason, _) = &bodies(1, vec![vec![cut_off]]).await[0];
+        assert!(reason.contains("end of file"), "{reason}");
+        let long = answer(&"x".repeat(BODY_BYTES_MAX + 1));
+        let (reason, _) = &bodies(1, vec![vec![long]]).await[0];
+        assert_eq!(reason, "the response is longer than 1048576 bytes");
+        let gone = TcpListener::bind("127.0.0.1:0")
+            .await
+            .unwrap()
+            .local_addr()
+            .unwrap();
+        let refused = connect(&gone.to_string(), Instant::now() + Duration::from_secs(10)).await;
+        assert_eq!(refused.err().unwrap().kind, EventType::Fail);
+    }
+}

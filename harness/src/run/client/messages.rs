@@ -1,0 +1,72 @@
+//! Client connection by messages of Maelstrom's protocol.
+
+use super::Outcome;
+use cluster::network::Asking;
+use descriptor::RequestVariables;
+use history::EventType;
+use protocols::maelstrom::{Consumer, Workload};
+use serde_json::{Map, Value};
+use std::time::Duration;
+
+/// A client with its own name on the network of messages.
+pub(super) struct MessageConnection {
+    asking: Asking,
+    timeout: Duration,
+    /// The logs that this client polls, in the workload kafka.
+    consumer: Consumer,
+}
+
+impl MessageConnection {
+    pub fn new(asking: Asking, timeout: Duration) -> MessageConnection {
+        MessageConnection {
+            asking,
+            timeout,
+            consumer: Consumer::default(),
+        }
+    }
+
+    /// Sends the request of an operation, once.
+    pub async fn send(&mut self, workload: Workload, f: &str, variables: &RequestVariables<'_>) -> Outcome {
+        let result = match workload {
+            Workload::Kafka => self.send_to_logs(f, variables).await,
+            _ => {
+                let body = workload.request(f, variables.key, variables.value);
+                let response = self.exchange(variables.node, body).await;
+                response.map(|response| workload.judge(f, &response).into())
+            }
+        };
+        let outcome = result.unwrap_or_else(|timed_out| timed_out);
+        if outcome.kind == EventType::Info {
+            // As in Maelstrom, a new client continues, which has not assigned any logs to itself.
+            self.consumer = Consumer::default();
+        }
+        outcome
+    }
+
+    /// Performs an operation on logs. A poll also commits its offsets.
+    async fn send_to_logs(&mut self, f: &str, variables: &RequestVariables<'_>) -> Result<Outcome, Outcome> {
+        let Some(body) = self.consumer.request(f, variables.value) else {
+            let offsets = variables.value.as_object().cloned().unwrap_or_default();
+            return Ok(self.consumer.seek(&offsets).into());
+        };
+        let response = self.exchange(variables.node, body).await?;
+        let completion = self.consumer.complete(f, variables.value, &response);
+        if f == "poll"
+            && let Some(body) = Consumer::commit(&completion)
+        {
+            let response = self.exchange(variables.node, body).await?;
+            let kind = response.get("type").and_then(Value::as_str);
+            if kind != Some("commit_offsets_ok") {
+                let reason = "the response to commit_offsets is not commit_offsets_ok";
+                return Err(Outcome::unknown(reason));
+            }
+        }
+        Ok(completion.into())
+    }
+
+    async fn exchange(&self, node: &str, body: Map<String, Value>) -> Result<Map<String, Value>, Outcome> {
+        let response = self.asking.ask(node, body, self.timeout).await;
+        // The request may still arrive after the timeout.
+        response.map_err(|_| Outcome::unknown("timed out"))
+    }
+}

@@ -1,0 +1,120 @@
+//! Client connection over RESP, the protocol of Redis.
+
+use super::deadline::{answered_by, connected_by, deadlines};
+use super::exchange::{Inspector, Tap};
+use super::usage::{ClientHandle, Usage};
+use super::{Failure, Outcome};
+use descriptor::{RequestVariables, RespOperation};
+use protocols::resp;
+use protocols::unsolicited::{self, Unsolicited};
+use std::time::Duration;
+use tokio::io::{AsyncWriteExt, BufReader};
+use tokio::net::TcpStream;
+use tokio_util::io::InspectReader;
+
+/// At most one connection, which is opened on demand and closed after any error.
+pub(super) struct RespConnection {
+    handle: ClientHandle,
+    open: Option<OpenConnection>,
+}
+
+struct OpenConnection {
+    port: u16,
+    stream: BufReader<InspectReader<TcpStream, Inspector>>,
+    usage: Usage,
+}
+
+impl OpenConnection {
+    async fn unasked(&mut self, wait: Duration) -> Unsolicited {
+        match unsolicited::arrived(&mut self.stream, wait).await {
+            None => Unsolicited::Nothing,
+            Some([]) => Unsolicited::End,
+            Some(_) => Unsolicited::Answer,
+        }
+    }
+}
+
+impl RespConnection {
+    pub fn new(handle: ClientHandle) -> RespConnection {
+        RespConnection { handle, open: None }
+    }
+
+    /// Closes the connection, after waiting this long for extra replies. The next operation opens
+    /// another one, perhaps to another node.
+    pub async fn close(&mut self, wait: Duration) {
+        if let Some(mut open) = self.open.take() {
+            let unasked = open.unasked(wait).await;
+            open.usage.end(unasked, wait);
+        }
+    }
+
+    pub async fn send(
+        &mut self,
+        operation: &RespOperation,
+        variables: &RequestVariables<'_>,
+        tap: &mut Tap,
+    ) -> Result<Outcome, Outcome> {
+        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
+        let command = operation.command(variables);
+        tap.record(|it| it.address = Some(format!("{}:{}", variables.ip, operation.port)));
+        tap.record(|it| it.sent.clone_from(&command));
+        let connecting = self.connect(variables.ip, operation.port, tap);
+        let mut open = connected_by(connect_deadline, connecting).await?;
+        open.usage.begin_request();
+        let exchange = async {
+            open.stream.get_mut().write_all(&command).await?;
+            resp::read_reply(&mut open.stream).await
+        };
+        let reply = answered_by(deadline, exchange).await;
+        tap.add_inspected();
+        let reply =
+            reply?.map_err(|error| Outcome::unknown(&error).caused_by(Failure::of_connection(&error)))?;
+        tap.record(|it| it.rule = operation.matching_rule(&reply));
+        tap.record(|it| it.unmet_conditions = operation.unmet_conditions(&reply));
+        self.open = Some(open);
+        Ok(operation.judge(&reply, variables.value).into())
+    }
+
+    /// Reuses the open connection if possible, else opens a new one. A command sent on a connection that
+    /// the node has closed would have an unknown outcome for no reason.
+    async fn connect(&mut self, ip: &str, port: u16, tap: &Tap) -> std::io::Result<OpenConnection> {
+        if let Some(mut open) = self.open.take() {
+            match open.unasked(Duration::ZERO).await {
+                Unsolicited::Nothing if open.port == port => return Ok(open),
+                unasked => open.usage.end(unasked, Duration::ZERO),
+            }
+        }
+        let stream = TcpStream::connect(format!("{ip}:{port}")).await?;
+        stream.set_nodelay(true)?;
+        Ok(OpenConnection {
+            port,
+            stream: BufReader::new(InspectReader::new(stream, tap.inspector())),
+            usage: Usage::new(&self.handle),
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::run::client::usage::tests::{TIMEOUT, handle};
+    use tokio::net::TcpListener;
+
+    #[tokio::test]
+    async fn an_extra_reply_is_told_from_the_end_of_the_connection() {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let port = listener.local_addr().unwrap().port();
+        for (extra, is_wrong) in [(&b"+OK\r\n"[..], true), (b"", false)] {
+            let (handle, mut notes) = handle();
+            let mut client = RespConnection::new(handle);
+            let tap = Tap::new(false);
+            let (open, accepted) = tokio::join!(client.connect("127.0.0.1", port, &tap), listener.accept());
+            client.open = Some(open.unwrap());
+            let (mut node, _) = accepted.unwrap();
+            node.write_all(extra).await.unwrap();
+            drop(node);
+            client.close(TIMEOUT).await;
+            assert_eq!(notes.try_recv().is_ok(), is_wrong);
+        }
+    }
+}

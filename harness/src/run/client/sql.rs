@@ -1,0 +1,107 @@
+//! Client connection to an SQL server.
+
+use super::Outcome;
+use super::deadline::{answered_by, connected_by, deadlines};
+use super::exchange::Tap;
+use super::usage::{ClientHandle, LAST_ANSWER_MAX, Usage};
+use descriptor::{Database, RequestVariables, SqlOperation};
+use protocols::sql::{Connection, Request, ServerError, SqlError, StatementResult};
+use protocols::unsolicited::Unsolicited;
+use std::time::Duration;
+
+/// At most one connection, which is opened on demand and closed when its state is unknown.
+pub(super) struct SqlConnection {
+    handle: ClientHandle,
+    open: Option<(Connection, Usage)>,
+}
+
+impl SqlConnection {
+    pub fn new(handle: ClientHandle) -> SqlConnection {
+        SqlConnection { handle, open: None }
+    }
+
+    /// Closes the connection, after waiting this long for extra answers. The next operation opens
+    /// another one, perhaps to another node.
+    pub async fn close(&mut self, wait: Duration) {
+        if let Some((mut connection, usage)) = self.open.take() {
+            usage.end(connection.unasked(wait).await, wait);
+        }
+    }
+
+    /// Returns the open connection if it can be used again.
+    async fn take_usable(&mut self) -> Option<(Connection, Usage)> {
+        let (mut connection, usage) = self.open.take()?;
+        match connection.unasked(Duration::ZERO).await {
+            Unsolicited::Nothing => return Some((connection, usage)),
+            unasked => usage.end(unasked, Duration::ZERO),
+        }
+        None
+    }
+
+    /// Executes the statements of an operation, once.
+    pub async fn send(
+        &mut self,
+        database: &Database,
+        operation: &SqlOperation,
+        variables: &RequestVariables<'_>,
+        tap: &mut Tap,
+    ) -> Result<Outcome, Outcome> {
+        let (connect_deadline, deadline) = deadlines(self.handle.timeout);
+        let request = operation.request(variables);
+        let url = database.url(variables.node, variables.ip);
+        tap.record(|it| it.address = Some(protocols::sql::address(&url)));
+        tap.record(|it| it.sent = sql_script(&request).into_bytes());
+        let (mut open, mut usage) = match self.take_usable().await {
+            Some(open) => open,
+            None => {
+                let open = connected_by(connect_deadline, Connection::open(&url)).await?;
+                (open, Usage::new(&self.handle))
+            }
+        };
+        // Each statement has an answer, which may already be wrong within this request.
+        for _ in request.begin.iter().chain(&[""]).take(2) {
+            usage.begin_request();
+        }
+        let answer = match answered_by(deadline, open.execute(&request)).await? {
+            Ok(results) => Ok(results),
+            Err(SqlError::Server(error)) => Err(error),
+            Err(error) => {
+                if let SqlError::Mismatch(_) = error {
+                    self.open = Some((open, usage));
+                    self.close(LAST_ANSWER_MAX).await;
+                }
+                return Err(Outcome::unknown(error));
+            }
+        };
+        tap.record(|it| it.received.extend(format_answer(operation, &answer)));
+        tap.record(|it| it.rule = operation.matching_rule(&answer));
+        if let Ok(results) = &answer {
+            tap.record(|it| it.unmet_conditions = operation.unmet_conditions(results));
+        }
+        if !answer.as_ref().is_err_and(|error| error.is_fatal) {
+            self.open = Some((open, usage));
+        }
+        Ok(operation.judge(&answer, variables.value).into())
+    }
+}
+
+/// The statements of a request, each on a line, with those that begin and commit its transaction.
+pub fn sql_script(request: &Request) -> String {
+    let mut all = request.begin.to_vec();
+    all.extend(request.statements.iter().map(String::as_str));
+    all.extend(request.begin.first().map(|_| "COMMIT"));
+    all.join(";\n")
+}
+
+/// Formats an answer like one over HTTP: a line with the number of rows, an empty line, and the
+/// document into which the descriptor's pointers point. Errors are a line.
+fn format_answer(operation: &SqlOperation, answer: &Result<Vec<StatementResult>, ServerError>) -> Vec<u8> {
+    let text = match answer {
+        Ok(results) => {
+            let (count, document) = operation.document(results);
+            format!("{count} rows\n\n{document}")
+        }
+        Err(error) => error.to_string(),
+    };
+    text.into_bytes()
+}

@@ -1,0 +1,73 @@
+//! Events over HTTP: the answer to a request, which does not end.
+
+use super::Ended;
+use crate::run::client::exchange;
+use crate::run::client::http::{OpenConnection, build, connect};
+use anyhow::Result;
+use descriptor::{Frames, HttpRequest, Received, ReceivedEvent, SubscriptionRecipe};
+use http_body_util::BodyExt;
+use hyper::body::Incoming;
+use results::text::visible;
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::time::{Instant, timeout_at};
+
+pub struct HttpStream {
+    recipe: Arc<SubscriptionRecipe>,
+    frames: Frames,
+    body: Incoming,
+    /// Messages that have arrived, and perhaps what is wrong with the last one.
+    messages: VecDeque<Result<Received>>,
+    /// Sends and receives while it is there.
+    _connection: OpenConnection,
+}
+
+impl HttpStream {
+    pub async fn open(
+        recipe: Arc<SubscriptionRecipe>,
+        request: &HttpRequest,
+        timeout: Duration,
+    ) -> Result<HttpStream, Ended> {
+        let deadline = Instant::now() + timeout;
+        let address = exchange::address(request).unwrap_or_default();
+        let request = build(request).map_err(Ended::broken)?;
+        let mut connection = connect(&address, deadline).await?;
+        let response = timeout_at(deadline, connection.requests.send_request(request)).await;
+        let response = response
+            .map_err(|_| Ended::broken("timed out"))?
+            .map_err(Ended::broken)?;
+        let status = response.status();
+        if !status.is_success() {
+            return Err(Ended::refused(format!("status {}", status.as_u16())));
+        }
+        Ok(HttpStream {
+            frames: recipe.frames(),
+            recipe,
+            body: response.into_body(),
+            messages: VecDeque::new(),
+            _connection: connection,
+        })
+    }
+
+    pub async fn next(&mut self) -> Result<Vec<ReceivedEvent>, Ended> {
+        loop {
+            if let Some(message) = self.messages.pop_front() {
+                return super::events(message);
+            }
+            let frame = match self.body.frame().await {
+                Some(Ok(frame)) => frame,
+                Some(Err(error)) => return Err(Ended::broken(visible(&error.to_string(), 200))),
+                None => return Err(Ended::broken("the node ended the stream")),
+            };
+            let Ok(bytes) = frame.into_data() else { continue };
+            if let Err(problem) = self.frames.feed(&bytes) {
+                self.messages.push_back(Err(problem.into()));
+            }
+            while let Some(message) = self.frames.next_message() {
+                self.messages
+                    .push_back(self.recipe.interpret(&message).map_err(Into::into));
+            }
+        }
+    }
+}

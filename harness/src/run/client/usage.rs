@@ -1,0 +1,178 @@
+//! How a connection was used, to tell which answers are wrong if a system sends more answers than it gets
+//! requests.
+//!
+//! A server may answer a request twice. If the extra answer arrives after the next request was sent,
+//! it is taken for the answer to that one, and each later request gets the answer to the one before.
+//! Nothing in the answers tells where that began. So the outcomes of all requests on that connection
+//! but the first are unknown.
+//!
+//! It shows only when one answer is left over, and a connection may end before that. So every connection
+//! is in doubt, however it ends, unless it stays silent for as long as an answer may take. Doubts count
+//! only in a run that has an extra answer.
+
+use crate::recorder::Recorder;
+use protocols::unsolicited::Unsolicited;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+/// Least time to wait for an extra answer at the end of a run. If answers are wrong, the right answer to
+/// the last request is still on its way.
+pub(super) const LAST_ANSWER_MAX: Duration = Duration::from_millis(100);
+
+/// What a connection needs of its client.
+#[derive(Clone, Debug)]
+pub(super) struct ClientHandle {
+    pub number: u64,
+    /// Time after which the client gives up on an answer.
+    pub timeout: Duration,
+    pub recorder: Arc<Recorder>,
+}
+
+/// The use of one connection. Dropping it puts the answers in doubt.
+#[derive(Debug)]
+pub(super) struct Usage {
+    handle: ClientHandle,
+    is_used: bool,
+    /// Time of the second request, since which answers may belong to earlier ones.
+    doubtful_since: Option<Instant>,
+}
+
+impl Usage {
+    pub fn new(handle: &ClientHandle) -> Usage {
+        Usage {
+            handle: handle.clone(),
+            is_used: false,
+            doubtful_since: None,
+        }
+    }
+
+    /// Notes that a request is about to be sent.
+    pub fn begin_request(&mut self) {
+        if self.is_used {
+            self.doubtful_since.get_or_insert_with(Instant::now);
+        }
+        self.is_used = true;
+    }
+
+    /// Notes what arrived after the last answer, within the time that the client `waited` for it.
+    pub fn end(mut self, unasked: Unsolicited, waited: Duration) {
+        match unasked {
+            Unsolicited::Answer => {
+                let since = self.doubtful_since.take().unwrap_or_else(Instant::now);
+                self.handle.recorder.note_extra_answer(self.handle.number, since);
+            }
+            Unsolicited::Nothing if waited >= self.handle.timeout => self.doubtful_since = None,
+            Unsolicited::Nothing | Unsolicited::End => {}
+        }
+    }
+}
+
+impl Drop for Usage {
+    fn drop(&mut self) {
+        if let Some(since) = self.doubtful_since {
+            self.handle.recorder.doubt_answers(self.handle.number, since);
+        }
+    }
+}
+
+#[cfg(test)]
+pub(super) mod tests {
+    use super::*;
+    use history::{Note, Promises};
+    use serde_json::json;
+    use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
+
+    pub const TIMEOUT: Duration = Duration::from_secs(10);
+
+    /// Client 0 of a run, and the notes of that run.
+    pub fn handle() -> (ClientHandle, UnboundedReceiver<(u64, Note)>) {
+        let header = json!({
+            "schema": "harness.history/v1", "run": "r", "system": "s", "workload": "register",
+            "model": "register", "seed": 0, "nodes": ["n1"], "clients": 2, "nemesis": [],
+            "client_timeout_ns": 0, "started_at": "",
+        });
+        let header = serde_json::from_value(header).unwrap();
+        let (folder, (sender, notes)) = (tempfile::tempdir().unwrap(), unbounded_channel());
+        let path = folder.path().join("history.jsonl");
+        let recorder = Recorder::create(&path, &header, Promises::default(), Instant::now(), sender);
+        let handle = ClientHandle {
+            number: 0,
+            timeout: TIMEOUT,
+            recorder: Arc::new(recorder.unwrap()),
+        };
+        (handle, notes)
+    }
+
+    fn used(handle: &ClientHandle, requests: usize) -> Usage {
+        let mut usage = Usage::new(handle);
+        (0..requests).for_each(|_| usage.begin_request());
+        usage
+    }
+
+    /// The notes since the last call: the client, and the time since which its answers are unknown.
+    fn unknown(handle: &ClientHandle, notes: &mut UnboundedReceiver<(u64, Note)>) -> Vec<(u64, Instant)> {
+        let span = |(_, note)| match note {
+            Note::ExtraAnswer { client, since_ns } => {
+                (client, handle.recorder.epoch() + Duration::from_nanos(since_ns))
+            }
+            other => panic!("{other:?}"),
+        };
+        std::iter::from_fn(|| notes.try_recv().ok()).map(span).collect()
+    }
+
+    #[test]
+    fn only_the_first_answer_of_a_connection_is_certainly_right() {
+        let (handle, mut notes) = handle();
+        let usage = used(&handle, 1);
+        let after_first = Instant::now();
+        usage.end(Unsolicited::Answer, Duration::ZERO);
+        assert!(unknown(&handle, &mut notes)[0].1 >= after_first, "none is wrong");
+
+        let mut usage = used(&handle, 1);
+        let after_first = Instant::now();
+        usage.begin_request();
+        let after_second = Instant::now();
+        usage.begin_request();
+        usage.end(Unsolicited::Answer, Duration::ZERO);
+        let unknown = unknown(&handle, &mut notes);
+        assert_eq!(unknown.len(), 1);
+        assert!((after_first..=after_second).contains(&unknown[0].1));
+    }
+
+    #[test]
+    fn doubts_count_once_any_connection_has_an_extra_answer() {
+        let (handle, mut notes) = handle();
+        let other = ClientHandle {
+            number: 1,
+            ..handle.clone()
+        };
+        drop(used(&other, 2));
+        let after_first_doubt = Instant::now();
+        drop(used(&other, 2));
+        assert_eq!(unknown(&handle, &mut notes), []);
+
+        used(&handle, 1).end(Unsolicited::Answer, Duration::ZERO);
+        let unknown = unknown(&handle, &mut notes);
+        assert!(matches!(unknown[..], [(0, _), (1, since)] if since <= after_first_doubt));
+    }
+
+    #[test]
+    fn only_silence_for_the_whole_timeout_removes_a_doubt() {
+        let (handle, mut notes) = handle();
+        used(&handle, 1).end(Unsolicited::Answer, Duration::ZERO);
+        unknown(&handle, &mut notes);
+        for (requests, unasked, waited, doubts) in [
+            (2, Unsolicited::Nothing, TIMEOUT, 0),
+            (2, Unsolicited::Nothing, LAST_ANSWER_MAX, 1),
+            (2, Unsolicited::End, TIMEOUT, 1),
+            (1, Unsolicited::End, Duration::ZERO, 0),
+        ] {
+            used(&handle, requests).end(unasked, waited);
+            assert_eq!(
+                unknown(&handle, &mut notes).len(),
+                doubts,
+                "{unasked:?} {waited:?}"
+            );
+        }
+    }
+}

@@ -1,0 +1,74 @@
+//! Ctrl-C during a run. The first one ends the load and the faults; then the run heals, checks and
+//! reports as usual. The second one exits at once, and so do SIGTERM and SIGHUP.
+//!
+//! An immediate exit needs no cleanup: every event is already in the history file, and the kernel
+//! removes the nodes, the network and the mounts together with the process.
+
+use crate::process::stop::StopSignals;
+use crate::process::{exit, terminal};
+use crate::ui::log;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use tokio::sync::watch;
+
+/// Whether the user wants the run to stop. Cheap to clone.
+#[derive(Clone, Debug, Default)]
+pub struct Interrupt {
+    is_requested: watch::Sender<bool>,
+    is_run_finished: Arc<AtomicBool>,
+}
+
+impl Interrupt {
+    /// Installs the signal handlers. Must be called within a runtime.
+    pub fn listen() -> std::io::Result<Interrupt> {
+        let mut signals = StopSignals::listen()?;
+        let result = Interrupt::default();
+        let interrupt = result.clone();
+        tokio::spawn(async move {
+            let mut is_first = true;
+            loop {
+                let code = signals.next_exit_code().await;
+                if is_first && interrupt.is_run_finished.load(Ordering::Acquire) {
+                    log::println("Stopping the nodes.");
+                } else if is_first && code == exit::INTERRUPTED {
+                    log::println(
+                        "Stopping: healing, final reads, then the check. Ctrl-C again stops at once.",
+                    );
+                } else {
+                    log::println("Stopped. The history so far is saved: harness check current");
+                    exit_now(code);
+                }
+                is_first = false;
+                interrupt.request();
+            }
+        });
+        Ok(result)
+    }
+
+    /// Requests a stop, like the first Ctrl-C.
+    pub fn request(&self) {
+        self.is_requested.send_replace(true);
+    }
+
+    pub fn is_requested(&self) -> bool {
+        *self.is_requested.borrow()
+    }
+
+    /// Marks the run as finished. From now on, the first signal of any kind only stops the nodes
+    /// that were left running.
+    pub fn set_run_finished(&self) {
+        self.is_run_finished.store(true, Ordering::Release);
+    }
+
+    /// Waits for a stop request, possibly forever.
+    pub async fn wait(&mut self) {
+        // Fails only without a sender, which `self` keeps.
+        let _ = self.is_requested.subscribe().wait_for(|is| *is).await;
+    }
+}
+
+fn exit_now(code: u8) -> ! {
+    log::close_console();
+    terminal::restore();
+    std::process::exit(code.into())
+}

@@ -1,0 +1,41 @@
+//! Moves the process to where its nodes run: opens the site, and enters the sandbox if the site needs one.
+
+use crate::plan::Plan;
+use crate::process::{self, error_text, exit, terminal};
+use anyhow::{Result, anyhow};
+use cluster::{Side, Site, sandbox};
+use descriptor::NodeRecipe;
+
+/// Opens the site of a plan. Must be called before the process starts a thread.
+pub fn open(plan: &Plan) -> Result<Site> {
+    let (ports, program) = (&plan.system.node.ports, process::program()?);
+    Ok(plan
+        .placement
+        .open(&plan.nodes, ports, &program, plan.needs_devices())?)
+}
+
+/// Calls `work` where it can start nodes of this recipe, and returns its exit code.
+///
+/// In the sandbox, `work` runs in a child process, for which this one waits. `killed` words the error if a signal
+/// ends that process.
+pub fn enter(
+    site: &Site,
+    recipe: &NodeRecipe,
+    work: impl FnOnce() -> u8,
+    killed: impl FnOnce(u8) -> String,
+) -> Result<u8> {
+    terminal::save();
+    let code = match site.sandbox_ids(recipe).map(sandbox::enter_as) {
+        None => work(),
+        Some(Ok(Side::Inside)) => std::process::exit(work().into()),
+        Some(Ok(Side::Outside { exit_code })) => exit::of_sandbox(exit_code, killed),
+        Some(Err(error)) => {
+            return Err(anyhow!(
+                "{}; see `harness doctor`, or use --network proxy",
+                error_text(&error.into())
+            ));
+        }
+    };
+    terminal::restore();
+    Ok(code)
+}

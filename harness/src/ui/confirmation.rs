@@ -1,0 +1,104 @@
+//! The question before a run disturbs the machines of `--hosts`.
+
+use crate::plan::Plan;
+use crate::plan::placement::load_hosts;
+use crate::process::terminal;
+use anyhow::{Result, bail, ensure};
+use cluster::{HostList, Placement};
+use results::text::{counted, listed};
+use std::sync::atomic::{AtomicBool, Ordering};
+
+/// Whether the user has agreed to disturb the hosts, also in child processes.
+static IS_CONFIRMED: AtomicBool = AtomicBool::new(false);
+
+/// The kinds of fault in a plan. A power failure is a kill that needs a disk.
+fn kinds(plan: &Plan) -> Vec<String> {
+    let mut kinds = plan.kinds();
+    if plan.disks().is_some() && !kinds.iter().any(|kind| kind == "disk") {
+        kinds.push("disk".to_owned());
+    }
+    kinds
+}
+
+/// Whether child processes may disturb hosts without asking again.
+pub fn is_confirmed() -> bool {
+    IS_CONFIRMED.load(Ordering::Relaxed)
+}
+
+/// Shows what will be done to which hosts, and asks whether that is right. Asks only once.
+///
+/// # Errors
+/// If the user does not agree, or cannot be asked.
+pub fn confirm(plan: &Plan, is_agreed: bool) -> Result<()> {
+    let Placement::Hosts(list) = &plan.placement else {
+        return Ok(());
+    };
+    if !is_agreed && !is_confirmed() {
+        ask(&describe(plan, list))?;
+    }
+    IS_CONFIRMED.store(true, Ordering::Relaxed);
+    Ok(())
+}
+
+/// The same for a stored command line that will be executed again, perhaps often.
+pub fn confirm_repetition(arguments: &[String], is_agreed: bool) -> Result<()> {
+    let mut words = arguments.iter();
+    let Some(hosts) = words.find(|word| *word == "--hosts").and_then(|_| words.next()) else {
+        return Ok(());
+    };
+    if !is_agreed {
+        let list = load_hosts(hosts)?;
+        let names: Vec<&str> = list.hosts.iter().map(|host| host.name.as_str()).collect();
+        ask(&format!(
+            "The run will be repeated on {}, with its faults.\n",
+            listed(&names, "and")
+        ))?;
+    }
+    IS_CONFIRMED.store(true, Ordering::Relaxed);
+    Ok(())
+}
+
+fn ask(description: &str) -> Result<()> {
+    if !terminal::is_interactive() {
+        bail!("{description}cannot ask for confirmation without a terminal; add --yes if that is right");
+    }
+    ensure!(
+        terminal::agrees_to(&format!("{description}Continue?"))?,
+        "nothing was done"
+    );
+    Ok(())
+}
+
+/// What a run does to its hosts.
+fn describe(plan: &Plan, list: &HostList) -> String {
+    let mut text = format!(
+        "{} will be disturbed for {} s:\n",
+        counted(plan.nodes.len(), "host"),
+        plan.config.time_limit.as_secs()
+    );
+    for host in list.hosts.iter().filter(|host| plan.nodes.contains(&host.node)) {
+        let action = match &host.service {
+            Some(service) => format!("uses {}", service.found_by),
+            None => "starts a node".to_owned(),
+        };
+        text += &format!(
+            "  {:<12} {:<24} {action}\n",
+            host.node,
+            list.command(&host.name).join(" ")
+        );
+    }
+    let ports: Vec<String> = plan.system.node.ports.iter().map(u16::to_string).collect();
+    let faults = match kinds(plan) {
+        kinds if kinds.is_empty() => "none".to_owned(),
+        kinds => kinds.join(", "),
+    };
+    let devices = match plan.needs_devices() {
+        true => "Only the nodes see the failing disks and wrong clocks.\n",
+        false => "",
+    };
+    text + &format!(
+        "Faults: {faults}. Packets are disturbed only between these hosts and this machine, on the ports {}.\n\
+         {devices}All of it is undone at the end, or within 10 s if the connection breaks.\n",
+        listed(&ports, "and")
+    )
+}

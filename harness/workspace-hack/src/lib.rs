@@ -1,0 +1,1 @@
+//! This crate has no code. Its manifest selects versions and features of indirect dependencies.
