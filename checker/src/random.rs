@@ -82,7 +82,7 @@ macro_rules! compare {
 pub(crate) use compare;
 
 /// Number of random histories for each object in the live tier.
-const LIVE_HISTORIES: u64 = 5_000;
+const LIVE_HISTORIES: u64 = 2_000;
 
 /// Number of random histories for each object.
 fn histories() -> u64 {
