@@ -6,8 +6,8 @@
 //! the crate `cluster` starts the nodes, and the harness has the clients.
 //!
 //! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` part; `workload` for the
-//! `[workload]` part; `template` for
-//! `{variables}`; `settings` for `{settings.x}`; [`compose`] for the conversion of Compose files.
+//! `[workload]` part; `template` for `{variables}`; `settings` for `{settings.x}`;
+//! [`compose`] for the conversion of Compose files.
 
 pub mod compose;
 mod database;

@@ -1,9 +1,8 @@
 //! The `[node]` part of a descriptor: how to start a node.
 //!
-//! Read next: `descriptor` for its keys, `variables` for the texts in it; beside this file, `image` for
-//! container images, `version` for upgrades, `companion` for further programs of a node, `file` for its initial files, `start` for
-//! the order of the nodes, `readiness` for recognizing that it is ready, `database` for SQL, `primary`
-//! and `member` for what faults need to know.
+//! Read next: `descriptor` for its keys, `variables` for the texts in it; `image` for container images,
+//! `version` for upgrades, `companion` for further programs of a node, `file` for its initial files, `start` for the
+//! order of the nodes, `readiness` for recognizing that it is ready, `primary` and `member` for what faults need to know.
 
 pub(crate) mod companion;
 mod descriptor;

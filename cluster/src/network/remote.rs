@@ -29,7 +29,7 @@ fn obstacle(need: Need) -> Option<&'static str> {
             past_checksum: true, ..
         }) => Some("corrupted data could stay on the hosts"),
         Need::PacketInspection => Some("packets between hosts do not pass through the harness"),
-        Need::LeaveRunning => Some("nothing stays behind there; attach to a service instead"),
+        Need::LeaveRunning => Some("no node that the harness starts stays behind there"),
         _ => None,
     }
 }

@@ -1,7 +1,7 @@
 //! Ctrl-C and other stop signals, for commands that start processes.
 //!
 //! The first signal asks the command to finish, the second ends it at once. Its processes end with
-//! it either way. Runs have their own handling: `interrupt`.
+//! it either way. Runs have their own handling: `run::interrupt`.
 
 use crate::process::exit;
 use tokio::signal::unix::{Signal, SignalKind, signal};

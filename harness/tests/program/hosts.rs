@@ -334,7 +334,10 @@ fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
         ("--hosts n1,-x", "is no name of a host"),
         ("--hosts n1,n2 --node-count 3", "--hosts has only 2"),
         ("--hosts n1,n2 --nodes n3", "--hosts has no node n3"),
-        ("--hosts n1,n2 --leave-db-running", "does not work with --hosts"),
+        (
+            "--hosts n1,n2 --leave-db-running",
+            "is not supported with --hosts",
+        ),
         ("--hosts n1,n2 --capture", "cannot be used with"),
     ] {
         let refused = lab.harness(&format!("test {arguments} --yes")).output().unwrap();
