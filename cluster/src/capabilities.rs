@@ -28,6 +28,8 @@ pub enum Need {
     ClientControl,
     /// The nodes start without data of earlier runs.
     EmptyCluster,
+    /// All nodes can start anew, and nothing from before reaches them.
+    Reset,
     /// The nodes keep running after the run, where the user can reach them.
     LeaveRunning,
 }

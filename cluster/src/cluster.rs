@@ -9,7 +9,8 @@
 //! fault or the like while it restarts.
 //!
 //! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the
-//! transitions; `versions` for upgrades; `primary` and `member` for what nodes are asked; [`crate::machine`] for where
+//! transitions; `reset` for rounds; `versions` for upgrades;
+//! `primary` and `member` for what nodes are asked; [`crate::machine`] for where
 //! a node runs.
 
 mod database;
@@ -22,6 +23,7 @@ mod pause;
 mod primary;
 mod programs;
 mod readiness;
+mod reset;
 mod setup;
 mod start;
 mod stop;
@@ -39,7 +41,7 @@ use crate::error::{Context, Error, failure};
 use crate::log::{LogMatch, LogWatch};
 use crate::network::Network;
 use crate::threads::lock;
-use descriptor::{MemberChange, ReadyProbe, System};
+use descriptor::{MemberChange, NodeInfo, ReadyProbe, System};
 use disk::{DiskSpec, LossPolicy};
 use node::Node;
 
@@ -95,6 +97,8 @@ pub struct Cluster {
 struct Shared {
     spec: ClusterSpec,
     network: Arc<Network>,
+    layout: Vec<NodeInfo>,
+    start_groups: Vec<Vec<String>>,
     nodes: Vec<Node>,
     http: reqwest::Client,
     exit_sender: UnboundedSender<UnexpectedExit>,
@@ -112,9 +116,11 @@ impl Cluster {
         let dir = std::path::absolute(&spec.dir).map_err(Error::directory(&spec.dir))?;
         let recipe = &spec.system.node;
         let create_machine = spec.site.machines(recipe, spec.disks.is_some(), spec.clocks)?;
-        let network = Arc::new(spec.site.start_network(&spec.nodes, &recipe.ports, spec.seed)?);
+        let layout = spec.system.layout(&spec.nodes).context(&spec.system.name)?;
+        let start_groups = spec.system.start_groups(&layout).context(&spec.system.name)?;
+        let network = Arc::new(spec.site.start_network(&spec.system, &layout, spec.seed)?);
         let nodes = (1..=spec.nodes.len())
-            .map(|number| Node::new(&spec, &dir, &network, number, &create_machine))
+            .map(|number| Node::new(&spec, &dir, &network, &layout, number, &create_machine))
             .collect::<Result<_, _>>()?;
         drop(create_machine);
         let (exit_sender, exits) = unbounded_channel();
@@ -122,6 +128,8 @@ impl Cluster {
         let shared = Arc::new(Shared {
             spec,
             network,
+            layout,
+            start_groups,
             nodes,
             http,
             exit_sender,
@@ -158,11 +166,8 @@ impl Cluster {
 
     /// The nodes in the order in which they have to become ready for the first time: those of one group
     /// start together.
-    pub fn start_groups(&self) -> Vec<&[String]> {
-        match (&self.shared.spec.system.node.first, self.nodes().split_first()) {
-            (Some(_), Some((_, others))) if !others.is_empty() => vec![&self.nodes()[..1], others],
-            _ => vec![self.nodes()],
-        }
+    pub fn start_groups(&self) -> &[Vec<String>] {
+        &self.shared.start_groups
     }
 
     /// The signal with which [`Cluster::terminate`] asks a node to end: `SIGTERM`.
@@ -488,6 +493,23 @@ impl Cluster {
     /// The names of the nodes, in order.
     pub fn nodes(&self) -> &[String] {
         &self.shared.spec.nodes
+    }
+
+    /// The roles, numbers and ports of the nodes, in order.
+    pub fn layout(&self) -> &[NodeInfo] {
+        &self.shared.layout
+    }
+
+    /// Writes a short text to the stdin of a node, if the descriptor has operations that use it.
+    ///
+    /// # Errors
+    /// If the node has no process, or its stdin is full or closed. Nothing is written then.
+    pub fn write_stdin(&self, node: &str, text: &str) -> Result<(), Error> {
+        let process = self.shared.nodes[self.known_index(node)?].lock().process.clone();
+        let process = process.ok_or_else(|| failure!("the node is down"))?;
+        process
+            .write_stdin(text)
+            .context("cannot write to the stdin of the node")
     }
 
     /// The address at which clients reach a node.

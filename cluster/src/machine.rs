@@ -96,6 +96,8 @@ pub(crate) struct Paths {
 /// What every implementation is created from.
 pub(crate) struct MachineSpec<'a> {
     pub system: &'a System,
+    /// The recipe of this node in the first version.
+    pub recipe: &'a NodeRecipe,
     pub node: &'a str,
     /// Position among the nodes, from 1.
     pub number: usize,

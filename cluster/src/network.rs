@@ -17,7 +17,8 @@
 //! stdout; and the kernels of other machines on which the nodes run.
 //!
 //! Read next: `link_rule` for the rules, `pipeline` for how packets pass the rules, `switch`,
-//! `proxy`, `messages` and `remote` for the backends, `capture` for the file that Wireshark opens.
+//! `proxy`, `messages` and `remote` for the backends, `localhost` for nodes with fixed addresses,
+//! `capture` for the file that Wireshark opens.
 
 mod backend;
 mod capture;
@@ -30,6 +31,7 @@ mod headers;
 mod host;
 
 mod link_rule;
+mod localhost;
 mod matching;
 mod messages;
 mod names;
@@ -98,7 +100,21 @@ impl Network {
     /// # Errors
     /// When a name is invalid, or the machine refuses a step.
     pub fn start(nodes: &[String], seed: u64) -> Result<Network, Error> {
-        Network::new(nodes, seed, switch::SwitchTransport::start)
+        Network::new(nodes, seed, |names, counters| {
+            switch::SwitchTransport::start(names, None, counters)
+        })
+    }
+
+    /// Starts a switch like [`Network::start`], on which all hosts have the address 127.0.0.1. `ports` has those of
+    /// each node.
+    ///
+    /// # Errors
+    /// As [`Network::start`].
+    pub fn start_on_localhost(nodes: &[String], ports: &[Vec<u16>], seed: u64) -> Result<Network, Error> {
+        let owners = Some(localhost::PortOwners::new(ports));
+        Network::new(nodes, seed, |names, counters| {
+            switch::SwitchTransport::start(names, owners, counters)
+        })
     }
 
     /// Starts TCP proxies between nodes that listen on `ports`, and for the client. Needs no
@@ -268,6 +284,21 @@ impl Network {
     /// When no host has this name.
     pub fn close(&self, name: &str) {
         self.transport.set_running(self.known_host(name), false);
+    }
+
+    /// Delivers everything that is under way. Call it while no node runs, so that no old message reaches the next
+    /// processes.
+    pub(crate) fn flush(&self) {
+        if let Some(worker) = self.transport.worker() {
+            worker.execute(Command::Flush);
+        }
+    }
+
+    /// Whether a closed connection still occupies one of these TCP ports of a node that is down. Always false without
+    /// the switch.
+    pub(crate) fn has_occupied_port(&self, name: &str, ports: &[u16]) -> bool {
+        let namespace = self.transport.namespace(self.known_host(name));
+        !ports.is_empty() && namespace.is_some_and(|namespace| host::has_occupied_port(namespace, ports))
     }
 
     /// Installs a rule after all others. It is in force when this returns: it applies to every

@@ -31,12 +31,13 @@ use crate::network::{HostId, Messages};
 use crate::threads::run_blocking;
 use descriptor::CommandLine;
 use history::exit::Ending;
+use nix::fcntl::{FcntlArg, OFlag, fcntl};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use protocols::maelstrom::MESSAGE_BYTES_MAX;
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, PipeReader};
+use std::io::{self, PipeReader, PipeWriter, Write};
 use std::net::SocketAddr;
 use std::os::unix::process::ExitStatusExt;
 use std::path::{Path, PathBuf};
@@ -90,6 +91,8 @@ pub(crate) struct ProcessSpec<'a> {
     pub companion: Option<&'a str>,
     /// The router for nodes whose stdin and stdout carry messages, and the node's index there.
     pub messages: Option<(Arc<Messages>, HostId)>,
+    /// Whether stdin stays open, for [`Process::write_stdin`].
+    pub has_stdin: bool,
 }
 
 impl ProcessSpec<'_> {
@@ -100,10 +103,16 @@ impl ProcessSpec<'_> {
         }
     }
 
+    fn working_dir(&self) -> &Path {
+        self.command.working_dir.as_deref().unwrap_or(self.dir)
+    }
+
     /// The command, with its standard streams still to be set.
     fn to_command(&self, temporary: Option<&Path>) -> std::process::Command {
         let mut command = std::process::Command::new(&self.command.argv[0]);
-        command.args(&self.command.argv[1..]).current_dir(self.dir);
+        command
+            .args(&self.command.argv[1..])
+            .current_dir(self.working_dir());
         if self.messages.is_some() {
             let names = std::env::vars_os().map(|(name, _)| name);
             for name in names.filter(|name| name.as_encoded_bytes().starts_with(OWN_VARIABLES.as_bytes())) {
@@ -111,7 +120,9 @@ impl ProcessSpec<'_> {
             }
             command.envs(&self.command.env);
         } else {
-            command.env_clear().envs(environment(self.command));
+            // Otherwise what Python prints would reach the log late, or never if the node is killed.
+            command.env_clear().env("PYTHONUNBUFFERED", "1");
+            command.envs(environment(self.command));
         }
         if let Some(dir) = temporary
             && !self.command.env.contains_key(TEMPORARY)
@@ -197,6 +208,11 @@ pub(crate) trait Control: std::fmt::Debug + Send + Sync {
     fn resume(&self) -> Result<ProcessCount, Error>;
 
     fn listening(&self) -> BTreeSet<SocketAddr>;
+
+    /// See [`Process::has_opened`].
+    fn has_opened(&self, port: u16) -> bool {
+        self.listening().iter().any(|address| address.port() == port)
+    }
 }
 
 /// Runs when a process has ended, before [`Process::ended`] returns.
@@ -207,6 +223,7 @@ pub(crate) struct Process {
     control: Arc<dyn Control>,
     pid: Pid,
     exit: watch::Receiver<Option<Exit>>,
+    stdin: Option<PipeWriter>,
 }
 
 impl Process {
@@ -229,7 +246,7 @@ impl Process {
         let (stderr, stderr_end) = io::pipe()?;
         let mut command = spec.to_command(temporary);
         command.stdout(stdout_end).stderr(stderr_end);
-        let stdin = if spec.messages.is_some() {
+        let mut stdin = if spec.messages.is_some() || spec.has_stdin {
             let (stdin_end, stdin) = io::pipe()?;
             command.stdin(stdin_end);
             Some(stdin)
@@ -241,7 +258,7 @@ impl Process {
         // stayed open, the logs would never end.
         let mut pid_in_namespace = None;
         let (child, leader, supervised) = supervised::start(|| {
-            let (child, pid) = spawn(command, isolation, spec.dir)?;
+            let (child, pid) = spawn(command, isolation, spec.working_dir())?;
             pid_in_namespace = pid;
             Ok(child)
         })?;
@@ -255,8 +272,13 @@ impl Process {
         // An error from here on does not leak the child: dropping it kills it.
         log::note(&stderr_log, spec.epoch.elapsed(), &format!("started, pid {pid}"))?;
         let note_log = stderr_log.try_clone()?;
-        if let (Some((messages, node)), Some(stdin)) = (&spec.messages, stdin) {
+        if let Some((messages, node)) = &spec.messages
+            && let Some(stdin) = stdin.take()
+        {
             messages.attach(*node, stdin)?;
+        }
+        if let Some(stdin) = &stdin {
+            fcntl(stdin, FcntlArg::F_SETFL(OFlag::O_NONBLOCK))?;
         }
         let logs = vec![
             follow_stdout(spec, stdout, stdout_log)?,
@@ -287,13 +309,33 @@ impl Process {
             on_exit(&exit);
             exit_sender.send_replace(Some(exit));
         });
-        Ok(Process::new(tree, pid, exit))
+        Ok(Process {
+            stdin,
+            ..Process::new(tree, pid, exit)
+        })
     }
 
     /// A process that is started already. `exit` reports its end.
     pub fn new(control: impl Control + 'static, pid: Pid, exit: watch::Receiver<Option<Exit>>) -> Process {
         let control = Arc::new(control);
-        Process { control, pid, exit }
+        Process {
+            control,
+            pid,
+            exit,
+            stdin: None,
+        }
+    }
+
+    /// Writes a short text to stdin, wholly or not at all. Does not block.
+    pub fn write_stdin(&self, text: &str) -> io::Result<()> {
+        let mut stdin = self
+            .stdin
+            .as_ref()
+            .ok_or_else(|| io::Error::other("its stdin is not on this machine"))?;
+        match text.len() <= nix::libc::PIPE_BUF {
+            true => stdin.write_all(text.as_bytes()),
+            false => Err(io::Error::other("the text is too long")),
+        }
     }
 
     /// Process id as the node itself sees it, in its lock files and logs.
@@ -331,6 +373,11 @@ impl Process {
     /// read.
     pub async fn listening(&self) -> BTreeSet<SocketAddr> {
         self.blocking(|control| control.listening()).await
+    }
+
+    /// Whether a process of the node listens on this TCP port, or has bound this UDP port.
+    pub async fn has_opened(&self, port: u16) -> bool {
+        self.blocking(move |control| control.has_opened(port)).await
     }
 
     async fn blocking<T: Send + 'static>(&self, work: impl FnOnce(&dyn Control) -> T + Send + 'static) -> T {
@@ -514,6 +561,7 @@ pub(crate) fn environment(command: &CommandLine) -> impl Iterator<Item = (String
 /// A shell command that starts the same program by hand, for the run's directory. If the program
 /// `inherits` the whole environment, the command does not list it: it may contain passwords.
 pub(crate) fn shell_command(command: &CommandLine, dir: &Path, inherits: bool) -> String {
+    let dir = command.working_dir.as_deref().unwrap_or(dir);
     let mut text = format!("cd {} &&\n", shell_quote(&dir.display().to_string()));
     if !inherits {
         text.push_str("env -i");

@@ -15,7 +15,7 @@ use crate::network::{Backend, Network};
 use crate::process::reaper;
 use crate::sandbox::Ids;
 use crate::threads::run_blocking;
-use descriptor::{CommandLine, NodeRecipe};
+use descriptor::{CommandLine, NodeInfo, NodeRecipe, System, all_ports};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,16 +47,25 @@ impl Placement {
         }
     }
 
-    /// Checks that nodes of this recipe and with these names can run there.
+    /// Checks that the nodes of a system can run there under these names, and returns their layout.
     ///
     /// # Errors
     /// What to change in the descriptor or the options.
-    pub fn check(&self, recipe: &NodeRecipe, nodes: &[String]) -> Result<(), Error> {
-        (self.backend().info().check)(nodes, &recipe.ports)?;
-        match self {
-            Placement::Local(_) => Ok(()),
-            Placement::Hosts(_) => check_descriptor(recipe),
+    pub fn check(&self, system: &System, nodes: &[String]) -> Result<Vec<NodeInfo>, Error> {
+        let layout = system
+            .layout(nodes)
+            .map_err(|reason| failure!("{}: {reason}", system.name))?;
+        if system.node.is_on_localhost && self.backend() != Backend::Switch {
+            return Err(failure!(
+                "`localhost = true` needs a network namespace for each node, which only --network switch has; \
+                 `harness doctor` shows how to enable it"
+            ));
         }
+        (self.backend().info().check)(nodes, &all_ports(&layout))?;
+        if let Placement::Hosts(_) = self {
+            system.node.all().try_for_each(check_descriptor)?;
+        }
+        Ok(layout)
     }
 
     /// Whether the commands of the nodes name programs that are installed on this machine.
@@ -127,9 +136,10 @@ impl Site {
     /// The user ids for the sandbox, or `None` if the nodes run without it. Programs of an image that start as
     /// root may change to other users.
     pub fn sandbox_ids(&self, recipe: &NodeRecipe) -> Option<Ids> {
-        let ids = match &recipe.image {
-            Some(image) if image.user.user == 0 => Ids::Subordinate,
-            _ => Ids::Own,
+        let mut images = recipe.all().filter_map(|recipe| recipe.image.as_ref());
+        let ids = match images.any(|image| image.user.user == 0) {
+            true => Ids::Subordinate,
+            false => Ids::Own,
         };
         self.backend().info().needs_sandbox.then_some(ids)
     }
@@ -164,7 +174,7 @@ impl Site {
         has_clocks: bool,
     ) -> Result<MachineFactory<'_>, Error> {
         if let Site::Hosts(hosts) = self {
-            check_descriptor(recipe)?;
+            recipe.all().try_for_each(check_descriptor)?;
             return Ok(Box::new(move |spec, _| {
                 let host = hosts.connection(spec.node).expect("every node has a host");
                 Ok(Box::new(Remote::new(spec, host, has_clocks)))
@@ -172,7 +182,7 @@ impl Site {
         }
         if !self.backend().info().needs_sandbox {
             let features = [
-                ("container images", recipe.image.is_some()),
+                ("container images", recipe.all().any(|it| it.image.is_some())),
                 ("adjustable clocks", has_clocks),
                 ("disks that can fail", has_disks),
             ];
@@ -196,17 +206,27 @@ impl Site {
                     .expect("the sandbox has network namespaces"),
                 clock_library: library.clone(),
             };
-            Ok(match spec.system.node.image {
+            Ok(match spec.recipe.image {
                 Some(_) => Box::new(Container::new(spec, sandboxed)?),
                 None => Box::new(Local::new(spec, sandboxed)?),
             })
         }))
     }
 
-    pub(crate) fn start_network(&self, nodes: &[String], ports: &[u16], seed: u64) -> Result<Network, Error> {
+    pub(crate) fn start_network(
+        &self,
+        system: &System,
+        layout: &[NodeInfo],
+        seed: u64,
+    ) -> Result<Network, Error> {
+        let nodes: &[String] = &layout.iter().map(|node| node.name.clone()).collect::<Vec<_>>();
         match self {
+            Site::Local(Backend::Switch) if system.node.is_on_localhost => {
+                let ports: Vec<Vec<u16>> = layout.iter().map(|node| node.ports.clone()).collect();
+                Network::start_on_localhost(nodes, &ports, seed)
+            }
             Site::Local(Backend::Switch) => Network::start(nodes, seed),
-            Site::Local(Backend::Proxy) => Network::start_proxies(nodes, ports, seed),
+            Site::Local(Backend::Proxy) => Network::start_proxies(nodes, &all_ports(layout), seed),
             Site::Local(Backend::Messages) => Network::start_messages(nodes, seed),
             Site::Local(Backend::Hosts) => Err(failure!("the network between hosts needs Site::Hosts")),
             Site::Hosts(hosts) => Network::new(nodes, seed, |names, counters| {

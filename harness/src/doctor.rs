@@ -26,7 +26,7 @@ use crate::plan::systems;
 use crate::plan::workload::{self, ALL};
 use anyhow::{Result, bail};
 use cluster::{Capabilities, Need, Placement, PrimaryAnswer, Site, StartError};
-use descriptor::{ServedBy, System};
+use descriptor::{NodeInfo, ServedBy, System};
 use operations::Rating;
 use report::{Evidence, format_duration};
 use session::{Session, Workload};
@@ -62,6 +62,7 @@ pub struct Request {
 pub struct Target {
     system: System,
     nodes: Vec<String>,
+    layout: Vec<NodeInfo>,
     workloads: Vec<Workload>,
     /// Errors of the workloads in the descriptor that cannot be used.
     invalid_workloads: Vec<String>,
@@ -87,6 +88,7 @@ impl Target {
             anyhow::Ok(Workload {
                 served_by: recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by),
                 is_keyless: chosen.is_keyless(),
+                reads_may_lag: chosen.reads_may_lag,
                 name: chosen.name,
                 kind: chosen.kind,
                 operations: Arc::new(chosen.operations),
@@ -114,16 +116,19 @@ impl Target {
                 bail!("{name} has no [workload]; `harness list workloads` prints the supported ones");
             }
         }
+        let named = system.default_nodes();
         let nodes: Vec<String> = match options.node_count {
-            None if !system.nodes.0.is_empty() => system.nodes.0.clone(),
+            None if !named.is_empty() => named,
+            Some(count) if system.has_fixed_nodes() && usize::from(count) == named.len() => named,
             count => (1..=count.unwrap_or(5))
                 .map(|number| format!("n{number}"))
                 .collect(),
         };
-        placement.check(&system.node, &nodes)?;
+        let layout = placement.check(&system, &nodes)?;
         Ok(Target {
             system,
             nodes,
+            layout,
             workloads,
             invalid_workloads,
             skipped,
@@ -134,6 +139,10 @@ impl Target {
 
     pub fn nodes(&self) -> &[String] {
         &self.nodes
+    }
+
+    pub fn ports(&self) -> Vec<u16> {
+        descriptor::all_ports(&self.layout)
     }
 
     /// The system to check.
@@ -159,7 +168,9 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
     for error in &target.invalid_workloads {
         report.fail(error, &Evidence::default());
     }
-    if target.nodes.len() > 1 && !check_single_node(target, report, &dir.join("alone"), site).await? {
+    let can_start_alone =
+        target.nodes.len() > 1 && !target.system.has_fixed_nodes() && !target.system.node.is_on_localhost;
+    if can_start_alone && !check_single_node(target, report, &dir.join("alone"), site).await? {
         return Ok(());
     }
     let mut testbed = Testbed::new(
@@ -173,6 +184,7 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
         return Ok(());
     }
     testbed.ready_at = Instant::now();
+    report_unlisted_ports(&testbed, report).await;
     let mut missing_rules = BTreeSet::new();
     let working_session = check_workloads(target, &mut testbed, report, &mut missing_rules).await?;
     if target.system.node.primary.is_some() {
@@ -197,6 +209,29 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
         missing_rules.iter().for_each(|line| report.note(line));
     }
     Ok(())
+}
+
+/// With `localhost = true`, a port that the descriptor does not list is private to its node.
+async fn report_unlisted_ports(testbed: &Testbed, report: &mut Report) {
+    let cluster = &testbed.cluster;
+    for node in cluster
+        .layout()
+        .iter()
+        .filter(|_| cluster.system().node.is_on_localhost)
+    {
+        let ports: BTreeSet<u16> = cluster
+            .listening(&node.name)
+            .await
+            .iter()
+            .map(|it| it.port())
+            .collect();
+        for port in ports.iter().filter(|port| !node.ports.contains(port)) {
+            report.note(&format!(
+                "{} also listens on port {port}; add it to `ports` if other nodes use it",
+                node.name
+            ));
+        }
+    }
 }
 
 /// Checks every workload. Returns the session of the first one that passed, or at least works.

@@ -21,8 +21,8 @@ use checker::Model;
 use cluster::{Backend, Capabilities, Need, Placement, Site};
 use config::{RunConfig, Seed, parse_bug, parse_consistency_models, parse_isolation};
 use descriptor::{
-    CommandLine, NodeVariables, Operations, Redelivery, ServedBy, SubscriptionRecipe, System, WATCH,
-    WATCH_ALL, WorkloadPromises,
+    CommandLine, NodeInfo, NodeVariables, Operations, Redelivery, ServedBy, SubscriptionRecipe, System,
+    WATCH, WATCH_ALL, WorkloadPromises, WorkloadRecipe,
 };
 use disk::DiskSpec;
 use history::timeline::CATCH_UP_NS;
@@ -54,6 +54,10 @@ pub struct Plan {
     pub seed: u64,
     pub system: System,
     pub nodes: Vec<String>,
+    /// The role, number and ports of each node.
+    pub layout: Vec<NodeInfo>,
+    /// The nodes to which clients send requests.
+    pub servers: Vec<String>,
     /// The versions that the cluster has one after another.
     pub versions: Vec<String>,
     /// Number of clients in the main phase.
@@ -71,6 +75,8 @@ pub struct Plan {
     pub kind: &'static workload::Kind,
     /// Whether all operations use one object, because no request contains a key.
     pub is_keyless: bool,
+    /// Whether the nodes are reset for each decree; see [`crate::run`].
+    pub has_rounds: bool,
     /// Isolation level that the transactions of the workload have to satisfy, if they are checked at
     /// one.
     pub isolation: Option<isolation::Level>,
@@ -97,7 +103,7 @@ impl Plan {
             notes,
             ..plan.restricted_to(backend.info())?
         };
-        plan.placement.check(&plan.system.node, &plan.nodes)?;
+        plan.placement.check(&plan.system, &plan.nodes)?;
         match plan.placement.known_limits() {
             Some(limits) => plan.restricted_to(limits),
             None => Ok(plan),
@@ -114,12 +120,17 @@ impl Plan {
         systems::require_installed(&system, &placement)?;
         let nodes = config.node_names()?;
 
+        let layout = system.layout(&nodes).with_context(|| config.system.clone())?;
+        let servers = layout.iter().filter(|node| node.serves_clients);
+        let servers: Vec<String> = servers.map(|node| node.name.clone()).collect();
+        let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
+        let has_rounds = chosen.is_keyless() && chosen.kind.model == Model::Decree && !config.no_rounds;
         let seed = config.seed_number().unwrap_or_else(draw_seed);
         config.seed = Some(Seed::Number(seed));
-        config.nemesis.packages = schedule::possible_packages(&config, &system, nodes.len());
+        config.nemesis.packages = schedule::possible_packages(&config, &system, nodes.len(), has_rounds);
         schedule::add_upgrades(&mut config, &versions)?;
         config.nemesis_interval = schedule::interval(&config, &system);
-        let chosen = workload::choose(&config.system, config.workload.as_deref(), &system)?;
+
         let lease = system.promises(&chosen.section).lease.map(|lease| lease.0);
         if lease.is_some_and(|lease| lease.is_zero()) && chosen.kind.model == Model::OwnedMutex {
             bail!(
@@ -135,26 +146,39 @@ impl Plan {
             bail!("--hold is for locks; use it with --workload lock, fenced-lock, jobs or fenced-jobs");
         }
         let mut notes = Vec::new();
-        if chosen.is_keyless() {
+        if has_rounds {
+            notes.push(
+                "no request contains {key}, so the nodes are reset for each decree (see --no-rounds)"
+                    .to_owned(),
+            );
+        } else if chosen.is_keyless() {
             notes.push("no request contains {key}, so all operations use one object".to_owned());
         }
-        let workers = config.concurrency.clients(nodes.len());
+        let workers = config.concurrency.clients(servers.len());
         let isolation = isolation_level(&config, &chosen, &system)?;
         let rewrites = system.promises(&chosen.section).rewrites.unwrap_or(true);
         let subscriptions = subscriptions(&config, &chosen, &system)?;
         let Mix { workload, readers } =
-            Mix::new(&config, &chosen, rewrites, &subscriptions, seed, nodes.len())?;
-        let schedule = schedule::new(&config, &system, &nodes, &versions, seed, lease)?;
+            Mix::new(&config, &chosen, rewrites, &subscriptions, seed, servers.len())?;
+        let inputs = schedule::Inputs {
+            system: &system,
+            layout: &layout,
+            versions: &versions,
+            seed,
+            lease,
+            has_rounds,
+        };
+        let schedule = schedule::new(&config, &inputs)?;
         Ok(Plan {
             subscribers: match chosen.kind.model {
-                Model::Watch => SUBSCRIBERS_PER_NODE * nodes.len(),
+                Model::Watch => SUBSCRIBERS_PER_NODE * servers.len(),
                 _ => 0,
             },
             subscriptions,
             seed,
             workers,
             readers,
-            clients: workers.max(nodes.len()),
+            clients: workers.max(servers.len()),
             isolation,
             workload,
             is_keyless: chosen.is_keyless(),
@@ -168,6 +192,9 @@ impl Plan {
             notes,
             fault_choice,
             nodes,
+            layout,
+            servers,
+            has_rounds,
             versions,
             system,
             config,
@@ -187,16 +214,16 @@ impl Plan {
     fn restricted_to(self, capabilities: &dyn Capabilities) -> Result<Plan> {
         let (mut config, mut notes) = (self.config.clone(), self.notes.clone());
         let note = self.fault_choice.restrict(&mut config.nemesis, capabilities)?;
-        let lease = self.promises().lease.map(|lease| lease.0);
+        let inputs = schedule::Inputs {
+            system: &self.system,
+            layout: &self.layout,
+            versions: &self.versions,
+            seed: self.seed,
+            lease: self.promises().lease.map(|lease| lease.0),
+            has_rounds: self.has_rounds,
+        };
         let schedule = match note {
-            Some(_) => schedule::new(
-                &config,
-                &self.system,
-                &self.nodes,
-                &self.versions,
-                self.seed,
-                lease,
-            )?,
+            Some(_) => schedule::new(&config, &inputs)?,
             None => self.schedule,
         };
 
@@ -236,6 +263,9 @@ impl Plan {
             );
             require(Need::EmptyCluster, &subject, "add {key} to the requests")?;
         }
+        if self.has_rounds {
+            require(Need::Reset, "a run of rounds", "add --no-rounds")?;
+        }
         if NEEDS_NEW_CLUSTER.contains(&self.kind.name) {
             let subject = format!(
                 "--workload {}, which needs a cluster without data,",
@@ -246,18 +276,17 @@ impl Plan {
         Ok(())
     }
 
-    /// The command of the first node, then those of its companions. Addresses and directories in them are
+    /// The command of the first node that serves clients, then those of its companions. Addresses and directories in them are
     /// placeholders; only the programs are right.
     pub fn sample_commands(&self) -> Result<Vec<CommandLine>> {
         let harness = process::program()?;
         let hosts: Vec<_> = self
-            .nodes
+            .layout
             .iter()
             .map(|node| (node.clone(), Ipv4Addr::LOCALHOST))
             .collect();
         let variables = NodeVariables {
-            node: &self.nodes[0],
-            index: 1,
+            node: self.info(&self.servers[0]),
             ip: Ipv4Addr::LOCALHOST,
             data: "/",
             harness: harness
@@ -267,7 +296,7 @@ impl Plan {
             hosts: &hosts,
             joins: &BTreeMap::new(),
         };
-        let recipe = &self.system.node;
+        let recipe = self.system.node.of(variables.node);
         let companions = recipe
             .companions(&variables)
             .into_iter()
@@ -275,6 +304,24 @@ impl Plan {
         Ok(std::iter::once(recipe.command_line(&variables))
             .chain(companions)
             .collect())
+    }
+
+    /// The role, number and ports of a node.
+    pub fn info(&self, node: &str) -> &NodeInfo {
+        self.layout
+            .iter()
+            .find(|info| info.name == node)
+            .expect("the node is one of the plan")
+    }
+
+    /// The ports of all nodes.
+    pub fn ports(&self) -> Vec<u16> {
+        descriptor::all_ports(&self.layout)
+    }
+
+    /// The section of the descriptor for the workload. A Maelstrom program has none.
+    pub fn workload_recipe(&self) -> Option<&WorkloadRecipe> {
+        self.system.workloads.get(&self.section)
     }
 
     /// Whether the nodes may hold the data of earlier runs.
@@ -373,8 +420,8 @@ impl Plan {
     }
 
     pub fn served_by(&self) -> ServedBy {
-        let recipe = self.system.workloads.get(&self.section);
-        recipe.map_or(ServedBy::EveryNode, |recipe| recipe.served_by)
+        self.workload_recipe()
+            .map_or(ServedBy::EveryNode, |recipe| recipe.served_by)
     }
 }
 

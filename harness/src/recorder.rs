@@ -15,7 +15,7 @@ mod subscriptions;
 use crate::process::mutex::lock;
 use extra_answers::ExtraAnswers;
 use history::timeline::FaultSpan;
-use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Writer};
+use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Setup, Writer};
 use schemars::JsonSchema;
 use serde::Serialize;
 use serde_json::Value;
@@ -44,6 +44,8 @@ pub struct OperationCount {
 #[derive(Debug)]
 pub struct Recorder {
     epoch: Instant,
+    /// The roles and rounds of the run.
+    pub setup: Setup,
     state: Mutex<State>,
     failed: watch::Sender<bool>,
     notes: mpsc::UnboundedSender<(u64, Note)>,
@@ -95,13 +97,13 @@ impl Recorder {
     pub fn create(
         path: &Path,
         header: &Header,
-        promises: Promises,
+        (promises, setup): (Promises, Setup),
         epoch: Instant,
         notes: mpsc::UnboundedSender<(u64, Note)>,
     ) -> io::Result<Recorder> {
         let file = File::options().write(true).create_new(true).open(path)?;
         let state = State {
-            writer: Writer::with_promises(file, header, promises)?,
+            writer: Writer::with_setup(file, header, promises, setup.clone())?,
             failure: None,
             is_finished: false,
             phase: Phase::Run,
@@ -113,6 +115,7 @@ impl Recorder {
         };
         Ok(Recorder {
             epoch,
+            setup,
             state: Mutex::new(state),
             failed: watch::Sender::new(false),
             notes,

@@ -21,6 +21,7 @@ mod observations;
 pub mod open_files;
 mod primary_watch;
 mod program;
+mod rounds;
 pub mod site;
 mod stderr_tail;
 mod subscribers;
@@ -68,8 +69,8 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
     let mut testbed = Testbed::set_up(plan, files, context).await?;
     // 3. Create the objects that the workload needs.
     testbed.run_setup_ops(plan).await;
-    // 4. Let the clients work while faults come and go.
-    let executed = testbed.run_load_and_faults(plan).await;
+    // 4. Let the clients work while faults come and go. A single decree gets many rounds, which include steps 6 to 8.
+    let executed = testbed.run_load_and_faults(plan).await?;
     context.site.check_connections()?;
     // 5. Save the faults as they happened.
     files.update_schedule(&executed);

@@ -20,7 +20,8 @@
 //! other. So do `steady` faults.
 //!
 //! Read next: `generator` for the faults of each kind, `phases` for timing, `rotation` for quorum
-//! rotations, `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedules from files.
+//! rotations, `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedules from files,
+//! [`rounds`] for runs of rounds, `targets` for faults of one role.
 
 mod failovers;
 mod file;
@@ -31,6 +32,8 @@ mod phases;
 mod repeat;
 mod roles;
 mod rotation;
+pub mod rounds;
+mod targets;
 mod upgrades;
 
 pub use file::schema;
@@ -330,15 +333,20 @@ impl Schedule {
         faults.extend(rotation::faults(request));
         faults.extend(failovers::faults(request));
         faults.extend(late::faults(request));
+        Ok(Schedule::numbered(request.seed, faults))
+    }
+
+    /// Sorts faults by their start, and numbers them.
+    fn numbered(seed: u64, mut faults: Vec<PlannedFault>) -> Schedule {
         faults.sort_by_key(|fault| fault.start_ms);
         for (fault, id) in faults.iter_mut().zip(1..) {
             fault.id = id;
         }
-        Ok(Schedule {
+        Schedule {
             schema: SCHEMA.to_owned(),
-            seed: request.seed,
+            seed,
             faults,
-        })
+        }
     }
 }
 

@@ -45,7 +45,7 @@ pub fn every_log_read(history: &History) -> Rule {
 fn nodes_where(history: &History, is_wanted: impl Fn(usize) -> bool) -> Vec<&str> {
     let nodes = history.nodes.iter().enumerate();
     nodes
-        .filter(|(index, _)| is_wanted(*index))
+        .filter(|(index, name)| is_wanted(*index) && history.setup.serves_clients(name))
         .map(|(_, name)| name.as_str())
         .collect()
 }

@@ -20,6 +20,7 @@ mod finished;
 mod locks;
 mod operations;
 mod progress;
+mod rounds;
 mod rule;
 mod silent_nodes;
 mod standstill;
@@ -70,6 +71,9 @@ pub fn rules(
         .iter()
         .flat_map(|header| header.nemesis.clone())
         .collect();
+    if history.setup.rounds {
+        rules.push(rounds::decided(history));
+    }
     if requested.is_empty() {
         rules.extend(progress::without_faults(&coverage.progress));
         rules.extend(silent_nodes::stopped_answering(history));
@@ -77,8 +81,10 @@ pub fn rules(
         rules.push(faults::took_effect(&requested, coverage));
         rules.push(faults::confirmed(coverage));
         rules.extend(upgrades::succeeded(&coverage.faults));
-        rules.push(faults::worked_under_faults(&requested, coverage));
-        rules.push(progress::under_faults(&coverage.progress));
+        if !history.setup.rounds {
+            rules.push(faults::worked_under_faults(&requested, coverage));
+            rules.push(progress::under_faults(&coverage.progress));
+        }
         // A run that was cut off during recovery did not wait for its nodes.
         if finished::last_phase(history) != Some(Phase::Recover) {
             rules.extend(faults::recovered(&coverage.node_recovery));

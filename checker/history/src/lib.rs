@@ -22,6 +22,7 @@ pub mod promises;
 pub mod read;
 mod renamed;
 pub mod schema;
+pub mod setup;
 pub mod subscription;
 pub mod text;
 pub mod timeline;
@@ -39,6 +40,7 @@ pub use read::{
     read_bytes, read_bytes_as, read_file, read_file_as,
 };
 pub use schema::schema;
+pub use setup::Setup;
 pub use subscription::{Subscription, WatchEvent, WatchEventKind};
 pub use value::{Value, Values};
 pub use write::Writer;

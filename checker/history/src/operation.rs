@@ -109,6 +109,8 @@ pub struct History {
     pub header: Option<Header>,
     /// Promises of the system where they differ from those of the model, from the header line.
     pub promises: Promises,
+    /// The roles and rounds of the run.
+    pub setup: crate::Setup,
     /// All operations, in the order of their invocations.
     pub operations: Vec<Operation>,
     /// Faults, phases and exits, each with its time in nanoseconds, in order.

@@ -55,6 +55,9 @@ struct HeaderLine {
     /// Promises of the system where they differ from those of the model; absent if none do.
     #[serde(default)]
     promises: Promises,
+    /// The roles and rounds of the run; absent without any.
+    #[serde(default)]
+    setup: crate::Setup,
 }
 
 /// An event of an operation.

@@ -4,7 +4,7 @@
 //! leaves every recorded event and at most one truncated line, which [`crate::read`] accepts.
 
 use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
-use crate::{Event, EventType, Header, Note, Promises, WatchLine};
+use crate::{Event, EventType, Header, Note, Promises, Setup, WatchLine};
 use serde::Serialize;
 use std::io::{self, Write};
 
@@ -23,6 +23,8 @@ struct HeaderLine<'a> {
     header: &'a Header,
     #[serde(skip_serializing_if = "Promises::is_default")]
     promises: Promises,
+    #[serde(skip_serializing_if = "Setup::is_default")]
+    setup: Setup,
 }
 
 /// A line that is not an operation's event. `process` is a name in place of a number.
@@ -67,12 +69,24 @@ impl<W: Write> Writer<W> {
     /// # Errors
     /// When the line cannot be written.
     pub fn with_promises(out: W, header: &Header, promises: Promises) -> io::Result<Self> {
+        Self::with_setup(out, header, promises, Setup::default())
+    }
+
+    /// Starts a history of a run with roles or rounds.
+    ///
+    /// # Errors
+    /// When the line cannot be written.
+    pub fn with_setup(out: W, header: &Header, promises: Promises, setup: Setup) -> io::Result<Self> {
         let mut writer = Self {
             out,
             line: Vec::with_capacity(256),
             next_index: 0,
         };
-        writer.write_line(&HeaderLine { header, promises })?;
+        writer.write_line(&HeaderLine {
+            header,
+            promises,
+            setup,
+        })?;
         Ok(writer)
     }
 

@@ -1,49 +1,49 @@
-//! Converts the Compose file of a system to a descriptor. Everything that cannot be converted gets a remark with
-//! its line.
+//! Converts the Compose file of a system to a descriptor, by copying each service to a node. A harmless difference
+//! gets a remark, and any other difference is an error, both with the line.
 //!
-//! Read next: `file` and `interpolate` for the file, `choice` for the services that become nodes, `service` for
-//! the keys of a service, `recipe` for what the nodes have in common, `output` for the result.
+//! Read next: `file` and `interpolate` for the file, `service` for the keys of a service, `choice` for the services
+//! that become nodes, `roles` for their groups, `output` for the result.
 
+mod addresses;
 mod choice;
+mod client_port;
 mod clients;
-mod command;
-mod companion;
 mod env_file;
 mod environment;
 mod file;
-mod files;
 mod health;
 mod hosts;
 mod image;
 mod interpolate;
-mod merge;
+mod known;
 mod mounts;
-mod order;
 mod output;
-mod own_names;
-mod part;
 mod ports;
 mod program;
-mod recipe;
+mod quote;
 mod remarks;
-mod same_image;
+mod roles;
 mod service;
 mod setup;
-mod template;
+mod sharing;
+#[cfg(test)]
+mod tests;
 mod unsupported;
-mod words;
 
 pub use clients::Guess;
 pub use remarks::Remarks;
 
-use crate::System;
 use crate::text_file::read_text;
-use anyhow::Result;
+use crate::{NODES_MAX, System};
+use anyhow::{Result, bail};
 use env_file::Variables;
+use file::at;
 use history::text::visible;
-use image::Image;
-use recipe::Recipe;
-use service::Reader;
+use image::Archives;
+use roles::Role;
+use service::{Reader, Service};
+use setup::Setup;
+use std::collections::BTreeMap;
 use std::path::Path;
 
 /// The maximum size of the file in bytes.
@@ -63,7 +63,10 @@ pub enum Protocol {
 }
 
 /// The parts of a descriptor that a Compose file does not have, as TOML.
+#[derive(Default)]
 pub struct ClientSections {
+    /// The key `failover_ms`, if it is known.
+    pub failover_ms: Option<i64>,
     /// `[node.database]`, or nothing.
     pub database: String,
     /// The `[workload]` tables.
@@ -73,59 +76,102 @@ pub struct ClientSections {
 /// The nodes that a Compose file describes.
 pub struct Conversion {
     file_name: String,
-    image: Image,
-    recipe: Recipe,
+    roles: Vec<Role>,
+    aliases: BTreeMap<String, String>,
+    archives: Archives,
+    setup: Option<Setup>,
 }
 
 impl Conversion {
-    /// Reads a Compose file. `services` are the nodes, or empty for a guess. `directory` is where the descriptor
-    /// will be.
+    /// Reads a Compose file. `services` are the services to convert, or empty for a guess. `directory` is where the
+    /// descriptor will be.
     ///
     /// # Errors
-    /// If the file is invalid or has no system that can be tested.
+    /// If the file is invalid, or a descriptor cannot start the same cluster.
     pub fn read(
         path: &Path,
         services: &[String],
         directory: &Path,
         remarks: &mut Remarks,
     ) -> Result<Conversion> {
-        let text = read_text(path, BYTES_MAX)?;
-        let folder = path.parent().unwrap_or(Path::new(""));
-        let mut file = file::parse(&text)?;
-        let variables = Variables::of_folder(folder)?;
-        variables.fill(&mut file, remarks)?;
-        unsupported::remark_top_level(&file, remarks);
-        let mut reader = Reader {
-            folder,
-            variables: &variables,
-            remarks,
-        };
-        let cluster = choice::choose(choice::services(&file)?, services, &mut reader)?;
-        let image = Image::new(&cluster.yaml, &cluster.nodes[0].name, folder, directory, remarks);
+        let [nodes, mut jobs] = choice::choose(&read_services(path, remarks)?, services, remarks)?;
+        let originals = hosts::name_nodes(&nodes)?;
+        let aliases = hosts::aliases(&originals, &jobs)?;
+        addresses::check_fixed(&originals)?;
+        originals.iter().try_for_each(sharing::check_files)?;
+        let mut roles = roles::assign(originals.clone());
+        for role in &mut roles {
+            client_port::arrange(role, &originals);
+        }
+        for service in roles.iter_mut().flat_map(|role| &mut role.nodes).chain(&mut jobs) {
+            addresses::replace(service, &originals)?;
+        }
+        let setup = setup::convert(&jobs, &mut roles)?;
+        sharing::check_volumes(originals.iter().chain(&jobs), remarks)?;
+        let uses_peer = |node: &Service| originals.iter().any(|other| choice::needs(node, other));
+        if setup.is_none() && nodes.len() > 1 && !originals.iter().any(uses_peer) {
+            let remark = "no service names another one; if a command forms the cluster, add it as `setup`";
+            remarks.add(nodes[0].line, remark);
+        }
+        let mut archives = Archives::default();
+        for (role, node) in roles
+            .iter()
+            .flat_map(|role| role.nodes.iter().map(move |node| (role, node)))
+        {
+            node.remarks
+                .iter()
+                .for_each(|(line, text)| remarks.add(*line, text));
+            let build = node.image.build.as_ref();
+            if let Some(commands) = build.and_then(|build| archives.add(build, image_name(role), directory)) {
+                remarks.add(
+                    node.line_of("build"),
+                    format!("the image has to be built first: {commands}"),
+                );
+            }
+            if node.words().any(|word| word == "--wsrep-new-cluster") {
+                let remark = "as with Compose, --wsrep-new-cluster creates a new cluster at every restart; before \
+                              testing crashes, move it to `first = { args = [...] }`";
+                remarks.add(node.line_of("command"), remark);
+            }
+        }
+        let file_name = path
+            .file_name()
+            .unwrap_or_default()
+            .to_string_lossy()
+            .into_owned();
         Ok(Conversion {
-            file_name: path
-                .file_name()
-                .unwrap_or_default()
-                .to_string_lossy()
-                .into_owned(),
-            recipe: Recipe::new(cluster, &image.name, remarks)?,
-            image,
+            file_name,
+            roles,
+            aliases,
+            archives,
+            setup,
         })
     }
 
-    /// The first port on which the nodes listen.
-    pub fn first_port(&self) -> Option<u16> {
-        self.recipe.ports.first().copied()
+    /// The port for clients: a number if all serving nodes have the same, else `{port}`. `None` if it is unknown.
+    pub fn client_port(&self) -> Option<String> {
+        let nodes = self.serving().flat_map(|role| &role.nodes);
+        let ports: Vec<&u16> = nodes.map(|node| node.ports.first()).collect::<Option<_>>()?;
+        Some(match ports.iter().all(|port| *port == ports[0]) {
+            true => ports[0].to_string(),
+            false => "{port}".to_owned(),
+        })
     }
 
-    /// The protocol that fits the image or a port, unless it is HTTP.
+    /// The image of the serving nodes without its registry, owner and tag, such as `etcd`. For an image that has
+    /// only `build`, the name of the role.
+    pub fn image_name(&self) -> &str {
+        image_name(self.first_serving())
+    }
+
+    /// The protocol that fits the image or the client port, unless it is HTTP.
     pub fn guess_protocol(&self) -> Option<Guess> {
-        Guess::new(&self.image.name, &self.recipe.ports)
+        Guess::new(&self.first_serving().nodes[0], self.client_port()?)
     }
 
     /// The URL of a node's database, as a TOML string.
-    pub fn database_url(&self, guess: Guess) -> String {
-        output::string(&guess.url(&self.recipe, &self.image.name))
+    pub fn database_url(&self, guess: &Guess) -> String {
+        quote::string(&guess.url(&self.first_serving().nodes[0]))
     }
 
     /// The text of the descriptor of a system with this name.
@@ -133,15 +179,76 @@ impl Conversion {
     /// # Errors
     /// If the result is not a valid descriptor.
     pub fn descriptor(&self, name: &str, clients: &ClientSections) -> Result<String> {
-        let description = format!("{} as in {}", self.recipe.nodes.join(", "), self.file_name);
-        let text = output::write(
-            name,
-            &visible(&description, 200),
-            &self.image,
-            &self.recipe,
-            clients,
-        );
+        let nodes: Vec<&str> = self.nodes().map(|node| node.node.as_str()).collect();
+        let description = format!("{} as in {}", nodes.join(", "), self.file_name);
+        let text = self.write(name, &visible(&description, 200), clients);
         System::parse(&text, "the new descriptor")?;
         Ok(text)
     }
+
+    fn nodes(&self) -> impl Iterator<Item = &Service> {
+        self.roles.iter().flat_map(|role| &role.nodes)
+    }
+
+    fn serving(&self) -> impl Iterator<Item = &Role> {
+        self.roles.iter().filter(|role| role.serves_clients)
+    }
+
+    fn first_serving(&self) -> &Role {
+        self.serving().next().expect("a role serves clients")
+    }
+}
+
+fn image_name(role: &Role) -> &str {
+    match role.nodes[0].image.short_name() {
+        "" => &role.name,
+        name => name,
+    }
+}
+
+fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
+    let folder = path.parent().unwrap_or(Path::new(""));
+    let mut file = file::parse(&read_text(path, BYTES_MAX)?)?;
+    let variables = Variables::of_folder(folder)?;
+    variables.fill(&mut file, remarks)?;
+    for (key, value) in file.entries() {
+        unsupported::check_top_level(key, value, remarks)?;
+    }
+    // Version 1 of the format has the services at the top.
+    let is_version_1 = file
+        .entries()
+        .iter()
+        .any(|(_, value)| value.get("image").or(value.get("build")).is_some());
+    let Some(services) = file.get("services").or(is_version_1.then_some(&file)) else {
+        bail!("there is no `services`, so this is no Compose file");
+    };
+    match services.entries().len() {
+        0 => return Err(at(services.line, "there are no services")),
+        count if count > 2 * NODES_MAX => bail!("there are {count} services; the limit is {NODES_MAX} nodes"),
+        _ => {}
+    }
+    let reader = Reader {
+        file: &file,
+        folder,
+        variables: &variables,
+    };
+    let mut services: Vec<Service> = services
+        .entries()
+        .iter()
+        .map(|(name, yaml)| reader.read(name, yaml))
+        .collect();
+    // A service may use the image that another one builds.
+    let built: Vec<_> = services
+        .iter()
+        .map(|service| service.image.clone())
+        .filter(|image| image.build.is_some())
+        .collect();
+    for service in services
+        .iter_mut()
+        .filter(|service| service.image.build.is_none())
+    {
+        let image = built.iter().find(|image| image.name == service.image.name);
+        service.image.build = image.and_then(|image| image.build.clone());
+    }
+    Ok(services)
 }

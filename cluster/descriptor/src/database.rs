@@ -4,10 +4,11 @@
 //! [`protocols::sql`] opens the connections. Operations, readiness and the question for the primary share
 //! them.
 
-use crate::Invalid;
 use crate::error::invalid;
-use crate::template::{Template, variables};
+use crate::node_info::{AddressTemplate, fill_address};
+use crate::template::Template;
 use crate::validated::validated;
+use crate::{Invalid, NodeInfo};
 use protocols::sql::{self, Dialect};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -17,7 +18,7 @@ use serde::Deserialize;
 #[serde(deny_unknown_fields, expecting = "a table")]
 pub struct Database {
     /// The server's address, user and database: postgres://postgres@{ip}:5432/postgres, or
-    /// mysql://root@{ip}:3306/test. Variables: {node} {ip}.
+    /// mysql://root@{ip}:3306/test. Variables: {node} {index} {index0} {ip} {port}.
     url: UrlTemplate,
     /// Statements that create the tables. They are executed once, when all nodes are ready, each
     /// at the first node that accepts it.
@@ -27,11 +28,8 @@ pub struct Database {
 
 impl Database {
     /// The URL of one node's server.
-    pub fn url(&self, node: &str, ip: &str) -> String {
-        self.url.template.fill(|variable| match variable {
-            UrlVariable::Node => node.to_owned(),
-            UrlVariable::Ip => ip.to_owned(),
-        })
+    pub fn url(&self, node: &NodeInfo, ip: &str) -> String {
+        fill_address(&self.url.template, node, ip)
     }
 
     /// The SQL that the servers understand.
@@ -40,16 +38,9 @@ impl Database {
     }
 }
 
-variables! {
-    enum UrlVariable {
-        Node = "node",
-        Ip = "ip",
-    }
-}
-
 #[derive(Debug, Clone)]
 struct UrlTemplate {
-    template: Template<UrlVariable>,
+    template: AddressTemplate,
     dialect: Dialect,
 }
 
@@ -60,11 +51,12 @@ impl TryFrom<String> for UrlTemplate {
 
     fn try_from(text: String) -> Result<Self, Invalid> {
         let template = Template::parse(&text)?;
-        let dialect = sql::check_url(&template.fill(|variable| match variable {
-            UrlVariable::Node => "n1".to_owned(),
-            UrlVariable::Ip => "10.0.0.1".to_owned(),
-        }))
-        .map_err(|error| invalid!("{error}"))?;
+        let node = NodeInfo {
+            ports: vec![1],
+            ..NodeInfo::new("n1", 2)
+        };
+        let dialect = sql::check_url(&fill_address(&template, &node, "10.0.0.1"))
+            .map_err(|error| invalid!("{error}"))?;
         Ok(Self { template, dialect })
     }
 }

@@ -6,17 +6,23 @@
 //! the crate `cluster` starts the nodes, and the harness has the clients.
 //!
 //! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` part; `workload` for the
-//! `[workload]` part; `template` for `{variables}`; `settings` for `{settings.x}`;
+//! `[workload]` part; `role` and `layout` for nodes that differ; `template` for `{variables}`;
+//! `settings` for `{settings.x}`;
 //! [`compose`] for the conversion of Compose files.
 
 pub mod compose;
 mod database;
 mod error;
+mod layout;
 mod milliseconds;
 mod node;
+mod node_info;
 mod node_names;
 mod one_or_list;
+mod operations;
 mod pattern;
+mod port;
+mod role;
 mod settings;
 pub mod suggest;
 mod template;
@@ -26,6 +32,7 @@ mod workload;
 
 pub use database::Database;
 pub use error::Invalid;
+pub use layout::all_ports;
 pub use milliseconds::{Failover, Milliseconds};
 pub use node::companion::CompanionRecipe;
 pub use node::file::{FILES_MAX, FileRecipe};
@@ -37,8 +44,11 @@ pub use node::readiness::{Readiness, ReadyProbe};
 pub use node::start::{FirstNode, OtherNodes, StopSignal};
 pub use node::version::{Version, VersionRecipe, check_name as check_version_name};
 pub use node::{CommandLine, NodeRecipe, NodeVariables, PORTS_MAX, PeerList};
+pub use node_info::NodeInfo;
 pub use node_names::{NODES_MAX, NodeNames, ROLE_NAMES, check_node_name};
+pub use operations::Operations;
 pub use pattern::compile_pattern;
+pub use role::Role;
 pub use settings::Settings;
 pub use workload::answer::MatchedRule;
 pub use workload::http_operation::{HttpOperation, HttpRequest, KeyPlace, RequestVariables};
@@ -49,6 +59,8 @@ pub use workload::result_location::Encoding;
 pub use workload::sql_operation::SqlOperation;
 pub use workload::status::StatusSet;
 pub use workload::subscription::{Frames, Received, ReceivedEvent, SubscriptionRecipe, SubscriptionRequest};
+pub use workload::text_operation::{TextOperation, TextRequest, TextResponse, Transport};
+pub use workload::values::Values;
 pub use workload::{ClientCommand, Operation, ServedBy, WATCH, WATCH_ALL, WorkloadRecipe};
 
 use error::invalid;
@@ -71,11 +83,18 @@ pub struct System {
     #[serde(rename = "failover_ms")]
     #[schemars(with = "Option<u32>", range(min = 1, max = 600_000))]
     pub failover: Option<Failover>,
-    /// Names of the nodes, unless the user names or counts them: --nodes, --node-count. Default: n1 to n5.
+    /// The number or the names of the nodes, unless the user chooses others: --nodes, --node-count. Default: n1 to n5.
     #[serde(default)]
     pub nodes: NodeNames,
-    /// How to start a node and recognize that it is ready.
+    /// How to start a node and recognize that it is ready. With roles: the keys that they share.
+    #[serde(default)]
     pub node: NodeRecipe,
+    /// Groups of nodes that run different programs, by name. Each has the keys of `node` that differ.
+    #[serde(default, rename = "role")]
+    pub roles: BTreeMap<String, Role>,
+    /// The keys of `node` that differ for single nodes, by their names.
+    #[serde(default, rename = "override")]
+    pub overrides: BTreeMap<String, NodeRecipe>,
     /// The versions that nodes have in the course of the run, the first one first. Empty if there is only one,
     /// which `node` describes.
     #[serde(skip)]
@@ -113,112 +132,6 @@ pub struct System {
     pub topology: Topology,
 }
 
-/// How to execute the functions of a workload.
-#[derive(Debug, Clone)]
-pub enum Operations {
-    /// One HTTP request for each function.
-    Http(BTreeMap<String, HttpOperation>),
-    /// One RESP command for each function.
-    Resp(BTreeMap<String, RespOperation>),
-    /// SQL statements for each function, and how to connect to a node.
-    Sql(Database, BTreeMap<String, SqlOperation>),
-    /// A client program for all functions.
-    Program(ClientCommand),
-    /// Messages of Maelstrom's protocol.
-    Maelstrom(Workload),
-}
-
-impl Operations {
-    /// Whether the function is defined.
-    pub fn has(&self, function: &str) -> bool {
-        match self {
-            Operations::Http(operations) => operations.contains_key(function),
-            Operations::Resp(operations) => operations.contains_key(function),
-            Operations::Sql(_, operations) => operations.contains_key(function),
-            // The program itself refuses functions that it does not know.
-            Operations::Program(_) => true,
-            Operations::Maelstrom(workload) => workload.functions().contains(&function),
-        }
-    }
-
-    /// Whether an optional function of the workload is defined. A client program has those that its
-    /// descriptor lists.
-    pub fn has_optional(&self, function: &str) -> bool {
-        match self {
-            Operations::Program(client) => client.has_optional(function),
-            _ => self.has(function),
-        }
-    }
-
-    fn new(table: BTreeMap<String, Operation>, database: Option<&Database>) -> Result<Operations, Invalid> {
-        let (mut http, mut resp, mut sql) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
-        for (function, operation) in table {
-            match operation {
-                Operation::Http(operation) => drop(http.insert(function, operation)),
-                Operation::Resp(operation) => drop(resp.insert(function, operation)),
-                Operation::Sql(operation) => drop(sql.insert(function, operation)),
-            }
-        }
-        let protocols = [
-            http.keys().next().zip(Some("HTTP")),
-            resp.keys().next().zip(Some("RESP")),
-            sql.keys().next().zip(Some("SQL")),
-        ];
-        let used: Vec<_> = protocols.into_iter().flatten().collect();
-        if let [(first, protocol), (second, other_protocol), ..] = used[..] {
-            return Err(invalid!(
-                "`{first}` uses {protocol} and `{second}` uses {other_protocol}; all functions of a workload need the \
-                 same protocol"
-            ));
-        }
-        if let Some(function) = sql.keys().next() {
-            let Some(database) = database else {
-                return Err(invalid!(
-                    "`{function}` uses `sql`, so the descriptor needs [node.database] with a `url`, such as \
-                     \"postgres://postgres@{{ip}}:5432/postgres\" or \"mysql://root@{{ip}}:3306/test\""
-                ));
-            };
-            for (function, operation) in &mut sql {
-                let set = operation.set_dialect(database.dialect());
-                set.map_err(|reason| invalid!("`{function}`: {reason}"))?;
-            }
-            return Ok(Operations::Sql(database.clone(), sql));
-        }
-        Ok(match resp.is_empty() {
-            true => Operations::Http(http),
-            false => Operations::Resp(resp),
-        })
-    }
-
-    /// Whether some request contains a key. Otherwise the system cannot tell one object from another.
-    /// Client programs and Maelstrom nodes always receive the key.
-    pub fn name_keys(&self, place: KeyPlace) -> bool {
-        match self {
-            Operations::Http(operations) => operations.values().any(|operation| operation.names_key(place)),
-            Operations::Resp(operations) => operations.values().any(|operation| operation.names_key(place)),
-            Operations::Sql(_, operations) => operations.values().any(|operation| operation.names_key(place)),
-            Operations::Program(_) | Operations::Maelstrom(_) => true,
-        }
-    }
-
-    /// Whether every successful call of the function returns a value.
-    pub fn returns_value(&self, function: &str) -> bool {
-        match self {
-            Operations::Http(operations) => {
-                operations.get(function).is_some_and(HttpOperation::returns_value)
-            }
-            Operations::Resp(operations) => {
-                operations.get(function).is_some_and(RespOperation::returns_value)
-            }
-            Operations::Sql(_, operations) => {
-                operations.get(function).is_some_and(SqlOperation::returns_value)
-            }
-            // Unknown before the first answer, so assume the best.
-            Operations::Program(_) | Operations::Maelstrom(_) => true,
-        }
-    }
-}
-
 impl System {
     /// A system whose nodes speak Maelstrom's protocol. `command` is used as it is, without
     /// variables.
@@ -235,13 +148,36 @@ impl System {
     /// The files that the system takes from the descriptor's directory: arguments of the form
     /// `{dir}/path` and such paths in the nodes' files, without the `{dir}/`.
     pub fn named_files(&self) -> BTreeSet<String> {
-        self.workloads
+        let clients = self
+            .workloads
             .values()
-            .filter_map(|workload| workload.client.as_ref())
+            .filter_map(|workload| workload.client.as_ref());
+        let of_commands = self
+            .text_operations()
+            .flat_map(TextOperation::templates)
+            .map(ToString::to_string);
+        clients
             .flat_map(ClientCommand::words)
+            .chain(of_commands)
             .filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned))
             .chain(self.node.named_files())
             .collect()
+    }
+
+    /// Whether an operation writes to the stdin of the nodes, which then stays open.
+    pub fn uses_node_stdin(&self) -> bool {
+        self.text_operations().any(TextOperation::uses_node_stdin)
+    }
+
+    fn text_operations(&self) -> impl Iterator<Item = &TextOperation> {
+        let operations = self
+            .workloads
+            .values()
+            .flat_map(|workload| workload.operations.values());
+        operations.filter_map(|operation| match operation {
+            Operation::Text(operation) => Some(operation),
+            _ => None,
+        })
     }
 
     /// What the system promises about the objects of a workload. A variant inherits the promises
@@ -268,7 +204,13 @@ impl System {
         if let Some(client) = &recipe.client {
             return Ok(Some(Operations::Program(client.clone())));
         }
-        Operations::new(recipe.operations.clone(), self.node.database.as_ref()).map(Some)
+        let operations = Operations::new(recipe.operations.clone(), self.node.database.as_ref())?;
+        if operations.need_port() && !self.node.has_ports() {
+            return Err(invalid!(
+                "a request goes to {{port}}, the first of `ports` in [node], which is missing"
+            ));
+        }
+        Ok(Some(operations))
     }
 }
 
@@ -338,11 +280,33 @@ impl System {
         let mut document =
             toml::de::DeTable::parse(&filled).map_err(|error| locate(String::new(), &error))?;
         workload::variant::complete(document.get_mut());
+        let at = |offset, reason| error_at(position(&filled, offset), String::new(), reason);
+        let roles = role::complete(document.get_mut()).map_err(|(offset, reason)| at(offset, reason))?;
+        let offset_of = |key: &str| Some(document.get_ref().get(key)?.span().start);
+        let nodes_offset = roles
+            .iter()
+            .map(|(_, offset)| *offset)
+            .min()
+            .or(offset_of("node"));
         let document = toml::Deserializer::from(document);
-        let system: System = serde_path_to_error::deserialize(document).map_err(|error| {
-            let path = error.path().to_string();
+        let mut system: System = serde_path_to_error::deserialize(document).map_err(|error| {
+            let mut path = error.path().to_string();
+            // The subtable is not in the text.
+            if path.starts_with("role.") {
+                path = path
+                    .replacen(".node.", ".", 1)
+                    .trim_end_matches(".node")
+                    .to_owned();
+            }
             locate(if path == "." { String::new() } else { path }, error.inner())
         })?;
+        let nodes_offset = nodes_offset.ok_or_else(|| at(0, "missing field `node`".to_owned()))?;
+        for (name, offset) in roles {
+            system.roles.entry(name).and_modify(|role| role.position = offset);
+        }
+        system
+            .join_roles()
+            .map_err(|reason| at(nodes_offset, reason.to_string()))?;
         Ok(System {
             text: text.to_owned(),
             ..system

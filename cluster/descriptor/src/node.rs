@@ -1,12 +1,15 @@
 //! The `[node]` part of a descriptor: how to start a node.
 //!
-//! Read next: `descriptor` for its keys, `variables` for the texts in it; `image` for container images,
+//! Read next: `descriptor` for its keys, `variables` and `fill` for its templates, `differences` for roles;
+//! `image` for container images,
 //! `version` for upgrades, `companion` for further programs of a node, `file` for its initial files, `start` for the
 //! order of the nodes, `readiness` for recognizing that it is ready, `primary` and `member` for what faults need to know.
 
 pub(crate) mod companion;
 mod descriptor;
+mod differences;
 pub(crate) mod file;
+mod fill;
 pub(crate) mod image;
 pub(crate) mod member;
 pub(crate) mod primary;
@@ -16,7 +19,7 @@ mod variables;
 pub(crate) mod version;
 
 pub use descriptor::PORTS_MAX;
-pub(super) use variables::{AddressTemplate, CommandTemplate, CommandVariable, fill_address};
+pub(super) use variables::{CommandTemplate, CommandVariable};
 pub use variables::{NodeVariables, PeerList};
 
 use crate::Invalid;
@@ -30,6 +33,7 @@ use crate::node::primary::{PrimaryProbe, PrimaryRecipe};
 use crate::node::readiness::{Readiness, ReadyProbe};
 use crate::node::start::{FirstNode, OtherNodes, StopSignal};
 use crate::node::version::VersionRecipe;
+use crate::port::Port;
 use crate::template::Template;
 use descriptor::default_directory_sync;
 use history::fault::DirectorySync;
@@ -38,7 +42,6 @@ use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
-use variables::joins_of;
 
 /// How to start a node and recognize that it is ready.
 #[derive(Debug, Clone, Default)]
@@ -49,6 +52,7 @@ pub struct NodeRecipe {
     pub image: Option<Arc<Image>>,
     entrypoint: Option<Vec<CommandTemplate>>,
     command: Vec<CommandTemplate>,
+    args: Vec<CommandTemplate>,
     /// Further arguments of the version.
     version_args: Vec<CommandTemplate>,
     setup: Vec<CommandTemplate>,
@@ -59,7 +63,7 @@ pub struct NodeRecipe {
     companions: Vec<CompanionRecipe>,
     files: Vec<FileRecipe>,
     volumes: Vec<String>,
-    working_dir: Option<String>,
+    working_dir: Option<CommandTemplate>,
     /// The user that runs its programs, for servers that refuse root.
     pub user: Option<String>,
     stop_signal: Option<StopSignal>,
@@ -68,8 +72,11 @@ pub struct NodeRecipe {
     others: OtherNodes,
     /// How clients connect to the node's SQL server, if it is one.
     pub database: Option<Database>,
-    /// All TCP ports on which a node listens. Only proxies need them.
-    pub ports: Vec<u16>,
+    ports: Vec<Port>,
+    /// Whether the nodes listen on 127.0.0.1 and reach each other there, by their ports.
+    pub is_on_localhost: bool,
+    /// The nodes and roles that are ready before this node starts for the first time.
+    pub(crate) after: Vec<String>,
     /// The sync that makes changes of directories durable.
     pub directory_sync: DirectorySync,
     /// How to recognize that a node is ready.
@@ -80,6 +87,10 @@ pub struct NodeRecipe {
     pub member: Option<MemberRecipe>,
     /// The versions that the descriptor knows, in the order of upgrades.
     pub versions: Vec<VersionRecipe>,
+    /// The recipes of the roles, by name; see [`NodeRecipe::of`].
+    pub(crate) of_roles: BTreeMap<String, NodeRecipe>,
+    /// The recipes of the nodes that have an override.
+    pub(crate) of_nodes: BTreeMap<String, NodeRecipe>,
 }
 
 /// A program with its arguments and environment.
@@ -92,6 +103,9 @@ pub struct CommandLine {
     /// Whether the program also gets some variables of the harness, such as `PATH`. Programs in an image do
     /// not.
     pub inherits: bool,
+    /// The working directory, if it is not the node's directory.
+    #[serde(default)]
+    pub working_dir: Option<PathBuf>,
 }
 
 impl NodeRecipe {
@@ -107,6 +121,7 @@ impl NodeRecipe {
 
     /// Takes the nodes for services that run already, so that nothing has to be known about their start.
     pub fn attach(&mut self) {
+        self.differing_mut().for_each(NodeRecipe::attach);
         self.image_name = None;
         self.user = None;
         if self.command.is_empty() {
@@ -121,7 +136,7 @@ impl NodeRecipe {
     pub fn run_in(&mut self, mut image: Image) -> Result<(), Invalid> {
         image.add_volumes(&self.volumes);
         if let Some(folder) = &self.working_dir {
-            image.working_dir = folder.into();
+            image.working_dir = folder.to_string().into();
         }
         if self.image_name.is_none() {
             // A command for an installed program is complete.
@@ -150,7 +165,8 @@ impl NodeRecipe {
         {
             image::check_not_reserved(&path)?;
         }
-        self.ready.complete(image.health.as_ref(), image.port)?;
+        self.ready
+            .complete(image.health.as_ref(), image.port, !self.ports.is_empty())?;
         self.stop_signal = self.stop_signal.or(image.stop_signal);
         self.image = Some(Arc::new(image));
         Ok(())
@@ -178,6 +194,8 @@ impl NodeRecipe {
         self.command
             .iter()
             .chain(self.entrypoint.iter().flatten())
+            .chain(&self.args)
+            .chain(&self.working_dir)
             .chain(&self.setup)
             .chain(self.env.values())
             .chain(self.first.iter().flat_map(|first| &first.args))
@@ -214,7 +232,11 @@ impl NodeRecipe {
             .iter()
             .chain(of_versions)
             .map(|file| file.text.to_string());
-        named.chain(texts.flat_map(|text| file::paths(&text))).collect()
+        let of_others = self.differing().flat_map(NodeRecipe::named_files);
+        named
+            .chain(texts.flat_map(|text| file::paths(&text)))
+            .chain(of_others)
+            .collect()
     }
 
     /// Replaces the program of the command and keeps the arguments.
@@ -235,7 +257,13 @@ impl NodeRecipe {
     }
 
     pub(super) fn set_program(&mut self, program: CommandTemplate) {
-        self.command[0] = program;
+        let former = std::mem::replace(&mut self.command[0], program.clone());
+        for other in self
+            .differing_mut()
+            .filter(|other| other.command.first() == Some(&former))
+        {
+            other.command[0] = program.clone();
+        }
     }
 
     /// Adds what a version has beside its program: arguments, environment variables and files.
@@ -245,6 +273,9 @@ impl NodeRecipe {
         env: &BTreeMap<String, CommandTemplate>,
         files: &[FileRecipe],
     ) {
+        for other in self.like_this_mut() {
+            other.differ(args, env, files);
+        }
         self.version_args = args.to_vec();
         self.env.extend(env.clone());
         let path = |file: &FileRecipe| file.path.to_string();
@@ -260,8 +291,9 @@ impl NodeRecipe {
             .iter()
             .flatten()
             .chain(&self.command)
+            .chain(&self.args)
             .chain(&self.version_args);
-        if variables.index == 1 {
+        if variables.node.index == 1 {
             return self.fill_command(command, &self.env, variables);
         }
         let others = &self.others;
@@ -273,7 +305,7 @@ impl NodeRecipe {
     /// The extra arguments of one node until it has been ready once. Only the first node has any.
     pub fn first_args(&self, variables: &NodeVariables<'_>) -> Vec<String> {
         let args = self.first.iter().flat_map(|first| &first.args);
-        match variables.index {
+        match variables.node.index {
             1 => self.fill_arguments(args, variables),
             _ => Vec::new(),
         }
@@ -305,8 +337,7 @@ impl NodeRecipe {
         let variables = NodeVariables { ip, ..*variables };
         let fill = |template: &CommandTemplate| self.fill(template, &variables);
         let fill_in_node = |words: &[CommandTemplate]| self.program(words, &variables);
-        self.ready
-            .probe(variables.node, variables.index, ip, fill, fill_in_node)
+        self.ready.probe(variables.node, ip, fill, fill_in_node)
     }
 
     /// The request that asks one node whether it is the primary, if the descriptor defines one.
@@ -314,8 +345,8 @@ impl NodeRecipe {
     pub fn primary_probe(&self, variables: &NodeVariables<'_>, ip: Ipv4Addr) -> Option<PrimaryProbe> {
         let variables = NodeVariables { ip, ..*variables };
         let fill = |template: &CommandTemplate| self.fill(template, &variables);
-        let primary = self.primary.as_ref()?;
-        Some(primary.probe(variables.node, variables.index, ip, fill))
+        let primary = self.primary.as_ref().filter(|_| variables.node.serves_clients)?;
+        Some(primary.probe(variables.node, ip, fill))
     }
 
     /// The paths and contents of one node's initial files, as its programs see them.
@@ -338,69 +369,11 @@ impl NodeRecipe {
         let variables = &image.map_or(*variables, |image| image.variables(variables));
         files
             .iter()
-            .filter(|file| file.nodes.selects(variables.index))
+            .filter(|file| file.nodes.selects(variables.node.index))
             .map(|file| {
                 let path = self.fill(&file.path, variables);
                 (PathBuf::from(path), self.fill(&file.text, variables))
             })
             .collect()
-    }
-
-    /// Fills in the variables of arguments, as their program sees them.
-    fn fill_arguments<'a>(
-        &self,
-        arguments: impl IntoIterator<Item = &'a CommandTemplate>,
-        variables: &NodeVariables<'_>,
-    ) -> Vec<String> {
-        let image = self.image.as_deref();
-        let variables = image.map_or(*variables, |image| image.variables(variables));
-        let fill = |template: &CommandTemplate| self.fill(template, &variables);
-        arguments.into_iter().map(fill).collect()
-    }
-
-    /// Fills in the variables of a whole command, which begins with its program.
-    fn fill_command<'a>(
-        &self,
-        command: impl IntoIterator<Item = &'a CommandTemplate>,
-        env: &BTreeMap<String, CommandTemplate>,
-        variables: &NodeVariables<'_>,
-    ) -> CommandLine {
-        let mut argv = self.fill_arguments(command, variables);
-        let image = self.image.as_deref();
-        let variables = image.map_or(*variables, |image| image.variables(variables));
-        let of_image = image.map(|image| image.environment(variables.node));
-        let own = env
-            .iter()
-            .map(|(name, value)| (name.clone(), self.fill(value, &variables)));
-        if let (Some(image), Some(program)) = (image, argv.first_mut())
-            && program.contains('/')
-        {
-            // Absolute paths stay as they are.
-            *program = image.working_dir.join(&*program).display().to_string();
-        }
-        CommandLine {
-            argv,
-            env: of_image.unwrap_or_default().into_iter().chain(own).collect(),
-            inherits: image.is_none(),
-        }
-    }
-
-    fn fill(&self, template: &CommandTemplate, variables: &NodeVariables<'_>) -> String {
-        template.fill(|variable| match variable {
-            CommandVariable::Node => variables.node.to_owned(),
-            CommandVariable::Index => variables.index.to_string(),
-            CommandVariable::Ip => variables.ip.to_string(),
-            CommandVariable::Data => variables.data.to_owned(),
-            CommandVariable::Dir => variables.dir.to_owned(),
-            CommandVariable::Harness => variables.harness.to_owned(),
-            CommandVariable::First => variables.hosts[0].1.to_string(),
-            CommandVariable::Peers => self
-                .peers
-                .as_ref()
-                .map_or(String::new(), |list| list.fill(variables.hosts, variables.joins)),
-            CommandVariable::Joins => joins_of(variables.joins, variables.node).to_string(),
-            // For text that would be a variable: {brace}name}.
-            CommandVariable::Brace => "{".to_owned(),
-        })
     }
 }

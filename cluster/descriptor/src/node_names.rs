@@ -1,9 +1,12 @@
 //! Names of nodes: what is allowed, and the default ones of a system, `nodes` in a descriptor.
 
-use super::validated::validated;
 use crate::Invalid;
 use crate::error::invalid;
+use schemars::JsonSchema;
+use serde::de::value::SeqAccessDeserializer;
+use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 use std::collections::BTreeSet;
+use std::fmt;
 
 /// The names that stand for roles in the targets of faults. A node with such a name hides the role.
 pub const ROLE_NAMES: [&str; 4] = ["primary", "others", "another", "rest"];
@@ -28,11 +31,59 @@ pub fn check_node_name(text: &str) -> Result<(), Invalid> {
     ))
 }
 
-/// The nodes of a system, unless the user names others. Empty if the descriptor does not say.
-#[derive(Debug, Clone, Default)]
-pub struct NodeNames(pub Vec<String>);
+/// The nodes of a system or a role: a number, or a list of names.
+#[derive(Debug, Clone, JsonSchema)]
+#[schemars(untagged)]
+pub enum NodeNames {
+    /// The number of nodes. Their names are a prefix and a number from 1.
+    Count(#[schemars(range(min = 1, max = 99))] usize),
+    /// The names of the nodes.
+    Names(Vec<String>),
+}
 
-validated!(NodeNames from Vec<String>, "a list of names");
+impl Default for NodeNames {
+    fn default() -> NodeNames {
+        NodeNames::Count(0)
+    }
+}
+
+impl NodeNames {
+    pub(crate) fn names(&self, prefix: &str) -> Vec<String> {
+        match self {
+            NodeNames::Count(count) => (1..=*count).map(|number| format!("{prefix}{number}")).collect(),
+            NodeNames::Names(names) => names.clone(),
+        }
+    }
+}
+
+impl<'de> Deserialize<'de> for NodeNames {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<NodeNames, D::Error> {
+        deserializer.deserialize_any(NamesVisitor)
+    }
+}
+
+struct NamesVisitor;
+
+impl<'de> Visitor<'de> for NamesVisitor {
+    type Value = NodeNames;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a list of names, or a number")
+    }
+
+    fn visit_i64<E: Error>(self, count: i64) -> Result<NodeNames, E> {
+        let valid = usize::try_from(count)
+            .ok()
+            .filter(|count| (1..=NODES_MAX).contains(count));
+        let invalid = || E::custom(format!("{count} nodes; a system has 1 to {NODES_MAX} nodes"));
+        valid.map(NodeNames::Count).ok_or_else(invalid)
+    }
+
+    fn visit_seq<A: SeqAccess<'de>>(self, list: A) -> Result<NodeNames, A::Error> {
+        let names = Vec::<String>::deserialize(SeqAccessDeserializer::new(list))?;
+        NodeNames::try_from(names).map_err(A::Error::custom)
+    }
+}
 
 impl TryFrom<Vec<String>> for NodeNames {
     type Error = Invalid;
@@ -51,6 +102,6 @@ impl TryFrom<Vec<String>> for NodeNames {
                 return Err(invalid!("duplicate node name {name}"));
             }
         }
-        Ok(NodeNames(names))
+        Ok(NodeNames::Names(names))
     }
 }

@@ -21,11 +21,14 @@ pub trait Variable: Copy + PartialEq + 'static {
     const ALL: &'static [(&'static str, Self)];
     /// Whether the field is a word of a command line, which cannot contain a zero byte.
     const IS_WORD: bool = false;
+
+    /// Whether the field supports `{role.NAME}`.
+    const HAS_ROLES: bool = false;
 }
 
 /// Defines an enum with the name of each variant, and implements [`Variable`] for it.
 macro_rules! variables {
-    ($visibility:vis enum $set:ident { $($variable:ident = $name:literal,)+ } $($constant:item)?) => {
+    ($visibility:vis enum $set:ident { $($variable:ident = $name:literal,)+ } $($constant:item)*) => {
         #[derive(Debug, Clone, Copy, PartialEq, Eq)]
         $visibility enum $set {
             $($variable,)+
@@ -33,7 +36,7 @@ macro_rules! variables {
 
         impl crate::template::Variable for $set {
             const ALL: &'static [(&'static str, Self)] = &[$(($name, Self::$variable),)+];
-            $($constant)?
+            $($constant)*
         }
     };
 }
@@ -47,6 +50,8 @@ pub struct Template<V>(Vec<Part<V>>);
 enum Part<V> {
     Text(String),
     Variable(V),
+    /// `{role.NAME}`.
+    Role(String),
     /// The base64 encoding of another template. That contains no base64 itself, because the first end mark
     /// closes the outer part.
     Base64(Template<V>),
@@ -80,6 +85,7 @@ impl<V: Variable> std::fmt::Display for Template<V> {
                     .map_or("", |(name, _)| name);
                 write!(f, "{{{name}}}")
             }
+            Part::Role(name) => write!(f, "{{role.{name}}}"),
             Part::Base64(inner) => write!(f, "{}{inner}{}", BASE64_MARKS[0], BASE64_MARKS[1]),
         })
     }
@@ -102,6 +108,14 @@ impl<V: Variable> Template<V> {
                     parts.push(Part::Text(std::mem::take(&mut literal)));
                 }
                 parts.push(Part::Base64(Template::parse(inner)?));
+                rest = after;
+                continue;
+            }
+            if let Some((role, after)) = split_role(from_brace).filter(|_| V::HAS_ROLES) {
+                if !literal.is_empty() {
+                    parts.push(Part::Text(std::mem::take(&mut literal)));
+                }
+                parts.push(Part::Role(role.to_owned()));
                 rest = after;
                 continue;
             }
@@ -149,9 +163,54 @@ impl<V: Variable> Template<V> {
         let parts = self.0.iter().map(|part| match part {
             Part::Text(text) => text.clone(),
             Part::Variable(variable) => value_of(*variable),
+            Part::Role(name) => format!("{{role.{name}}}"),
             Part::Base64(inner) => escape(BASE64.encode(inner.fill(value_in_base64))),
         });
         parts.collect()
+    }
+
+    /// Replaces every variable in a JSON text. `value_of` also learns whether the variable is inside a JSON string.
+    pub fn fill_json(
+        &self,
+        value_of: &dyn Fn(V, bool) -> String,
+        value_in_base64: &dyn Fn(V) -> String,
+    ) -> String {
+        let mut json = String::new();
+        for part in &self.0 {
+            let is_in_string = ends_in_string(&json);
+            let part = Template(vec![part.clone()]);
+            json += &part.fill_as(
+                &|variable| value_of(variable, is_in_string),
+                value_in_base64,
+                &|base64| base64,
+            );
+        }
+        json
+    }
+
+    /// The template with the text of each `{role.NAME}`. In a system without that role, it remains plain text.
+    pub fn with_roles(&self, text_of: &dyn Fn(&str) -> Option<String>) -> Template<V> {
+        let parts = self.0.iter().map(|part| match part {
+            Part::Role(name) => text_of(name).map_or(part.clone(), Part::Text),
+            Part::Base64(inner) => Part::Base64(inner.with_roles(text_of)),
+            other => other.clone(),
+        });
+        Template(parts.collect())
+    }
+
+    /// The names in `{role.NAME}`.
+    pub fn roles(&self) -> Vec<&str> {
+        let roles = self.0.iter().flat_map(|part| match part {
+            Part::Role(name) => vec![name.as_str()],
+            Part::Base64(inner) => inner.roles(),
+            Part::Text(_) | Part::Variable(_) => Vec::new(),
+        });
+        roles.collect()
+    }
+
+    /// Whether the template consists of a single variable.
+    pub fn is_one_variable(&self) -> bool {
+        matches!(self.0[..], [Part::Variable(_) | Part::Role(_)])
     }
 
     /// Replaces every variable by an SQL literal with its value.
@@ -169,7 +228,7 @@ impl<V: Variable> Template<V> {
     /// The variables of the template, in order.
     pub fn variables(&self) -> Vec<V> {
         let variables = self.0.iter().flat_map(|part| match part {
-            Part::Text(_) => Vec::new(),
+            Part::Text(_) | Part::Role(_) => Vec::new(),
             Part::Variable(variable) => vec![*variable],
             Part::Base64(inner) => inner.variables(),
         });
@@ -184,6 +243,34 @@ impl<V: Variable> Template<V> {
 /// Splits `{base64(inner)}rest` into the inner text and the rest.
 fn split_base64(text: &str) -> Option<(&str, &str)> {
     text.strip_prefix(BASE64_MARKS[0])?.split_once(BASE64_MARKS[1])
+}
+
+/// Splits `{role.NAME}rest` into the name and the rest.
+fn split_role(text: &str) -> Option<(&str, &str)> {
+    let (name, rest) = text.strip_prefix("{role.")?.split_once('}')?;
+    let is_name = name
+        .bytes()
+        .all(|b| b.is_ascii_alphanumeric() || b"-_".contains(&b));
+    is_name.then_some((name, rest))
+}
+
+/// Whether a JSON string is open at the end of a text.
+fn ends_in_string(json: &str) -> bool {
+    let (mut is_open, mut bytes) = (false, json.bytes());
+    while let Some(byte) = bytes.next() {
+        match byte {
+            b'"' => is_open = !is_open,
+            b'\\' => _ = bytes.next(),
+            _ => {}
+        }
+    }
+    is_open
+}
+
+/// A text as it stands inside a JSON string.
+pub fn json_escaped(text: &str) -> String {
+    let quoted = serde_json::Value::from(text).to_string();
+    quoted[1..quoted.len() - 1].to_owned()
 }
 
 /// The name of the variable at the start of a text, as in `{name}...`.

@@ -1,8 +1,8 @@
 //! The `[workload]` part of a descriptor: how to execute the functions of a workload. Each has an
-//! HTTP request, a RESP command or SQL statements, or a client program executes all of them.
+//! HTTP request, a RESP command, SQL statements, a text or a command, or a client program executes all of them.
 //!
-//! Read next: `http_operation`, `resp_operation`, `sql_operation`, and `docs/client-programs.md` for the protocol of
-//! client programs.
+//! Read next: `http_operation`, `resp_operation`, `sql_operation`, `text_operation`, and
+//! `docs/client-programs.md` for the protocol of client programs.
 
 pub(crate) mod answer;
 pub(crate) mod condition;
@@ -19,11 +19,14 @@ pub(crate) mod sqlstate;
 pub(crate) mod status;
 pub(crate) mod steps;
 pub(crate) mod subscription;
+pub(crate) mod text_operation;
+pub(crate) mod values;
 pub(crate) mod variant;
 
 use crate::Invalid;
 use crate::error::invalid;
 use crate::milliseconds::Milliseconds;
+use crate::port::Port;
 use crate::template::{Template, variables};
 use crate::validated::validated;
 use crate::workload::answer::{AnswerRules, Protocol};
@@ -36,6 +39,8 @@ use crate::workload::resp_operation::RespOperation;
 use crate::workload::sql_operation::{SqlOperation, SqlText};
 use crate::workload::steps::StepTemplates;
 use crate::workload::subscription::SubscriptionRecipe;
+use crate::workload::text_operation::{TextCall, TextOperation, Transport};
+use crate::workload::values::Values;
 use history::EventPromise;
 use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::Deserialize;
@@ -61,6 +66,10 @@ pub struct WorkloadRecipe {
     pub promises: WorkloadPromises,
     /// Isolation level of its transactions, by Elle's name or that of a product.
     pub isolation: Option<String>,
+    /// For decrees: the values that clients propose.
+    pub values: Values,
+    /// For decrees: whether a read shows the view of a learner, which may be null after the decision.
+    pub reads_may_lag: bool,
 }
 
 /// The function that subscribes to the changes of a key.
@@ -88,6 +97,8 @@ pub enum Operation {
     Resp(RespOperation),
     /// With SQL statements.
     Sql(SqlOperation),
+    /// With a text or a command.
+    Text(TextOperation),
 }
 
 /// The command of a client program. Every client runs its own process.
@@ -167,6 +178,11 @@ impl JsonSchema for WorkloadRecipe {
                     "items": { "type": "string" },
                 },
                 "served_by": generator.subschema_for::<ServedBy>(),
+                "values": generator.subschema_for::<Values>(),
+                "reads_may_lag": {
+                    "description": "For decrees: whether a read may return null after the decision, as a learner does that lags behind.",
+                    "type": "boolean",
+                },
                 "redelivery": generator.subschema_for::<Redelivery>(),
                 "order": generator.subschema_for::<DeliveryOrder>(),
                 "at_most_once": {
@@ -234,6 +250,8 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 "client" => recipe.client = Some(table.next_value()?),
                 "functions" => functions = Some(table.next_value()?),
                 "served_by" => recipe.served_by = table.next_value()?,
+                "values" => recipe.values = table.next_value()?,
+                "reads_may_lag" => recipe.reads_may_lag = table.next_value()?,
                 "redelivery" => recipe.promises.redelivery = Some(table.next_value()?),
                 "order" => recipe.promises.order = Some(table.next_value()?),
                 "at_most_once" => recipe.promises.at_most_once = Some(table.next_value()?),
@@ -252,6 +270,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 "`client` replaces all functions, so the workload must not define functions as well",
             ));
         }
+        recipe.values.check().map_err(A::Error::custom)?;
         let promises = &recipe.promises;
         if promises.at_most_once == Some(true)
             && matches!(
@@ -277,14 +296,16 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
 }
 
 /// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command
-/// (port, command) or SQL statements (sql).
+/// (port, command), SQL statements (sql), a text (send, port, transport), a program (command, stdin) or a
+/// line on the stdin of the node (stdin).
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Operation")]
 struct RawOperation {
     /// HTTP: GET, POST, PUT, PATCH, DELETE or HEAD.
     method: Option<Method>,
-    /// HTTP: the URL. Variables: {node} {ip} {key} {value} {old} {new}. The last four also exist in
+    /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port} {key} {value} {old} {new}.
+    /// The last four also exist in
     /// base64: {key_base64} and so on. Transfers have {from} {to} {amount}. {client} and {request} are
     /// numbers, for servers that recognise repeated requests.
     url: Option<UrlTemplate>,
@@ -295,10 +316,17 @@ struct RawOperation {
     body: Option<RequestTemplate>,
     /// HTTP and SQL: the text of {steps}, for transactions.
     steps: Option<StepTemplates>,
-    /// RESP: the port to which the command is sent.
-    port: Option<u16>,
-    /// RESP: the words of the command, such as ["SET", "{key}", "{value}"].
+    /// RESP and texts: the port to which the request is sent. For texts, the default is the first of `ports`.
+    port: Option<Port>,
+    /// RESP: the words of the command, such as ["SET", "{key}", "{value}"]. Without `port`: a program and its
+    /// arguments, which runs in the directory of the descriptor.
     command: Option<Vec<RequestTemplate>>,
+    /// A text that is sent unchanged, such as "PROPOSE {value}\n".
+    send: Option<RequestTemplate>,
+    /// How `send` reaches the node. Default: tcp.
+    transport: Option<Transport>,
+    /// The input of `command`. Without a command: a text for the stdin of the node.
+    stdin: Option<RequestTemplate>,
     /// SQL: a statement, or a list of statements that form a transaction. {key} and {value} become
     /// quoted literals.
     sql: Option<SqlText>,
@@ -311,12 +339,52 @@ struct RawOperation {
 
 validated!(Operation from RawOperation, "a table");
 
+impl RawOperation {
+    fn has_http(&self) -> bool {
+        self.method.is_some() || self.url.is_some() || !self.headers.is_empty() || self.body.is_some()
+    }
+
+    /// The request, if it is a text or a program.
+    fn take_text_call(&mut self) -> Result<Option<TextCall>, Invalid> {
+        let has_others =
+            self.has_http() || self.sql.is_some() || self.isolation.is_some() || self.steps.is_some();
+        let is_resp = self.port.is_some()
+            || self
+                .answers
+                .as_ref()
+                .is_some_and(|it| it.check(Protocol::Resp).is_ok());
+        let is_program = self.command.is_some() && !is_resp && !has_others;
+        if self.send.is_none() && self.stdin.is_none() && self.transport.is_none() && !is_program {
+            return Ok(None);
+        }
+        let has_address = self.port.is_some() || self.transport.is_some();
+        match (self.send.take(), self.command.take(), self.stdin.take()) {
+            (Some(text), None, None) if !has_others => Ok(Some(TextCall::Send(
+                self.transport.unwrap_or_default(),
+                self.port.take(),
+                text,
+            ))),
+            (None, Some(words), input) if !has_others && !has_address => {
+                Ok(Some(TextCall::Command(words, input)))
+            }
+            (None, None, Some(text)) if !has_others && !has_address => Ok(Some(TextCall::NodeStdin(text))),
+            _ => Err(invalid!(
+                "expected `send` with an optional `port` and `transport`, or `command` with an optional `stdin`, or only \
+                 `stdin`"
+            )),
+        }
+    }
+}
+
 impl TryFrom<RawOperation> for Operation {
     type Error = Invalid;
 
-    fn try_from(raw: RawOperation) -> Result<Self, Invalid> {
-        let has_http =
-            raw.method.is_some() || raw.url.is_some() || !raw.headers.is_empty() || raw.body.is_some();
+    fn try_from(mut raw: RawOperation) -> Result<Self, Invalid> {
+        let has_http = raw.has_http();
+        if let Some(call) = raw.take_text_call()? {
+            let answers = raw.answers.ok_or_else(|| invalid!("missing field `answers`"))?;
+            return TextOperation::new(call, answers).map(Operation::Text);
+        }
         if let Some(sql) = raw.sql {
             if has_http || raw.port.is_some() || raw.command.is_some() {
                 return Err(invalid!(
@@ -348,7 +416,8 @@ impl TryFrom<RawOperation> for Operation {
                 "`port` is for RESP and needs `command`; for HTTP, put it into `url`"
             ));
         }
-        let missing = "missing field `method` (HTTP), `command` (RESP) or `sql`";
+        let missing =
+            "missing field `method` (HTTP), `command` (RESP, or a program), `sql`, `send` (text) or `stdin`";
         let call = HttpCall {
             method: raw.method.ok_or_else(|| invalid!("{missing}"))?,
             url: raw.url.ok_or_else(|| invalid!("missing field `url`"))?,

@@ -283,6 +283,7 @@ fn no_command() -> CommandLine {
         argv: Vec::new(),
         env: BTreeMap::new(),
         inherits: true,
+        working_dir: None,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::Shared;
 use crate::error::{Error, failure};
+use descriptor::NodeInfo;
 use protocols::sql::{Connection, SqlError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -16,12 +17,9 @@ impl Shared {
         let Some(database) = &node.database else {
             return Ok(());
         };
-        let address = |name: &str| database.url(name, &self.network.ip(name).to_string());
-        let servers: Vec<(&str, String)> = self
-            .nodes
-            .iter()
-            .map(|node| (node.name.as_str(), address(&node.name)))
-            .collect();
+        let url = |node: &NodeInfo| database.url(node, &self.network.ip(&node.name).to_string());
+        let servers = self.layout.iter().filter(|node| node.serves_clients);
+        let servers: Vec<(&str, String)> = servers.map(|node| (node.name.as_str(), url(node))).collect();
         let limit = node.ready.timeout.max(SETUP_MAX);
         set_up(&servers, &database.setup, limit, node.ready.interval).await
     }

@@ -107,6 +107,12 @@ pub enum ReadinessError {
     /// The connection was reset. With proxies, this also means that nothing listens.
     #[error("Connection reset by peer")]
     Reset,
+    /// No process of the node has the port.
+    #[error("the port is not open")]
+    NotOpen,
+    /// The node has not printed the line that means ready.
+    #[error("the node printed no such line")]
+    NotPrinted,
     /// No complete answer came within this time.
     #[error("no answer within {} ms", .0.as_millis())]
     TimedOut(Duration),

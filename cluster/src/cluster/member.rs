@@ -59,7 +59,11 @@ impl Shared {
             .map(|node| (node.name.clone(), node.lock().joins))
             .collect();
         let reset = run_blocking(move || {
-            let joined = Membership { members, joins };
+            let info = |name: &String| shared.layout.iter().find(|node| node.name == *name).cloned();
+            let joined = Membership {
+                members: members.iter().filter_map(info).collect(),
+                joins,
+            };
             shared.nodes[index].reset_as_new_member(&shared.spec, &shared.network, joined)
         });
         reset.await
@@ -99,8 +103,7 @@ impl Shared {
     fn identity(&self, index: usize) -> NodeIdentity<'_> {
         let node = &self.nodes[index];
         NodeIdentity {
-            name: &node.name,
-            number: node.number,
+            info: &node.info,
             ip: self.network.ip(&node.name),
             joins: node.lock().joins,
         }

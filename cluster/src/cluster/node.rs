@@ -14,7 +14,7 @@ use crate::network::Network;
 use crate::process::{End, Exit, Process, ProcessSpec, Program, ProgramSpec, describe_status};
 use crate::site::MachineFactory;
 use crate::threads::lock;
-use descriptor::{CommandLine, NodeRecipe, PrimaryProbe};
+use descriptor::{CommandLine, NodeInfo, NodeRecipe, PrimaryProbe};
 use std::collections::BTreeMap;
 use std::io;
 use std::net::SocketAddrV4;
@@ -28,13 +28,14 @@ use std::time::{Duration, Instant};
 pub struct Node {
     pub name: String,
     pub dir: PathBuf,
-    /// Position among the nodes, from 1. Descriptors call it `{index}`.
+    /// Position among all nodes, from 1.
     pub number: usize,
+    pub info: NodeInfo,
     /// What it starts in each version of the system.
     programs: Vec<Programs>,
     /// Index of its version.
     version: AtomicUsize,
-    /// The command that sets up the cluster, in the first node.
+    /// The command that sets up the cluster. Only the first node that has one runs it.
     pub setup: Option<CommandLine>,
     pub readiness: Probes,
     /// How to ask whether it is the primary, if the descriptor says so.
@@ -75,15 +76,15 @@ pub struct Lifecycle {
 /// The members that a new one knows, and how often each node has joined.
 #[derive(Debug, Clone)]
 pub struct Membership {
-    pub members: Vec<String>,
+    pub members: Vec<NodeInfo>,
     pub joins: BTreeMap<String, u32>,
 }
 
 impl Membership {
     /// All nodes, of which none has joined later.
-    pub fn all(spec: &ClusterSpec) -> Membership {
+    pub fn all(layout: &[NodeInfo]) -> Membership {
         Membership {
-            members: spec.nodes.clone(),
+            members: layout.to_vec(),
             joins: BTreeMap::new(),
         }
     }
@@ -127,15 +128,18 @@ impl Node {
         spec: &ClusterSpec,
         run_dir: &Path,
         network: &Network,
+        layout: &[NodeInfo],
         number: usize,
         create_machine: &MachineFactory<'_>,
     ) -> Result<Node, Error> {
-        let name = &spec.nodes[number - 1];
+        let info = &layout[number - 1];
+        let (name, recipe) = (&info.name, spec.system.node.of(info));
         let dir = run_dir.join("nodes").join(name);
         let data = dir.join("data");
         std::fs::create_dir_all(&data).map_err(Error::directory(&data))?;
         let machine_spec = MachineSpec {
             system: &spec.system,
+            recipe,
             node: name,
             number,
             node_count: spec.nodes.len(),
@@ -145,13 +149,13 @@ impl Node {
         };
         let mut machine = create_machine(&machine_spec, network)?;
 
-        let values = Values::new(network, name, number, machine.paths(), &Membership::all(spec));
-        let (recipe, variables) = (&spec.system.node, values.variables());
+        let values = Values::new(network, info, machine.paths(), &Membership::all(layout));
+        let variables = values.variables();
         machine.write_files(recipe, recipe.files(&variables))?;
-        let setup = (number == 1 && machine.starts_programs()).then(|| recipe.setup(&variables));
+        let setup = machine.starts_programs().then(|| recipe.setup(&variables));
         let mut setup = setup.filter(|setup| !setup.argv.is_empty());
         setup.as_mut().map_or(Ok(()), make_program_absolute)?;
-        let programs = recipes(spec).into_iter();
+        let programs = recipes(spec).into_iter().map(|recipe| recipe.of(info));
         let programs = programs.map(|recipe| Programs::new(recipe, &variables, &spec.extra_args, &*machine));
         let programs: Vec<Programs> = programs.collect::<Result<_, _>>()?;
         let working_dir = Path::new(variables.data).parent().unwrap_or(&dir);
@@ -164,12 +168,16 @@ impl Node {
             name: name.clone(),
             dir,
             number,
+            info: info.clone(),
             programs,
             version: AtomicUsize::new(0),
             setup,
             readiness: Probes {
                 first_start: recipe.ready_probe(&variables, ip),
-                restart: recipe.ready.restart_port.map(|port| SocketAddrV4::new(ip, port)),
+                restart: recipe
+                    .ready
+                    .restart_port(info)
+                    .map(|port| SocketAddrV4::new(ip, port)),
             },
             primary: recipe.primary_probe(&variables, ip),
             signal_lock: tokio::sync::Mutex::new(()),
@@ -209,6 +217,11 @@ impl Node {
         self.version.load(Ordering::Acquire)
     }
 
+    /// Its recipe in its version.
+    pub fn recipe<'a>(&self, spec: &'a ClusterSpec) -> &'a NodeRecipe {
+        recipes(spec)[self.version()].of(&self.info)
+    }
+
     /// What it starts in its version.
     pub fn programs(&self) -> &Programs {
         &self.programs[self.version()]
@@ -218,10 +231,16 @@ impl Node {
     ///
     /// # Errors
     /// If its files cannot be written, or its image cannot be mounted.
-    pub fn change_version(&self, spec: &ClusterSpec, network: &Network, index: usize) -> Result<(), Error> {
+    pub fn change_version(
+        &self,
+        spec: &ClusterSpec,
+        network: &Network,
+        layout: &[NodeInfo],
+        index: usize,
+    ) -> Result<(), Error> {
         let (version, joined) = (&spec.system.versions[index], self.lock().joined.clone());
-        let values = self.values(network, joined.as_ref().unwrap_or(&Membership::all(spec)));
-        let (recipe, variables) = (&version.node, values.variables());
+        let values = self.values(network, joined.as_ref().unwrap_or(&Membership::all(layout)));
+        let (recipe, variables) = (version.node.of(&self.info), values.variables());
         self.machine.write_files(recipe, version.files(&variables))?;
         if self.version() != index {
             self.machine.change_version(recipe, &variables)?;
@@ -246,10 +265,7 @@ impl Node {
         network: &Network,
         joined: Membership,
     ) -> Result<(), Error> {
-        let recipe = recipes(spec)[self.version()];
-        self.machine.clear_data(recipe)?;
-        let files = recipe.files(&self.values(network, &joined).variables());
-        self.machine.write_files(recipe, files)?;
+        self.restore_data(spec, network, &joined)?;
         let command = self.joining_command(spec, network, &joined)?;
         self.machine
             .lose_memory(&command)
@@ -263,6 +279,19 @@ impl Node {
         Ok(())
     }
 
+    /// Returns the data directory to its state before the first start. Blocks.
+    pub fn restore_data(
+        &self,
+        spec: &ClusterSpec,
+        network: &Network,
+        members: &Membership,
+    ) -> Result<(), Error> {
+        let recipe = self.recipe(spec);
+        self.machine.clear_data(recipe)?;
+        let files = recipe.files(&self.values(network, members).variables());
+        self.machine.write_files(recipe, files)
+    }
+
     /// The command of a node that has joined these members.
     fn joining_command(
         &self,
@@ -270,7 +299,7 @@ impl Node {
         network: &Network,
         joined: &Membership,
     ) -> Result<CommandLine, Error> {
-        let recipe = recipes(spec)[self.version()];
+        let recipe = self.recipe(spec);
         let mut command = recipe.joining_command_line(&self.values(network, joined).variables());
         command.argv.extend(spec.extra_args.iter().cloned());
         make_program_absolute(&mut command)?;
@@ -280,7 +309,7 @@ impl Node {
 
     /// The values for templates when the node knows these members.
     pub fn values(&self, network: &Network, joined: &Membership) -> Values {
-        Values::new(network, &self.name, self.number, self.machine.paths(), joined)
+        Values::new(network, &self.info, self.machine.paths(), joined)
     }
 
     /// Runs a program that answers a question about the node with its exit status. What it writes to
@@ -339,6 +368,7 @@ impl Node {
             watches: &self.watches,
             companion,
             messages: None,
+            has_stdin: false,
         }
     }
 

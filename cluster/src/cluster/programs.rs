@@ -74,10 +74,15 @@ impl Programs {
     }
 }
 
-/// Makes a relative path to a program absolute, because nodes run in directories of their own.
+/// Makes a relative path to a program absolute, because nodes run in directories of their own. With
+/// `working_dir`, the path is relative to that.
 pub fn make_program_absolute(command: &mut CommandLine) -> Result<(), Error> {
     if command.inherits && command.argv[0].contains('/') {
-        let program = Path::new(&command.argv[0]);
+        let program = &command
+            .working_dir
+            .clone()
+            .unwrap_or_default()
+            .join(&command.argv[0]);
         command.argv[0] = utf8(&std::path::absolute(program).map_err(Error::directory(program))?)?;
     }
     Ok(())

@@ -182,6 +182,16 @@ async fn probe_once(
             Ok(exit) => Err(ReadinessError::UnexpectedAnswer(describe_failure(&exit))),
             Err(error) => Err(ReadinessError::io(&error)),
         },
+        ReadyProbe::Bound(port) => {
+            let process = node.lock().process.clone().ok_or(ReadinessError::NotOpen)?;
+            process
+                .has_opened(*port)
+                .await
+                .then_some(())
+                .ok_or(ReadinessError::NotOpen)
+        }
+        // The start watches the log, from before the process exists.
+        ReadyProbe::Log(_) => Err(ReadinessError::NotPrinted),
         // `initialize` does this, which needs a network of messages.
         ReadyProbe::Init => Err(ReadinessError::Other(
             "Maelstrom's nodes need Backend::Messages".to_owned(),

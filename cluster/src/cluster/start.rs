@@ -3,7 +3,7 @@
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
 use super::setup::LastFailure;
-use super::{Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
+use super::{ReadinessError, Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
 use crate::process::{End, Exit, Process};
 use crate::threads::lock;
 use descriptor::ReadyProbe;
@@ -20,6 +20,10 @@ const OPERATOR: u64 = 0;
 const NEW_VERSION_PROBE_MAX: Duration = Duration::from_secs(3);
 /// Time that such a node has to keep running if its only probe is an open port.
 const NEW_VERSION_DELAY: Duration = Duration::from_secs(1);
+
+/// Longest wait for a port that a closing connection occupies, and the pause between two checks.
+const OCCUPIED_PORT_MAX: Duration = Duration::from_secs(5);
+const OCCUPIED_PORT_POLL: Duration = Duration::from_millis(20);
 
 impl Shared {
     /// Starts nodes all at once; see [`super::Cluster::start_together`].
@@ -55,14 +59,14 @@ impl Shared {
                     }
                     // Without the setup, no node may ever be ready.
                     Some((_, Err(StartError::NotReady { .. }))) if needs_setup => {
-                        (0, Err(self.setup_error(&last_failure)))
+                        (self.setup_node(), Err(self.setup_error(&last_failure)))
                     }
                     Some((index, Err(error))) => (index, Err(error)),
                     None if needs_setup => tokio::select! {
                         () = &mut setup => return results,
                         Some((index, error)) = exits.next() => (index, Err(error)),
-                        () = tokio::time::sleep(self.spec.system.node.ready.timeout) => {
-                            (0, Err(self.setup_error(&last_failure)))
+                        () = tokio::time::sleep(self.nodes[self.setup_node()].recipe(&self.spec).ready.timeout) => {
+                            (self.setup_node(), Err(self.setup_error(&last_failure)))
                         }
                     },
                     None => return results,
@@ -84,12 +88,42 @@ impl Shared {
     }
 
     /// Starts a node and waits until it is ready. Also returns its process.
+    ///
+    /// A program without SO_REUSEADDR cannot listen while a connection of its last process is still closing. If the
+    /// start fails in that situation, it is repeated when the port is free.
     pub(super) async fn start(
         &self,
         index: usize,
         slow: Option<SlowStart>,
     ) -> Result<(Started, Arc<Process>), StartError> {
         let node = &self.nodes[index];
+        let is_occupied = || self.network.has_occupied_port(&node.name, &node.info.ports);
+        let was_occupied = is_occupied();
+        match self.start_once(index, slow).await {
+            Err(StartError::Exited { .. } | StartError::NotReady { .. })
+                if was_occupied && node.lock().unexpected_exit_ns.is_none() =>
+            {
+                let deadline = Instant::now() + OCCUPIED_PORT_MAX;
+                while is_occupied() && Instant::now() < deadline {
+                    tokio::time::sleep(OCCUPIED_PORT_POLL).await;
+                }
+                self.start_once(index, slow).await
+            }
+            result => result,
+        }
+    }
+
+    async fn start_once(
+        &self,
+        index: usize,
+        slow: Option<SlowStart>,
+    ) -> Result<(Started, Arc<Process>), StartError> {
+        let node = &self.nodes[index];
+        let probe = node.readiness.choose(node.lock().has_been_ready);
+        let ready_line = match &probe {
+            ReadyProbe::Log(pattern) => Some(node.watches.add(pattern.clone())),
+            _ => None,
+        };
         let process = {
             // A pause that is still looking for processes must not find the new ones.
             let _signals = node.signal_lock.lock().await;
@@ -105,12 +139,16 @@ impl Shared {
             Some(slow) => interrupt(&process, slow, &node.name).await,
             None => None,
         };
-        let ready = &self.spec.system.node.ready;
-        let probe = node.readiness.choose(node.lock().has_been_ready);
+        let ready = &node.recipe(&self.spec).ready;
+
         let waiting = async {
-            match self.network.asking(OPERATOR) {
-                Some(operator) => readiness::initialize(&operator, index, &self.spec).await,
-                None => {
+            match (self.network.asking(OPERATOR), ready_line) {
+                (Some(operator), _) => readiness::initialize(&operator, index, &self.spec).await,
+                (None, Some(line)) => {
+                    let printed = tokio::time::timeout(ready.timeout, line.matched()).await;
+                    printed.map(drop).map_err(|_| ReadinessError::NotPrinted)
+                }
+                (None, None) => {
                     readiness::wait(&self.http, node, self.spec.epoch, &probe, ready).await?;
                     self.wait_for_new_version(node, &probe).await;
                     Ok(())
@@ -161,13 +199,13 @@ impl Shared {
     /// such as etcd listen before they read their data, and an exit because of that data is a refusal of the
     /// version, not a crash.
     async fn wait_for_new_version(&self, node: &Node, passed: &ReadyProbe) {
-        if !node.lock().has_new_version || !matches!(passed, ReadyProbe::Connect(_)) {
+        if !node.lock().has_new_version || !matches!(passed, ReadyProbe::Connect(_) | ReadyProbe::Bound(_)) {
             return;
         }
         match &node.readiness.first_start {
-            ReadyProbe::Connect(_) => tokio::time::sleep(NEW_VERSION_DELAY).await,
+            ReadyProbe::Connect(_) | ReadyProbe::Bound(_) => tokio::time::sleep(NEW_VERSION_DELAY).await,
             probe => {
-                let ready = &self.spec.system.node.ready;
+                let ready = &node.recipe(&self.spec).ready;
                 let serving = readiness::wait(&self.http, node, self.spec.epoch, probe, ready);
                 // Without a quorum the probe may never pass, which is no error of this node.
                 let _ = tokio::time::timeout(NEW_VERSION_PROBE_MAX, serving).await;
@@ -194,6 +232,7 @@ impl Shared {
         let command = lifecycle.join_command.as_ref().or(first_command);
         let mut spec = node.process_spec(command.unwrap_or(&programs.command), None, self.spec.epoch);
         spec.messages = self.network.messages().map(|router| (Arc::clone(router), index));
+        spec.has_stdin = self.spec.system.uses_node_stdin();
         let started = node.machine.spawn(&spec, Box::new(self.exit_callback(node)));
         let process = started.map_err(|source| StartError::Spawn {
             node: node.name.clone(),

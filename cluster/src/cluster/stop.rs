@@ -60,7 +60,7 @@ impl Shared {
         })
     }
 
-    fn lose_memory(&self, index: usize) -> io::Result<()> {
+    pub(super) fn lose_memory(&self, index: usize) -> io::Result<()> {
         let node = &self.nodes[index];
         let join_command = node.lock().join_command.clone();
         let command = join_command.as_ref().unwrap_or(&node.programs().command);
@@ -110,7 +110,7 @@ impl Shared {
             let process = lifecycle
                 .apply(Event::Terminate)
                 .map_err(|state| failure!("cannot terminate {}: it is {state}, not up", node.name))?;
-            let signal = Signal::try_from(self.spec.system.node.stop_signal().number());
+            let signal = Signal::try_from(node.recipe(&self.spec).stop_signal().number());
             process.terminate(signal.expect("POSIX defines the signal"));
             process
         };

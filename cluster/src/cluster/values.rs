@@ -3,30 +3,28 @@
 use super::node::Membership;
 use crate::machine::Paths;
 use crate::network::Network;
-use descriptor::NodeVariables;
+use descriptor::{NodeInfo, NodeVariables};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 /// Owns what [`NodeVariables`] borrows. The paths are those on the node's own machine.
 #[derive(Debug)]
 pub struct Values {
-    node: String,
-    index: usize,
+    node: NodeInfo,
     ip: Ipv4Addr,
     paths: Paths,
-    hosts: Vec<(String, Ipv4Addr)>,
+    hosts: Vec<(NodeInfo, Ipv4Addr)>,
     joins: BTreeMap<String, u32>,
 }
 
 impl Values {
-    /// The values of the node with this number, from 1, when it knows these members.
-    pub fn new(network: &Network, node: &str, number: usize, paths: &Paths, joined: &Membership) -> Values {
+    /// The values of a node when it knows these members.
+    pub fn new(network: &Network, node: &NodeInfo, paths: &Paths, joined: &Membership) -> Values {
         // With proxies, every node sees the others at different addresses.
-        let with_address = |other: &String| (other.clone(), network.address(node, other));
+        let with_address = |other: &NodeInfo| (other.clone(), network.address(&node.name, &other.name));
         Values {
-            node: node.to_owned(),
-            index: number,
-            ip: network.address(node, node),
+            node: node.clone(),
+            ip: with_address(node).1,
             paths: paths.clone(),
             hosts: joined.members.iter().map(with_address).collect(),
             joins: joined.joins.clone(),
@@ -36,7 +34,7 @@ impl Values {
     pub fn variables(&self) -> NodeVariables<'_> {
         NodeVariables {
             node: &self.node,
-            index: self.index,
+
             ip: self.ip,
             data: &self.paths.data,
             harness: &self.paths.harness,

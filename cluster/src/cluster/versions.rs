@@ -48,7 +48,8 @@ impl Shared {
             ));
         }
         let shared = Arc::clone(self);
-        let change = move || shared.nodes[node].change_version(&shared.spec, &shared.network, index);
+        let change =
+            move || shared.nodes[node].change_version(&shared.spec, &shared.network, &shared.layout, index);
         run_blocking(change).await
     }
 
@@ -69,7 +70,7 @@ impl Shared {
         loop {
             let up = self.nodes.iter().find(|node| node.state() == NodeState::Up);
             let node = up.unwrap_or(&self.nodes[0]);
-            let values = node.values(&self.network, &Membership::all(&self.spec));
+            let values = node.values(&self.network, &Membership::all(&self.layout));
             let argv = command(version, &values.variables());
             if argv.is_empty() {
                 return Ok(());

@@ -481,6 +481,7 @@ impl Agent {
             watches: &watches,
             companion,
             messages: None,
+            has_stdin: false,
         };
         let isolation = Isolation::Mark(reaper.mark(&host.node).into());
         let temporary = self.temporary.get().map(|folder| folder.0.as_path());

@@ -39,7 +39,7 @@ pub struct Container {
 
 impl Container {
     pub fn new(spec: &MachineSpec<'_>, sandboxed: Sandboxed) -> Result<Container, Error> {
-        let (image, data) = (image(&spec.system.node), spec.data());
+        let (image, data) = (image(spec.recipe), spec.data());
         fill_volumes(image, &data).map_err(Error::directory(&data))?;
         Ok(Container {
             number: spec.number,
@@ -71,7 +71,7 @@ impl Container {
             folders.push(Image::descriptor_folder(&self.paths.descriptor));
         }
         folders.extend(self.devices.clock.iter().flat_map(Clock::folders));
-        let mut files = host_files(variables.node, variables.hosts, &recipe.aliases);
+        let mut files = host_files(&variables.node.name, variables.hosts, &recipe.aliases);
         let own = recipe.files(variables).into_iter();
         files.extend(own.filter(|(path, _)| image.in_volume(path, self.data()).is_none()));
         Root {
@@ -80,7 +80,7 @@ impl Container {
             folders,
             files,
             working_dir: image.working_dir.clone(),
-            host_name: variables.node.to_owned(),
+            host_name: variables.node.name.clone(),
         }
     }
 }
@@ -135,7 +135,7 @@ impl Machine for Container {
             .map(UserMaps::new);
         let (network, files) = (Arc::clone(&self.network), Files::Image(root.clone()));
         let namespaces = Namespaces::new(self.number, self.node_count, network, &files, maps);
-        let namespaces = namespaces.context(format_args!("cannot isolate {}", variables.node))?;
+        let namespaces = namespaces.context(format_args!("cannot isolate {}", variables.node.name))?;
         *lock(&self.current) = Some((Arc::new(namespaces), root));
         Ok(())
     }

@@ -54,7 +54,7 @@ impl Local {
             needs: Needs {
                 texts,
                 folder: PathBuf::from(&paths.descriptor),
-                has_user: spec.system.node.user.is_some(),
+                has_user: spec.recipe.user.is_some(),
             },
             paths,
             namespaces: None,
@@ -149,7 +149,7 @@ pub struct Unsandboxed {
 impl Unsandboxed {
     pub fn new(spec: &MachineSpec<'_>) -> Result<Unsandboxed, Error> {
         // An ordinary user needs no other user: the nodes do not run as root then.
-        if let Some(user) = spec.system.node.user.as_ref().filter(|_| geteuid().is_root()) {
+        if let Some(user) = spec.recipe.user.as_ref().filter(|_| geteuid().is_root()) {
             return Err(failure!(
                 "cannot run the nodes as {user}: without the sandbox, nodes run as the user who runs the harness, which is \
                  root; run the harness as an ordinary user, or with --network switch"
@@ -209,6 +209,7 @@ fn words(command: &CommandLine) -> impl Iterator<Item = String> {
         .iter()
         .cloned()
         .chain(variables.map(|(_, value)| value))
+        .chain(command.working_dir.iter().map(|dir| dir.display().to_string()))
 }
 
 /// The id maps with which a node's programs are this user.

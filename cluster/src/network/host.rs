@@ -9,19 +9,20 @@ use crate::error::{Error, failure};
 use crate::kernel::{self, Interface};
 use crate::sandbox::{TUN_DEVICE, bring_up_loopback, diagnose_tun};
 use nix::fcntl::OFlag;
-use nix::sched::{CloneFlags, unshare};
+use nix::sched::{CloneFlags, setns, unshare};
+use nix::sys::socket::{AddressFamily, SockFlag, SockType, SockaddrIn, bind, socket};
 use std::fs::File;
 use std::io;
 use std::net::Ipv4Addr;
-use std::os::fd::OwnedFd;
+use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
 
-/// Name of the interface in each namespace.
-const INTERFACE: &str = "tun0";
+/// Name of the interface in each namespace. Container images expect this one.
+pub const INTERFACE: &str = "eth0";
 
 /// Packets that the kernel queues while the switch is busy. Longer than the default of 500, because
 /// a full queue loses packets, and the harness must not cause losses that no rule asked for.
-const QUEUE_PACKETS: u32 = 8192;
+pub const QUEUE_PACKETS: u32 = 8192;
 
 /// A host whose interface is up.
 pub struct Host {
@@ -38,6 +39,10 @@ impl Host {
         let failed = |what| move |why: nix::errno::Errno| build_error(what, name, why.into());
         unshare(CloneFlags::CLONE_NEWNET).map_err(failed("create the network namespace"))?;
         bring_up_loopback().map_err(failed("enable the loopback interface"))?;
+        // Connections in TIME_WAIT would keep a program without SO_REUSEADDR from restarting for a minute.
+        if let Err(why) = std::fs::write("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0") {
+            tracing::debug!("TIME_WAIT stays enabled: {why}");
+        }
         Host::in_this_namespace(name, address)
     }
 
@@ -65,6 +70,26 @@ impl Host {
             device,
         })
     }
+}
+
+/// Whether a program without SO_REUSEADDR could not listen on one of these TCP ports in a network namespace.
+pub fn has_occupied_port(namespace: &OwnedFd, ports: &[u16]) -> bool {
+    let try_bind = |port: &u16| {
+        let socket = socket(
+            AddressFamily::Inet,
+            SockType::Stream,
+            SockFlag::SOCK_CLOEXEC,
+            None,
+        )?;
+        bind(socket.as_raw_fd(), &SockaddrIn::new(0, 0, 0, 0, *port))
+    };
+    let check = || {
+        setns(namespace, CloneFlags::CLONE_NEWNET).is_ok()
+            && ports
+                .iter()
+                .any(|port| try_bind(port) == Err(nix::errno::Errno::EADDRINUSE))
+    };
+    std::thread::scope(|scope| scope.spawn(check).join()).unwrap_or(false)
 }
 
 fn build_error(what: &'static str, host: &str, source: io::Error) -> Error {

@@ -12,23 +12,113 @@ use std::os::fd::{AsRawFd, OwnedFd};
 /// namespace. The older ioctl for it needs privileges on the whole machine, which a user in a namespace
 /// does not have.
 pub fn set_queue_length(interface: &str, packets: u32) -> Result<(), Errno> {
-    let socket = socket(
+    set_link(interface, libc::IFLA_TXQLEN, packets)
+}
+
+/// Sets the size of the largest packet of an interface.
+pub fn set_mtu(interface: &str, bytes: u32) -> Result<(), Errno> {
+    set_link(interface, libc::IFLA_MTU, bytes)
+}
+
+fn set_link(interface: &str, kind: u16, value: u32) -> Result<(), Errno> {
+    let index = if_nametoindex(interface)?.to_ne_bytes();
+    // struct ifinfomsg: family and padding, type, index, flags, change mask.
+    let body = [
+        &[0; 4][..],
+        &index,
+        &[0; 8],
+        &attribute(kind, &value.to_ne_bytes()),
+    ]
+    .concat();
+    request(&route_socket()?, libc::RTM_NEWLINK, &body)
+}
+
+/// The routing table of the machine's own addresses.
+pub const LOCAL_TABLE: u8 = libc::RT_TABLE_LOCAL;
+
+// linux/fib_rules.h, which the crate libc lacks.
+const FRA_IIFNAME: u16 = 3;
+const FRA_PRIORITY: u16 = 6;
+const FR_ACT_TO_TBL: u8 = 1;
+
+/// `ip route add 127.0.0.0/8 dev INTERFACE src 127.0.0.1 table TABLE`
+pub fn add_localhost_route(table: u8, interface: &str) -> Result<(), Errno> {
+    // struct rtmsg: family, prefix lengths, type of service, table, protocol, scope, type, flags.
+    let header = [
+        libc::AF_INET as u8,
+        8,
+        0,
+        0,
+        table,
+        libc::RTPROT_STATIC,
+        libc::RT_SCOPE_LINK,
+        libc::RTN_UNICAST,
+    ];
+    let body = [
+        &header[..],
+        &[0; 4],
+        &attribute(libc::RTA_DST, &[127, 0, 0, 0]),
+        &attribute(libc::RTA_PREFSRC, &[127, 0, 0, 1]),
+        &attribute(libc::RTA_OIF, &if_nametoindex(interface)?.to_ne_bytes()),
+    ];
+    send(
+        &route_socket()?,
+        libc::RTM_NEWROUTE,
+        libc::NLM_F_CREATE,
+        &body.concat(),
+    )
+}
+
+/// `ip rule add priority PRIORITY [iif INTERFACE] lookup TABLE`. Packets of local programs come from `lo`.
+pub fn add_rule(priority: u32, table: u8, from_interface: Option<&str>) -> Result<(), Errno> {
+    let mut body = rule(priority, table);
+    if let Some(name) = from_interface {
+        body.extend(attribute(FRA_IIFNAME, format!("{name}\0").as_bytes()));
+    }
+    send(&route_socket()?, libc::RTM_NEWRULE, libc::NLM_F_CREATE, &body)
+}
+
+/// `ip rule delete priority 0 lookup local`
+pub fn delete_first_local_rule() -> Result<(), Errno> {
+    request(&route_socket()?, libc::RTM_DELRULE, &rule(0, LOCAL_TABLE))
+}
+
+fn rule(priority: u32, table: u8) -> Vec<u8> {
+    // struct fib_rule_hdr: family, prefix lengths, type of service, table, padding, action, flags.
+    let header = [
+        libc::AF_INET as u8,
+        0,
+        0,
+        0,
+        table,
+        0,
+        0,
+        FR_ACT_TO_TBL,
+        0,
+        0,
+        0,
+        0,
+    ];
+    [&header[..], &attribute(FRA_PRIORITY, &priority.to_ne_bytes())].concat()
+}
+
+fn route_socket() -> Result<OwnedFd, Errno> {
+    socket(
         AddressFamily::Netlink,
         SockType::Raw,
         SockFlag::SOCK_CLOEXEC,
         SockProtocol::NetlinkRoute,
-    )?;
-    let index = if_nametoindex(interface)?.to_ne_bytes();
-    let length = attribute(libc::IFLA_TXQLEN, &packets.to_ne_bytes());
-    // struct ifinfomsg: family and padding, type, index, flags, change mask.
-    let body = [&[0; 4][..], &index, &[0; 8], &length].concat();
-    request(&socket, libc::RTM_NEWLINK, &body)
+    )
 }
 
 /// Sends a message of this type, and waits for its acknowledgement.
 pub fn request(socket: &OwnedFd, kind: u16, body: &[u8]) -> Result<(), Errno> {
+    send(socket, kind, 0, body)
+}
+
+fn send(socket: &OwnedFd, kind: u16, flags: libc::c_int, body: &[u8]) -> Result<(), Errno> {
     let length = (16 + body.len() as u32).to_ne_bytes();
-    let flags = ((libc::NLM_F_REQUEST | libc::NLM_F_ACK) as u16).to_ne_bytes();
+    let flags = ((libc::NLM_F_REQUEST | libc::NLM_F_ACK | flags) as u16).to_ne_bytes();
     // struct nlmsghdr: length, type, flags, sequence number, sender.
     let message = [&length[..], &kind.to_ne_bytes(), &flags, &[0; 8], body].concat();
     sendto(

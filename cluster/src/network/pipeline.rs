@@ -152,6 +152,13 @@ impl Pipeline {
         }
     }
 
+    /// Continues all delayed packets, however late they are due.
+    pub fn flush(&mut self, sink: &mut impl PacketSink) {
+        while let Some(due) = self.next_due() {
+            self.pass_due(due, sink);
+        }
+    }
+
     /// Time at which the next delayed packet is due.
     pub fn next_due(&self) -> Option<Instant> {
         self.queue.next_due()

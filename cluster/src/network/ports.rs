@@ -1,11 +1,11 @@
 //! The switch's ends of all interfaces. Packets enter and leave the switch here, and are counted.
 
-use super::HostId;
 use super::capture::{StrayReason, Tap};
 use super::counters::{ActionRecord, Counters};
-use super::packet;
+use super::localhost::PortOwners;
 use super::pipeline::PacketSink;
 use super::queue::Link;
+use super::{HostId, packet};
 use nix::errno::Errno;
 use nix::unistd::{read, write};
 use std::fs::File;
@@ -20,6 +20,7 @@ pub struct Ports {
     addresses: Vec<Ipv4Addr>,
     /// Host of each address in 10.0.0.0/24, by its last byte.
     by_last_byte: [Option<HostId>; 256],
+    localhost: Option<PortOwners>,
     counters: Arc<Counters>,
     /// Capture that gets a copy of every packet.
     pub tap: Option<Tap>,
@@ -27,7 +28,12 @@ pub struct Ports {
 
 impl Ports {
     /// `devices` and `addresses` are indexed by host.
-    pub fn new(devices: Vec<File>, addresses: Vec<Ipv4Addr>, counters: Arc<Counters>) -> Ports {
+    pub fn new(
+        devices: Vec<File>,
+        addresses: Vec<Ipv4Addr>,
+        localhost: Option<PortOwners>,
+        counters: Arc<Counters>,
+    ) -> Ports {
         let mut by_last_byte = [None; 256];
         for (host, address) in addresses.iter().enumerate() {
             let [.., last] = address.octets();
@@ -37,6 +43,7 @@ impl Ports {
             devices,
             addresses,
             by_last_byte,
+            localhost,
             counters,
             tap: None,
         }
@@ -63,13 +70,20 @@ impl Ports {
     }
 
     /// The link of a packet that a host sent. A packet that belongs to no link is counted as a
-    /// stray.
+    /// stray. One that a host sends to itself on a shared localhost is delivered at once.
     pub fn link_of(&self, from: HostId, packet: &[u8]) -> Option<Link> {
         let counters = &self.counters;
         let Some((source, destination)) = packet::addresses(packet) else {
             counters.not_ipv4.fetch_add(1, Ordering::Relaxed);
             return None;
         };
+        if let Some(owners) = self.localhost.as_ref().filter(|_| destination.is_loopback()) {
+            let to = owners.receiver(from, packet);
+            if to == from && write(&self.devices[to], packet).is_err() {
+                counters.undeliverable.fetch_add(1, Ordering::Relaxed);
+            }
+            return (to != from).then_some(Link { from, to });
+        }
         if source != self.addresses[from] {
             // Going by its source, the packet would count, and be cut, on the link of another host.
             counters.spoofed.fetch_add(1, Ordering::Relaxed);

@@ -29,6 +29,7 @@ fn obstacle(need: Need) -> Option<&'static str> {
             past_checksum: true, ..
         }) => Some("corrupted data could stay on the hosts"),
         Need::PacketInspection => Some("packets between hosts do not pass through the harness"),
+        Need::Reset => Some("the harness cannot tell when the packets of an earlier round are gone"),
         Need::LeaveRunning => Some("no node that the harness starts stays behind there"),
         _ => None,
     }

@@ -14,6 +14,7 @@ mod transport;
 pub use transport::{INFO, SwitchTransport};
 
 use super::HostId;
+use super::host::QUEUE_PACKETS;
 use super::packet::PACKET_BYTES_MAX;
 use super::pipeline::{PacketSink, Pipeline};
 use super::ports::Ports;
@@ -128,7 +129,21 @@ impl Switch {
             Command::SetTap(tap) => self.ports.tap = tap,
             // The kernel refuses connections in the host's own namespace.
             Command::Open(_) | Command::Close(_) => {}
+            Command::Flush => self.flush(),
         }
+    }
+
+    /// Delivers the packets that wait in the interfaces or for their time.
+    fn flush(&mut self) {
+        for from in 0..self.ports.devices().len() {
+            for _ in 0..QUEUE_PACKETS {
+                let Ok(Some(bytes)) = self.ports.receive(from, &mut self.packet) else {
+                    break;
+                };
+                self.forward(from, bytes);
+            }
+        }
+        self.pipeline.flush(&mut self.ports);
     }
 
     /// Forwards up to a batch of packets from a host. Epoll reports the host again if there are

@@ -27,6 +27,8 @@ pub enum Command {
     Open(HostId),
     /// Refuse connections to a host: it has no process any more.
     Close(HostId),
+    /// Deliver all packets that are under way, however late they are due.
+    Flush,
 }
 
 /// A command that was sent.

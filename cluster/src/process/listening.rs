@@ -1,4 +1,4 @@
-//! TCP addresses at which the processes of a node listen, as the kernel reports them.
+//! Addresses at which the processes of a node listen, as the kernel reports them.
 //!
 //! They explain why nothing answers at an expected port. [`super::tree`] finds the processes.
 
@@ -10,16 +10,31 @@ use std::path::{Path, PathBuf};
 /// Limit of the file descriptors read per process.
 const DESCRIPTORS_MAX: usize = 10_000;
 
-/// `TCP_LISTEN` in the kernel's table of sockets.
-const LISTENING: &str = "0A";
+/// The kernel's tables of a protocol's sockets, and the state of those that wait for requests.
+#[derive(Clone, Copy)]
+pub struct Protocol {
+    tables: [&'static str; 2],
+    state: &'static str,
+}
+
+pub const TCP: Protocol = Protocol {
+    tables: ["net/tcp", "net/tcp6"],
+    state: "0A",
+};
+pub const UDP: Protocol = Protocol {
+    tables: ["net/udp", "net/udp6"],
+    state: "07",
+};
 
 /// Returns the addresses at which these processes listen, given their directories in `/proc`.
 /// Processes that are gone or not readable count as not listening.
-pub fn addresses(members: impl Iterator<Item = PathBuf>) -> BTreeSet<SocketAddr> {
-    members.flat_map(|entry| process_addresses(&entry)).collect()
+pub fn addresses(members: impl Iterator<Item = PathBuf>, protocol: Protocol) -> BTreeSet<SocketAddr> {
+    members
+        .flat_map(|entry| process_addresses(&entry, protocol))
+        .collect()
 }
 
-fn process_addresses(entry: &Path) -> Vec<SocketAddr> {
+fn process_addresses(entry: &Path, protocol: Protocol) -> Vec<SocketAddr> {
     let descriptors = fs::read_dir(entry.join("fd")).into_iter().flatten();
     // The socket table covers a whole network namespace. Without namespaces that is the entire
     // machine, so only sockets that the process has open count.
@@ -31,16 +46,24 @@ fn process_addresses(entry: &Path) -> Vec<SocketAddr> {
             Some(inode.to_owned())
         })
         .collect();
-    let tables = ["net/tcp", "net/tcp6"].map(|name| fs::read_to_string(entry.join(name)).unwrap_or_default());
+    // Reading a table takes milliseconds.
+    if own.is_empty() {
+        return Vec::new();
+    }
+    let tables = protocol
+        .tables
+        .map(|name| fs::read_to_string(entry.join(name)).unwrap_or_default());
     let sockets = tables.iter().flat_map(|table| table.lines());
-    sockets.filter_map(|line| listener(line, &own)).collect()
+    sockets
+        .filter_map(|line| listener(line, &own, protocol))
+        .collect()
 }
 
 /// The local address in a line of the table, if one of these sockets listens there.
-fn listener(line: &str, own: &BTreeSet<String>) -> Option<SocketAddr> {
+fn listener(line: &str, own: &BTreeSet<String>, protocol: Protocol) -> Option<SocketAddr> {
     let fields: Vec<&str> = line.split_ascii_whitespace().collect();
     let (address, state, inode) = (fields.get(1)?, fields.get(3)?, fields.get(9)?);
-    (*state == LISTENING && own.contains(*inode))
+    (*state == protocol.state && own.contains(*inode))
         .then(|| parse_address(address))
         .flatten()
 }
@@ -65,7 +88,7 @@ mod tests {
 
     #[test]
     fn a_listener_is_found_until_it_is_closed() {
-        let own_addresses = || addresses([PathBuf::from("/proc/self")].into_iter());
+        let own_addresses = || addresses([PathBuf::from("/proc/self")].into_iter(), TCP);
         for loopback in ["127.0.0.1:0", "[::1]:0"] {
             let Ok(listener) = TcpListener::bind(loopback) else {
                 assert_eq!(loopback, "[::1]:0", "only IPv6 may be absent");

@@ -43,7 +43,8 @@ pub struct ProgramSpec<'a> {
 #[derive(Debug)]
 pub struct Program {
     tree: ProcessTree,
-    stdin: ChildStdin,
+    /// `None` once it is closed.
+    stdin: Option<ChildStdin>,
     stdout: BufReader<ChildStdout>,
     exit: watch::Receiver<Option<Exit>>,
 }
@@ -123,6 +124,7 @@ impl Program {
             argv: spec.argv.clone(),
             env: BTreeMap::new(),
             inherits: true,
+            working_dir: None,
         };
         let mut command = std::process::Command::new(&command_line.argv[0]);
         command
@@ -143,7 +145,7 @@ impl Program {
         reaper::get().inspect(|reaper| reaper.session_started(leader));
         // An error from here on does not leak the child: dropping it kills it.
         log::note(&note_log, spec.epoch.elapsed(), &format!("started, pid {leader}"))?;
-        let stdin = child.stdin.take().expect("its stdin is a pipe");
+        let stdin = child.stdin.take();
         let stdout = child.stdout.take().expect("its stdout is a pipe");
         let stderr_done = log::follow(
             stderr,
@@ -191,8 +193,29 @@ impl Program {
     /// # Errors
     /// When the program no longer reads. It may have received some or all of the line.
     pub async fn write_line(&mut self, line: &str) -> io::Result<()> {
-        self.stdin.write_all(format!("{line}\n").as_bytes()).await?;
-        self.stdin.flush().await
+        let stdin = self.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
+        stdin.write_all(format!("{line}\n").as_bytes()).await?;
+        stdin.flush().await
+    }
+
+    /// Writes the whole input, and waits for the end of the program. Returns its stdout.
+    ///
+    /// # Errors
+    /// When stdout cannot be read, or is longer than [`LINE_BYTES_MAX`].
+    pub async fn communicate(mut self, input: &str) -> Result<(Vec<u8>, Exit), LineError> {
+        if let Some(mut stdin) = self.stdin.take() {
+            // A program may exit without reading its input.
+            let _ = stdin.write_all(input.as_bytes()).await;
+        }
+        let mut output = Vec::new();
+        (&mut self.stdout)
+            .take(LINE_BYTES_MAX as u64)
+            .read_to_end(&mut output)
+            .await?;
+        match output.len() < LINE_BYTES_MAX {
+            true => Ok((output, self.ended().await)),
+            false => Err(LineError::TooLong),
+        }
     }
 
     /// Reads the next line of stdout, without its newline. Not cancel safe: dropping the future can

@@ -124,6 +124,14 @@ impl Control for ProcessTree {
     }
 
     fn listening(&self) -> BTreeSet<SocketAddr> {
-        listening::addresses(self.members().unwrap_or_default().into_values())
+        listening::addresses(self.members().unwrap_or_default().into_values(), listening::TCP)
+    }
+
+    fn has_opened(&self, port: u16) -> bool {
+        let members = self.members().unwrap_or_default();
+        [listening::TCP, listening::UDP].into_iter().any(|protocol| {
+            let addresses = listening::addresses(members.values().cloned(), protocol);
+            addresses.iter().any(|address| address.port() == port)
+        })
     }
 }

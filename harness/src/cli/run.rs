@@ -170,6 +170,10 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..), help_heading = "Load")]
     pub op_limit: Option<u64>,
 
+    /// Test a single decree in one long run, instead of resetting the nodes for many short rounds
+    #[arg(long, help_heading = "Load")]
+    pub no_rounds: bool,
+
     /// Operations per object (a decree, a register) before a new one replaces it
     #[arg(long, value_name = "N", default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=1_000_000), help_heading = "Load")]
     pub ops_per_key: u32,
@@ -371,6 +375,7 @@ impl RunArgs {
             promises: self.promises,
             consistency_models: self.consistency_models,
             fail_fast: self.fail_fast,
+            no_rounds: self.no_rounds,
             checker_timeout: self.checker_timeout,
             checker_memory: self.checker_memory,
             shrink: self.shrink.budget(),

@@ -12,7 +12,8 @@ macro_rules! pages {
 }
 
 pages! {
-    "first-run" "installing" "images" "command-line" "reading-a-report" "glossary" "faults" "upgrades" "hosts" "schedules" "plugging-in-a-system" "client-programs" "maelstrom" "ci"
+    "first-run" "installing" "images" "command-line" "reading-a-report" "glossary" "faults" "upgrades" "hosts" "schedules"
+    "your-paxos" "plugging-in-a-system" "roles" "rounds" "compose" "client-programs" "maelstrom" "ci"
     "history-format" "checking" "isolation" "queues-and-locks" "watches" "cargo-test" "scorecard" "scenarios" "hunting" "paxos" "paxos-speed" "checker-speed"
     "systems/etcd" "systems/etcd-losses" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/nats-losses" "systems/nats-2.9"
     "systems/omnipaxos" "systems/openraft"

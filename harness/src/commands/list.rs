@@ -195,7 +195,7 @@ fn cells(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-const CHECKS: [(&str, &str); 17] = [
+const CHECKS: [(&str, &str); 18] = [
     (
         "linearizable",
         "one order of the operations respects real time and explains all responses",
@@ -235,6 +235,10 @@ const CHECKS: [(&str, &str); 17] = [
     (
         "progress",
         "each kind of operation kept succeeding while a majority was up and connected",
+    ),
+    (
+        "rounds decided",
+        "in a run of rounds, at least half of them decided a value that a second operation returned too",
     ),
     (
         "recovered",

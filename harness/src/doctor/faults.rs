@@ -40,7 +40,7 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
         return Ok(());
     }
     check_pause(testbed, session, report).await?;
-    if session.node_count() > 1 {
+    if testbed.cluster.nodes().len() > 1 {
         check_pause_of_others(testbed, session, report).await?;
     }
     if testbed.cluster.clock(session.node_name(session.home)).is_ok() {
@@ -98,7 +98,8 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     let (key_during, attempt) = session.update(home).await?;
     let line = format!("{} while {node} is down", operations::describe(session, &attempt));
     match attempt.completion.kind {
-        EventType::Ok => {
+        // A command may ask other nodes, as a proposer does.
+        EventType::Ok if !session.workload.operations.are_commands() => {
             let evidence =
                 operations::evidence(testbed, session, report, &attempt, &Expected::Fail, None).await;
             report.fail(
@@ -199,7 +200,9 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
         "{} while {node} is paused",
         operations::describe(session, &attempt)
     );
-    if outcome == EventType::Info {
+    if outcome == EventType::Ok && session.workload.operations.are_commands() {
+        report.pass(&format!("{line}: ok"));
+    } else if outcome == EventType::Info {
         let reason = attempt.completion.error.as_deref().unwrap_or("no reason given");
         report.pass(&format!("{line}: info ({reason})"));
     } else {

@@ -36,6 +36,8 @@ pub struct Mismatch<'a> {
     pub is_other_node: bool,
     /// Whether the client is a program of the user.
     pub is_program: bool,
+    /// Whether the request is a text or a command.
+    pub is_text: bool,
     /// The TCP addresses on which the node listens.
     pub listening: &'a BTreeSet<SocketAddr>,
 }
@@ -68,6 +70,13 @@ pub fn for_start(error: &StartError) -> Vec<String> {
             match (&**last_try, address) {
                 (ReadinessError::Refused | ReadinessError::Reset, Some(address)) => {
                     for_port(&address, listening, "[node.ready]")
+                }
+                (ReadinessError::NotOpen, _) => {
+                    let open: Vec<String> = listening.iter().map(|address| address.port().to_string()).collect();
+                    match open.is_empty() {
+                        true => "the node has no open TCP port; if it starts slowly, raise `timeout_ms` in [node.ready]".to_owned(),
+                        false => format!("the node listens on port {}: correct `ports` of [node]", open.join(" and ")),
+                    }
                 }
                 (ReadinessError::UnexpectedStatus { .. }, _) => {
                     "the node answers, but not as [node.ready] expects: check the path of `url`, and `status`, which \
@@ -126,10 +135,13 @@ fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> S
         .and_then(|port| port.parse::<u16>().ok());
     let has_port = |listener: &&SocketAddr| Some(listener.port()) == port;
     let same_port: Vec<&SocketAddr> = listening.iter().filter(has_port).collect();
-    if let Some(loopback) = same_port.first().filter(|listener| listener.ip().is_loopback()) {
-        return format!(
-            "the node listens at {loopback}, which only itself can reach: let it listen at {{ip}}, in `command` of [node]"
-        );
+    let is_loopback = |listener: &SocketAddr| listener.ip().to_canonical().is_loopback();
+    let is_unreachable = same_port
+        .first()
+        .map_or(listening.iter().all(is_loopback), |it| is_loopback(it));
+    let first = same_port.first().copied().or(listening.first());
+    if let Some(loopback) = first.filter(|_| is_unreachable && !address.starts_with("127.")) {
+        return for_loopback(loopback);
     }
     let all: Vec<String> = listening.iter().map(SocketAddr::to_string).collect();
     let all = all.join(", ");
@@ -140,6 +152,21 @@ fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> S
              [node]"
         ),
     }
+}
+
+/// Hint for a node that listens only on localhost, with the lines that make it reachable.
+fn for_loopback(listener: &SocketAddr) -> String {
+    let port = listener.port().to_string();
+    // Assume that this is the first node, and that the others have the next ports.
+    let template = match port.split_at(port.len() - 1) {
+        (prefix, "0") => format!("{prefix}{{index0}}"),
+        (prefix, "1") => format!("{prefix}{{index}}"),
+        _ => port.clone(),
+    };
+    format!(
+        "the node listens at {listener}, which only itself can reach. To run it unchanged, list the ports of each node, \
+         which must differ:\n[node]\nlocalhost = true\nports = [\"{template}\"]"
+    )
 }
 
 /// Hints for an operation whose outcome is not the expected one.
@@ -187,7 +214,8 @@ fn for_missing_answer(mismatch: &Mismatch<'_>, failure: Failure) -> Option<Strin
             "the program did not answer in time: does it flush stdout after each line? --client-timeout sets the limit"
                 .to_owned(),
         ),
-        (None, Failure::ProgramExited) => Some("the program exited: see its stderr".to_owned()),
+        (None, Failure::ProgramNotFound) => Some("build the program, or correct `command`; it runs in the directory of the descriptor".to_owned()),
+(None, Failure::ProgramExited) => Some("the program exited: see its stderr".to_owned()),
         _ => None,
     }
 }
@@ -208,6 +236,12 @@ fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
 fn for_unmatched_answer(mismatch: &Mismatch<'_>) -> Vec<String> {
     let received = String::from_utf8_lossy(&mismatch.exchange.received);
     let status = http_status(&received);
+    if mismatch.is_text {
+        return vec![
+            "add a rule with `match` for this response to `answers`, such as { match = 'CHOSEN (\\S+)', outcome = \"ok\" }; \
+             the group is the result".to_owned(),
+        ];
+    }
     if follower::is_not_leader(&mismatch.exchange.received) {
         return vec![follower::hint(&missing_rules::condition(mismatch.exchange))];
     }
@@ -268,7 +302,10 @@ fn for_status(status: u16, expects_null: bool) -> Option<&'static str> {
 /// Hint for an answer that means ok, but has no value where its rule expects it.
 fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
     let Some(document) = http_body(&mismatch.exchange.received) else {
-        return Some("the body is not JSON, so `value` cannot point into it".to_owned());
+        return Some(
+            "the body is not JSON, so `value` cannot point into it; use a group in `match` instead"
+                .to_owned(),
+        );
     };
     let expected = match mismatch.expected {
         Expected::Ok(expected) => expected.as_slice(),

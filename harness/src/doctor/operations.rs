@@ -5,7 +5,9 @@ use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
 use super::session::{Attempt, PAUSE, Probe, Session, Until};
 use super::testbed::{RECOVERY_MAX, Testbed, log_tail};
+use crate::run::client::Failure;
 use anyhow::Result;
+use descriptor::Operations;
 use history::EventType;
 use results::text::visible;
 use serde_json::Value;
@@ -208,6 +210,10 @@ pub async fn check_outcome(
         });
         return StepResult::Passed;
     }
+    if attempt.exchange.failure == Failure::NotLearned {
+        report.pass(&format!("{line}: null, which `reads_may_lag` allows"));
+        return StepResult::Passed;
+    }
     let expected = attempt.oracle.expected();
     if completion.kind == EventType::Fail && violation.is_none() && expected == Expected::Fail {
         report.pass(&format!("{line}: fail"));
@@ -264,6 +270,7 @@ pub async fn evidence(
         exchange: &attempt.exchange,
         is_other_node: attempt.node != session.home,
         is_program,
+        is_text: matches!(*session.workload.operations, Operations::Text(_)),
         listening: &listening,
     });
     let logs = [

@@ -99,6 +99,22 @@ fn no_argument(f: &'static str, when: &'static str) -> Step {
 }
 
 impl Script {
+    /// The script for decrees whose decision only a proposal returns for certain. Reads, if there are any, may lag.
+    pub fn of_proposals(has_read: bool) -> Script {
+        let mut steps = vec![
+            call("propose", json!(1)),
+            step("propose", json!(2), "after the decision"),
+        ];
+        steps.extend(has_read.then(|| no_argument("read", "")));
+        Script {
+            steps,
+            other_nodes: vec![call("propose", json!(3))],
+            update: call("propose", json!(1)),
+            verify: call("propose", json!(100)),
+            has_single_object: false,
+        }
+    }
+
     /// The script for a workload, with those optional functions that the system `supports`.
     pub fn new(kind: &Kind, supports: &dyn Fn(&str) -> bool) -> Script {
         let has = |f: &str| kind.functions.contains(&f) || (kind.optional.contains(&f) && supports(f));
@@ -107,7 +123,7 @@ impl Script {
                 vec![
                     no_argument("read", "before anything was proposed"),
                     call("propose", json!(1)),
-                    step("propose", json!(2), "after 1 was chosen"),
+                    step("propose", json!(2), "after the decision"),
                 ],
                 call("propose", json!(1)),
             ),

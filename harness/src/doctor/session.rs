@@ -8,8 +8,9 @@ use super::testbed::Testbed;
 use super::{Target, follower, hints};
 use crate::plan::workload::{Argument, Kind, PlannedOperation};
 use crate::recorder::Recorder;
-use crate::run::client::{Client, ClientSpec, Exchange, Failure, KeyShift};
+use crate::run::client::{Client, ClientSpec, DecreeResults, Exchange, Failure, KeyShift};
 use anyhow::{Context, Result};
+use checker::Model;
 use descriptor::{Operations, ServedBy};
 use history::{Event, EventType, Header};
 use protocols::CompletionKind;
@@ -35,6 +36,7 @@ pub struct Workload {
     /// Whether the system has one object, because no request contains a key. Checks that want an unused
     /// object then get this object again, with other values.
     pub is_keyless: bool,
+    pub reads_may_lag: bool,
 }
 
 /// The clients of one workload.
@@ -44,6 +46,7 @@ pub struct Session {
     /// Index of the node that serves all operations which are not about a certain node.
     pub home: usize,
     clients: Vec<Client>,
+    decrees: Option<Arc<DecreeResults>>,
     history: PathBuf,
     logs: PathBuf,
     nodes: Vec<String>,
@@ -94,6 +97,7 @@ impl Attempt {
         let received = &self.exchange.received;
         match &self.exchange.rule {
             _ if self.completion.kind == EventType::Ok => false,
+            _ if self.exchange.failure == Failure::ProgramNotFound => false,
             // A rule with the outcome ok has not found its value.
             Some(rule) => rule.outcome != CompletionKind::Ok,
             None if self.exchange.failure == Failure::InvalidResponse => false,
@@ -115,6 +119,7 @@ impl Attempt {
         self.oracle.violation().is_none()
             && match self.completion.kind {
                 EventType::Ok => true,
+                EventType::Fail if self.exchange.failure == Failure::NotLearned => true,
                 EventType::Fail => self.oracle.expected() == Expected::Fail || self.oracle.may_fail(),
                 EventType::Info | EventType::Invoke => false,
             }
@@ -138,14 +143,23 @@ impl Session {
         std::fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
         let history = folder.join("history.jsonl");
         let cluster = &testbed.cluster;
-        let nodes = cluster.nodes().to_vec();
+        let servers = cluster.layout().iter().filter(|node| node.serves_clients);
+        let nodes: Vec<String> = servers.map(|node| node.name.clone()).collect();
         // Notes are about faults, and nothing here needs them.
         let (notes, _) = mpsc::unbounded_channel();
         let header = header(&workload, &nodes, target.timeout);
-        let promises = history::Promises::default();
-        let recorder = Recorder::create(&history, &header, promises, testbed.epoch, notes)
+
+        let recorder = Recorder::create(&history, &header, Default::default(), testbed.epoch, notes)
             .context("cannot record the operations")?;
+        let recipe = target
+            .system
+            .workloads
+            .get(&workload.name)
+            .filter(|_| workload.kind.model == Model::Decree);
         let spec = ClientSpec {
+            decrees: recipe.map(|recipe| Arc::new(DecreeResults::new(recipe))),
+            layout: cluster.layout().into(),
+            cluster: Arc::downgrade(cluster),
             keys: KeyShift::default(),
             operations: Arc::clone(&workload.operations),
             recorder: Arc::new(recorder),
@@ -166,12 +180,17 @@ impl Session {
         };
         let clients = (0..).zip(&nodes).map(new_client).collect::<Result<_>>()?;
         let has_function = |function: &str| workload.operations.has_optional(function);
-        let script = Script::new(workload.kind, &has_function);
+        let has_read = workload.operations.has("read");
+        let script = match workload.kind.model {
+            Model::Decree if !has_read || workload.reads_may_lag => Script::of_proposals(has_read),
+            _ => Script::new(workload.kind, &has_function),
+        };
         Ok(Session {
             workload,
             script,
             home: 0,
             clients,
+            decrees: spec.decrees,
             history,
             logs,
             nodes,
@@ -215,10 +234,13 @@ impl Session {
 
     /// Carries out one step through a node.
     pub async fn run(&mut self, node: usize, step: &Step, key: u64) -> Result<Attempt> {
-        let step = match self.workload.is_keyless {
+        let mut step = match self.workload.is_keyless {
             true => step.for_used_object(self.workload.kind.model, self.fresh_keys.saturating_sub(1)),
             false => step.for_object(key),
         };
+        if let (Some(decrees), Some(number)) = (&self.decrees, step.argument.as_u64()) {
+            step.argument = decrees.values.nth(number);
+        }
         let operation = PlannedOperation::new(key, step.f, Argument::Fixed(step.argument.clone()));
         let client = &mut self.clients[node];
         client.perform(&operation).await;

@@ -84,6 +84,7 @@ pub struct RunConfig {
     pub promises: Option<EventPromises>,
     pub consistency_models: Option<String>,
     pub fail_fast: bool,
+    pub no_rounds: bool,
     pub checker_timeout: Duration,
     /// In bytes.
     pub checker_memory: usize,
@@ -146,6 +147,7 @@ impl Default for RunConfig {
             promises: None,
             consistency_models: None,
             fail_fast: false,
+            no_rounds: false,
             checker_timeout: CHECKER_TIMEOUT,
             checker_memory: CHECKER_MEMORY,
             shrink: ShrinkBudget::Limits,
@@ -178,12 +180,13 @@ impl RunConfig {
     }
 
     /// Takes the names of the nodes from the descriptor, unless the user or a scenario has named or counted
-    /// them.
-    pub fn set_default_nodes(&mut self, names: &[String]) {
+    /// them. Names that `are_fixed` also stay if the user has counted just as many.
+    pub fn set_default_nodes(&mut self, names: &[String], are_fixed: bool) {
+        let is_same_count = self.is_set("node_count") && usize::from(self.node_count) == names.len();
         let scenario = self.schedule.as_deref().and_then(scenarios::name);
         let scenario = scenario.and_then(scenarios::find);
         let is_counted = scenario.is_some_and(|it| it.options.iter().any(|(id, _)| *id == "node_count"));
-        if !names.is_empty() && !self.has_set_nodes() && !is_counted {
+        if !names.is_empty() && (!self.has_set_nodes() && !is_counted || are_fixed && is_same_count) {
             self.nodes = names.to_vec();
             self.drop_partitions_of_single_node();
         }
@@ -239,7 +242,7 @@ impl RunConfig {
         if self.nemesis_is_default && self.node_names().is_ok_and(|nodes| nodes.len() == 1) {
             let mut packages = self.nemesis.packages.clone();
             packages.retain(|package| !matches!(package, Package::Partition(_)));
-            self.nemesis = Nemesis::from_packages(packages);
+            self.nemesis = self.nemesis.with_packages(packages);
         }
     }
 

@@ -3,7 +3,7 @@
 use super::{Plan, schedule};
 use cluster::Backend;
 use descriptor::{self, ServedBy, WorkloadPromises};
-use history::{DeliveryOrder, EventPromise, Header, Promises, Redelivery};
+use history::{DeliveryOrder, EventPromise, Header, Promises, Redelivery, Setup};
 use jiff::Timestamp;
 use results::{Environment, RunInfo};
 
@@ -53,6 +53,24 @@ impl Plan {
             served_by_primary: self.served_by() == ServedBy::Primary,
             started_at: info.started_at.clone(),
         }
+    }
+
+    pub fn history_setup(&self) -> Setup {
+        let role = |(name, of_descriptor): (&str, &descriptor::Role)| {
+            let nodes = self
+                .layout
+                .iter()
+                .filter(|node| node.role.as_deref() == Some(name));
+            let mut role = history::setup::Role::default();
+            (role.name, role.nodes) = (name.to_owned(), nodes.map(|node| node.name.clone()).collect());
+            (role.serves_clients, role.votes) = (of_descriptor.serves_clients, of_descriptor.votes);
+            role
+        };
+        let mut setup = Setup::default();
+        setup.roles = self.system.ordered_roles().into_iter().map(role).collect();
+        setup.rounds = self.has_rounds;
+        setup.reads_may_lag = self.workload_recipe().is_some_and(|recipe| recipe.reads_may_lag);
+        setup
     }
 
     pub fn history_promises(&self) -> Promises {

@@ -2,8 +2,11 @@
 
 use super::Subscriptions;
 use crate::plan::config::RunConfig;
-use crate::plan::workload::{Chosen, ReadShare, SingleObject, TransactionLimits, Workload, WorkloadOptions};
+use crate::plan::workload::{
+    Chosen, Decrees, ReadShare, SingleObject, TransactionLimits, Workload, WorkloadOptions,
+};
 use anyhow::{Result, bail};
+use checker::Model;
 use std::sync::Arc;
 
 /// By default, one in so many clients only reads.
@@ -40,6 +43,15 @@ impl Mix {
             },
         };
         let workload = chosen.kind.make_with(seed, &options);
+        let workload: Arc<dyn Workload> = match chosen.kind.model {
+            Model::Decree => Arc::new(Decrees {
+                usual: workload,
+                values: chosen.values.clone(),
+                has_read: chosen.operations.has("read"),
+                reads_may_lag: chosen.reads_may_lag,
+            }),
+            _ => workload,
+        };
         let workload: Arc<dyn Workload> = match chosen.is_keyless() {
             true => Arc::new(SingleObject(workload)),
             false => workload,
@@ -85,6 +97,8 @@ mod tests {
             name: workload.to_owned(),
             section: section(workload),
             kind: Kind::find(workload).unwrap(),
+            values: Default::default(),
+            reads_may_lag: false,
             operations: Operations::Program(ClientCommand::deserialize(json!(["client"])).unwrap()),
         };
         let config = RunConfig {

@@ -27,7 +27,7 @@ pub fn load_hosts(option: &str) -> Result<HostList> {
 pub(super) fn choose(config: &mut RunConfig, system: &mut System, backend: Backend) -> Result<Placement> {
     config.network = Some(backend);
     let Some(list) = config.hosts.as_deref().map(load_hosts).transpose()? else {
-        config.set_default_nodes(&system.nodes.0);
+        config.set_default_nodes(&system.default_nodes(), system.has_fixed_nodes());
         return Ok(Placement::Local(backend));
     };
     if list.has_only_services() {
@@ -79,7 +79,7 @@ impl FaultChoice {
             return Ok(None);
         }
         let omitted = selection.describe_unavailable();
-        *nemesis = Nemesis::from_packages(selection.available);
+        *nemesis = nemesis.with_packages(selection.available);
         Ok(match self {
             FaultChoice::Default => Some(format!("the default faults leave out {omitted}")),
             FaultChoice::All => Some(format!("--nemesis all leaves out {omitted}")),

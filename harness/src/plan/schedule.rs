@@ -1,10 +1,10 @@
 //! The fault schedule of a run: random from the seed, from a file, or from a scenario of the
 //! system.
 
-use crate::plan::config::{Nemesis, RunConfig};
+use crate::plan::config::RunConfig;
 use crate::plan::systems::scenarios;
 use anyhow::{Context, Result, anyhow, bail};
-use descriptor::{System, suggest};
+use descriptor::{NodeInfo, System, suggest};
 use history::Fault;
 use nemesis::package::rollout::Rollout;
 use nemesis::{FailoverTime, Interval, Package, Request, Schedule, Shape};
@@ -20,16 +20,29 @@ const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 /// Maximum size of a schedule file; enough for a hundred thousand faults.
 const BYTES_MAX: u64 = 64 << 20;
 
-/// Creates the schedule of a configuration. `versions` are those that the cluster has one after another, and
-/// `lease` is that of the locks that clients hold.
-pub fn new(
-    config: &RunConfig,
-    system: &System,
-    nodes: &[String],
-    versions: &[String],
-    seed: u64,
-    lease: Option<Duration>,
-) -> Result<Schedule> {
+/// What determines a schedule, besides the configuration.
+pub struct Inputs<'a> {
+    pub system: &'a System,
+    pub layout: &'a [NodeInfo],
+    /// The versions that the cluster has one after another.
+    pub versions: &'a [String],
+    pub seed: u64,
+    /// The lease of the locks that clients hold.
+    pub lease: Option<Duration>,
+    pub has_rounds: bool,
+}
+
+/// Creates the schedule of a configuration.
+pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
+    let Inputs {
+        system,
+        layout,
+        versions,
+        seed,
+        lease,
+        has_rounds,
+    } = *inputs;
+    let nodes: &[String] = &layout.iter().map(|node| node.name.clone()).collect::<Vec<_>>();
     let schedule = match &config.schedule {
         Some(path) => {
             let option = || format!("--schedule {}", path.display());
@@ -37,7 +50,7 @@ pub fn new(
             Schedule::from_json(&text, nodes, config.time_limit).with_context(option)?
         }
         None => {
-            let mut schedule = Schedule::generate(&Request {
+            let request = Request {
                 packages: &config.nemesis.packages,
                 versions,
                 nodes,
@@ -45,7 +58,13 @@ pub fn new(
                 time_limit: config.time_limit,
                 seed,
                 failover: failover(system),
-            })?;
+            };
+            let generate = if has_rounds {
+                Schedule::generate_rounds
+            } else {
+                Schedule::generate
+            };
+            let mut schedule = Schedule::generate_for(&request, &targets(config, system, layout)?, generate)?;
             if let Some(lease) = lease.filter(|lease| !lease.is_zero()) {
                 schedule.outlast_lease(lease);
             }
@@ -57,6 +76,27 @@ pub fn new(
     require_member(&schedule, config, system)?;
     require_versions(&schedule, versions)?;
     Ok(schedule)
+}
+
+/// The kinds of fault that hit only one role, with its nodes.
+fn targets(
+    config: &RunConfig,
+    system: &System,
+    layout: &[NodeInfo],
+) -> Result<Vec<(&'static str, Vec<String>)>> {
+    let target = |(kind, role): (&&'static str, &String)| {
+        let nodes = layout.iter().filter(|node| node.is_named(role));
+        let nodes: Vec<String> = nodes.map(|node| node.name.clone()).collect();
+        if nodes.is_empty() {
+            let known = system.roles.keys().chain(layout.iter().map(|node| &node.name));
+            bail!(
+                "--nemesis {kind}@{role}: {}",
+                suggest::unknown("role or node", role, known)
+            );
+        }
+        Ok((*kind, nodes))
+    };
+    config.nemesis.roles.iter().map(target).collect()
 }
 
 /// The time that a failover may take; `None` for systems that do not tell which node is the primary, or
@@ -83,10 +123,16 @@ pub fn interval(config: &RunConfig, system: &System) -> Interval {
 
 /// Returns the requested kinds of fault. From `--nemesis all` it removes those that the system, or
 /// this number of nodes, does not support.
-pub fn possible_packages(config: &RunConfig, system: &System, nodes: usize) -> Vec<Package> {
+pub fn possible_packages(
+    config: &RunConfig,
+    system: &System,
+    nodes: usize,
+    has_rounds: bool,
+) -> Vec<Package> {
     let mut packages = config.nemesis.packages.clone();
     if config.nemesis.is_all() && config.maelstrom.is_none() {
         packages.retain(|package| match package.kind() {
+            _ if has_rounds && !nemesis::schedule::rounds::supports(package) => false,
             "member" => system.node.member.is_some() && nodes >= nemesis::MEMBERS_MIN,
             "partition" => nodes > 1,
             _ => true,
@@ -127,7 +173,7 @@ pub fn add_upgrades(config: &mut RunConfig, versions: &[String]) -> Result<()> {
         (false, true) if config.schedule.is_none() => {
             let mut packages = config.nemesis.packages.clone();
             packages.extend(nemesis::parse("upgrade").expect("it is a kind of fault"));
-            config.nemesis = Nemesis::from_packages(packages);
+            config.nemesis = config.nemesis.with_packages(packages);
         }
         _ => {}
     }
@@ -152,7 +198,7 @@ pub fn add_faults_of_clients(config: &mut RunConfig, frees_locks: bool) {
         false => "client-pause",
     };
     packages.extend(nemesis::parse(of_clients).expect("both are kinds of fault"));
-    config.nemesis = Nemesis::from_packages(packages);
+    config.nemesis = config.nemesis.with_packages(packages);
 }
 
 /// Reads a schedule file, or the scenario of this name if there is no such file.

@@ -4,7 +4,7 @@
 //! `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for the schedules that come with
 //! built-in systems.
 
-mod built_in;
+pub mod built_in;
 pub mod image;
 pub mod scenarios;
 mod snapshot;

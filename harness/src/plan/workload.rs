@@ -7,11 +7,13 @@
 //! Read next: [`ALL`] for the workloads; `keys` for the key of an operation; `recipes` for
 //! workloads that draw each operation independently; `set`, `multi_key`, `guarded`, `transactions`
 //! `bank` and `watch` for the others; `read_share` for `--read-share`; `jobs` and `long_fork` for workloads
-//! that use the functions of another one; `single_object` for systems without keys; `maelstrom` for
+//! that use the functions of another one; `single_object` for systems without keys; `decrees` for other values;
+//! `maelstrom` for
 //! Maelstrom's.
 
 mod bank;
 mod choice;
+mod decrees;
 mod guarded;
 pub mod jobs;
 mod keys;
@@ -30,6 +32,7 @@ mod watch;
 use bank::BankWorkload;
 use checker::Model;
 pub use choice::{Chosen, choose, section};
+pub use decrees::Decrees;
 use guarded::GuardedWorkload;
 use isolation::DataType;
 pub use jobs::JOBS;

@@ -5,7 +5,8 @@
 //! is *info* (unknown), because a wrong *fail* makes the verdict wrong. After *info* the client
 //! continues under a new process number: its old operation may still take effect.
 //!
-//! Read next: `http`, `resp`, `sql`, `messages` and `program` for the protocols; `lock` and `job` for
+//! Read next: `http`, `resp`, `sql`, `text`, `messages` and `program` for the protocols; `decree` for rounds;
+//! `lock` and `job` for
 //! clients that hold locks; `recorded` for results in the history, and `steps` for those of transactions;
 //! `subscription` for streams of events; `deadline` for time limits; `usage` for connections with more
 //! answers than requests; `switch` for faults of clients; `update_gate` for faults that wait for updates;
@@ -13,6 +14,7 @@
 
 mod backlog;
 mod deadline;
+mod decree;
 mod earlier_runs;
 mod exchange;
 mod failure;
@@ -27,10 +29,12 @@ mod sql;
 mod steps;
 mod subscription;
 mod switch;
+mod text;
 mod update_gate;
 mod usage;
 
 pub use backlog::Backlog;
+pub use decree::DecreeResults;
 pub use earlier_runs::KeyShift;
 pub use exchange::Exchange;
 pub use failure::Failure;
@@ -43,10 +47,12 @@ use crate::plan::workload::{Argument, PlannedOperation, is_update};
 use crate::recorder::Recorder;
 use anyhow::{Context, Result};
 use checker::Model;
+use cluster::Cluster;
 use cluster::network::Asking;
-use descriptor::{Operations, RequestVariables};
+use descriptor::{NodeInfo, Operations, RequestVariables};
 use exchange::Tap;
 use futures_util::FutureExt;
+use futures_util::future::OptionFuture;
 use history::EventType;
 use http::HttpConnection;
 use lock::HeldLock;
@@ -60,9 +66,11 @@ use sql::SqlConnection;
 use std::collections::HashMap;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::Weak;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 use switch::ClientSwitch;
+use text::TextCall;
 use usage::{ClientHandle, LAST_ANSWER_MAX};
 
 /// Maximum number of keys of which a client remembers the last value.
@@ -124,6 +132,8 @@ enum Connection {
     Sql(SqlConnection),
     Program(Box<ProgramConnection>),
     Messages(MessageConnection),
+    /// Each operation has its own socket or process.
+    Text,
 }
 
 /// Outcome of an operation, as far as its client knows.
@@ -226,6 +236,21 @@ pub struct ClientSpec {
     pub model: Option<Model>,
     /// The difference between the keys in the history and those that are sent.
     pub keys: KeyShift,
+    /// Set if the workload has decrees.
+    pub decrees: Option<Arc<DecreeResults>>,
+    pub layout: Arc<[NodeInfo]>,
+    /// For operations that use the stdin of a node.
+    pub cluster: Weak<Cluster>,
+}
+
+impl ClientSpec {
+    /// The role, number and ports of a node.
+    pub fn info(&self, node: &str) -> &NodeInfo {
+        self.layout
+            .iter()
+            .find(|info| info.name == node)
+            .expect("clients talk to nodes of the run")
+    }
 }
 
 impl Client {
@@ -251,6 +276,7 @@ impl Client {
             Operations::Http(_) => Connection::Http(HttpConnection::new(handle)),
             Operations::Resp(_) => Connection::Resp(RespConnection::new(handle)),
             Operations::Sql(..) => Connection::Sql(SqlConnection::new(handle)),
+            Operations::Text(_) => Connection::Text,
             Operations::Program(command) => {
                 let program = ClientProgram::new(command, spec)?;
                 Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&switch))))
@@ -289,7 +315,7 @@ impl Client {
     pub fn can_move(&self) -> bool {
         matches!(
             self.connection,
-            Connection::Http(_) | Connection::Resp(_) | Connection::Sql(_)
+            Connection::Http(_) | Connection::Resp(_) | Connection::Sql(_) | Connection::Text
         )
     }
 
@@ -323,7 +349,7 @@ impl Client {
             Connection::Resp(connection) => connection.close(wait).await,
             Connection::Sql(connection) => connection.close(wait).await,
             // Their answers name the request.
-            Connection::Program(_) | Connection::Messages(_) => {}
+            Connection::Program(_) | Connection::Messages(_) | Connection::Text => {}
         }
     }
 
@@ -389,6 +415,10 @@ impl Client {
             Err(error) => Outcome::failed(results::text::visible(&format!("{error:#}"), 300))
                 .caused_by(Failure::of_program(&error)),
         };
+        let outcome = match &self.spec.decrees {
+            Some(decrees) => decrees.recorded(f, &self.node, outcome),
+            None => outcome,
+        };
         self.tap.record(|exchange| exchange.failure = outcome.failure);
         let outcome = match f {
             "txn" => steps::checked(argument, outcome),
@@ -420,7 +450,8 @@ impl Client {
     /// on; one that is killed never does.
     async fn send_unless_killed(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
         let (switch, ends) = (Arc::clone(&self.switch), self.ends);
-        let resources = self.spec.resources.clone();
+        let (resources, decrees) = (self.spec.resources.clone(), self.spec.decrees.clone());
+        let round_end = OptionFuture::from(decrees.as_ref().map(|decrees| decrees.round_end()));
         let answered = async {
             let outcome = match &resources {
                 Some(resources) => self.work(resources, f, key).await,
@@ -430,9 +461,10 @@ impl Client {
             outcome
         };
         let outcome = tokio::select! {
-            outcome = answered => Some(outcome),
-            () = switch.ended_after(ends) => None,
-        };
+                    outcome = answered => Some(outcome),
+                    () = switch.ended_after(ends) => None,
+        Some(()) = round_end => Some(Outcome::unknown("no response before the end of the round")),
+                };
         match outcome {
             Some(outcome) => outcome,
             None if resources.is_some() => self.killed_job(),
@@ -444,7 +476,8 @@ impl Client {
         let keys = self.spec.keys;
         let (key, argument) = (keys.key(key), &*keys.argument(argument));
         let variables = RequestVariables {
-            node: &self.node,
+            node: self.spec.info(&self.node),
+            has_bare_strings: self.spec.decrees.is_some(),
             ip: &self.ip,
             key: &key.to_string(),
             value: argument,
@@ -463,6 +496,17 @@ impl Client {
             (Connection::Sql(connection), Operations::Sql(database, operations)) => {
                 connection.send(database, &operations[f], &variables, tap).await
             }
+            (Connection::Text, Operations::Text(operations)) => {
+                let (operation, client) = (&operations[f], self.switch.number);
+                TextCall {
+                    operation,
+                    variables: &variables,
+                    spec: &self.spec,
+                    client,
+                }
+                .perform(tap)
+                .await
+            }
             (Connection::Messages(connection), Operations::Maelstrom(workload)) => {
                 Ok(connection.send(*workload, f, &variables).await)
             }
@@ -470,9 +514,7 @@ impl Client {
                 let phase = self.spec.recorder.phase();
                 Ok(connection.send(phase, (f, key, argument), tap).await)
             }
-            (Connection::Http(_) | Connection::Resp(_) | Connection::Sql(_) | Connection::Messages(_), _) => {
-                unreachable!("the connection was created for these operations")
-            }
+            _ => unreachable!("the connection was created for these operations"),
         };
         let (Ok(mut outcome) | Err(mut outcome)) = answered;
         outcome.value = outcome.value.map(|value| keys.result(value));

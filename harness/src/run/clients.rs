@@ -1,15 +1,16 @@
 //! The clients of a run before and after the main phase: creation, setup operations and recovery.
 //!
-//! Client `i` belongs to node `i % nodes`. Read next: `load` for the main phase, `final_ops` for
+//! Client `i` belongs to server `i % servers`. Read next: `load` for the main phase, `final_ops` for
 //! the final operations.
 
 use crate::plan::Plan;
 use crate::plan::workload::{self, Argument, PlannedOperation, Workload};
 use crate::recorder::Recorder;
-use crate::run::client::{Client, ClientSpec, KeyShift, Resources};
+use crate::run::client::{Client, ClientSpec, DecreeResults, KeyShift, Resources};
 use anyhow::{Context, Result};
+use checker::Model;
 use cluster::Cluster;
-use descriptor::{Operations, ServedBy, System};
+use descriptor::{Operations, ServedBy};
 use history::EventType;
 use nemesis::Journal;
 use std::collections::BTreeSet;
@@ -26,7 +27,7 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
 const PROBE_PAUSE: Duration = Duration::from_millis(20);
 
 /// What the clients of a run share. `dir` is for client programs.
-pub fn spec(plan: &Plan, system: &System, recorder: &Arc<Recorder>, dir: PathBuf) -> ClientSpec {
+pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: PathBuf) -> ClientSpec {
     let has_jobs = workload::JOBS.iter().any(|kind| kind.name == plan.kind.name);
     let work = plan.config.hold.unwrap_or(workload::jobs::WORK);
     ClientSpec {
@@ -35,12 +36,18 @@ pub fn spec(plan: &Plan, system: &System, recorder: &Arc<Recorder>, dir: PathBuf
         clients: plan.all_clients(),
         timeout: plan.config.client_timeout,
         dir,
-        descriptor_dir: system.dir.clone(),
+        descriptor_dir: cluster.system().dir.clone(),
         workload: plan.section.clone(),
         keeps_exchanges: false,
         backlog: Arc::default(),
         resources: has_jobs.then(|| Arc::new(Resources::new(plan.kind.name == "fenced-jobs", work))),
         model: Some(plan.kind.model),
+        decrees: plan
+            .workload_recipe()
+            .filter(|_| plan.kind.model == Model::Decree)
+            .map(|recipe| Arc::new(DecreeResults::new(recipe))),
+        layout: plan.layout.as_slice().into(),
+        cluster: Arc::downgrade(cluster),
         keys: match plan.may_have_old_data() {
             true => KeyShift::unused(plan.kind.has_isolation()),
             false => KeyShift::default(),
@@ -49,12 +56,12 @@ pub fn spec(plan: &Plan, system: &System, recorder: &Arc<Recorder>, dir: PathBuf
 }
 
 pub fn create(plan: &Plan, cluster: &Cluster, spec: &ClientSpec) -> Result<Vec<Client>> {
-    if let Operations::Program(_) = &*plan.operations {
+    if matches!(*plan.operations, Operations::Program(_)) || plan.operations.are_commands() {
         let dir = &spec.dir;
         std::fs::create_dir_all(dir).with_context(|| format!("cannot create {}", dir.display()))?;
     }
     let client = |number: usize| {
-        let node = &plan.nodes[number % plan.nodes.len()];
+        let node = &plan.servers[number % plan.servers.len()];
         // Client 0 of a network of messages is the harness itself.
         let asking = cluster.network().asking(number as u64 + 1);
         Client::new(number as u64, node, &cluster.ip(node).to_string(), asking, spec)
@@ -123,7 +130,10 @@ pub async fn wait_for_recovery(
         let (failed, is_any_served) = (recorder.failed(), Arc::clone(&is_any_served));
         let (workload, updates) = (Arc::clone(&plan.workload), Arc::clone(&updates));
         // One client of each node.
-        let has_node = plan.nodes.get(index).is_some_and(|node| !crashed.contains(node));
+        let has_node = plan
+            .servers
+            .get(index)
+            .is_some_and(|node| !crashed.contains(node));
         async move {
             let mut is_served = false;
             while has_node && Instant::now() < deadline && !*failed.borrow() {

@@ -117,12 +117,15 @@ impl DetachedCluster {
         Ok(text)
     }
 
+    /// The ports of a node in the descriptor.
+    fn ports(&self, node: &str) -> &[u16] {
+        let info = self.cluster.layout().iter().find(|info| info.name == node);
+        info.map_or(&[], |info| &info.ports)
+    }
+
     /// Ports at which a node accepts connections from others. Those in its descriptor come first.
     async fn open_ports(&self, node: &str) -> Vec<u16> {
-        let (ip, named) = (
-            IpAddr::V4(self.cluster.ip(node)),
-            &self.cluster.system().node.ports,
-        );
+        let (ip, named) = (IpAddr::V4(self.cluster.ip(node)), self.ports(node));
         let listening = self.cluster.listening(node).await;
         let is_reachable = |address: &&SocketAddr| address.ip() == ip || address.ip().is_unspecified();
         let open: BTreeSet<u16> = listening
@@ -155,7 +158,7 @@ impl DetachedCluster {
         if self.cluster.state(node) != NodeState::Up {
             return Vec::new();
         }
-        let ports = self.cluster.system().node.ports.iter();
+        let ports = self.ports(node).iter();
         let forward = |port: &u16| Forward {
             port: *port,
             local: SocketAddrV4::new(self.cluster.ip(node), *port),
@@ -192,6 +195,8 @@ impl DetachedCluster {
             | ReadyProbe::Program(_)
             | ReadyProbe::Exec(_)
             | ReadyProbe::Connect(_)
+            | ReadyProbe::Bound(_)
+            | ReadyProbe::Log(_)
             | ReadyProbe::Init => return None,
         };
         Some(visible(&results::text::command(&words), 300))

@@ -60,7 +60,7 @@ pub async fn run(
     spec: &ClientSpec,
 ) {
     let redelivery_end = Instant::now() + plan.redelivered_within();
-    let (node_count, client_count) = (plan.nodes.len(), clients.len());
+    let (node_count, client_count) = (plan.servers.len(), clients.len());
     let keys = plan.workload.keys(operations);
     let served_by = plan.served_by();
     let unserved = Arc::new(Unserved::new(
@@ -69,7 +69,7 @@ pub async fn run(
         Instant::now(),
     ));
     let mut tasks = JoinSet::new();
-    let is_served = |(index, _): &(usize, Client)| !crashed.contains(&plan.nodes[index % node_count]);
+    let is_served = |(index, _): &(usize, Client)| !crashed.contains(&plan.servers[index % node_count]);
     for (index, mut client) in clients.into_iter().enumerate().filter(is_served) {
         let (workload, keys) = (Arc::clone(&plan.workload), keys.clone());
         // Client `i` belongs to node `i % node_count`. The clients of a node share its keys.
@@ -131,7 +131,12 @@ pub async fn run(
             client
         });
     }
-    let total = keys.count() * (node_count - crashed.len());
+    let total = keys.count()
+        * plan
+            .servers
+            .iter()
+            .filter(|node| !crashed.contains(*node))
+            .count();
     // The wait for extra answers does not count toward the time limit.
     let mut ending = JoinSet::new();
     let completed = async {

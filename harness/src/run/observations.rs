@@ -30,7 +30,7 @@ async fn unlisted_ports(plan: &Plan, cluster: &Cluster) -> Vec<u16> {
         return Vec::new();
     }
     let addresses = join_all(plan.nodes.iter().map(|node| cluster.listening(node))).await;
-    reachable_ports(addresses.into_iter().flatten(), &plan.system.node.ports)
+    reachable_ports(addresses.into_iter().flatten(), &plan.ports())
 }
 
 /// The ports that other machines can reach, except the `listed` ones.

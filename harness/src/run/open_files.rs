@@ -24,6 +24,7 @@ const MARGIN: u64 = 4;
 pub fn reserve(plan: &Plan) -> Result<()> {
     let per_client = match *plan.operations {
         Operations::Program(_) => FILES_PER_PROGRAM,
+        _ if plan.operations.are_commands() => FILES_PER_PROGRAM,
         _ => 1,
     };
     let needed =

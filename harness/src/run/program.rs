@@ -118,6 +118,7 @@ mod tests {
             argv: vec![program.to_owned()],
             env: BTreeMap::from([("PATH".to_owned(), path.to_owned())]),
             inherits: true,
+            working_dir: None,
         }
     }
 

@@ -8,7 +8,7 @@ use descriptor::NodeRecipe;
 
 /// Opens the site of a plan. Must be called before the process starts a thread.
 pub fn open(plan: &Plan) -> Result<Site> {
-    let (ports, program) = (&plan.system.node.ports, process::program()?);
+    let (ports, program) = (&plan.ports(), process::program()?);
     Ok(plan
         .placement
         .open(&plan.nodes, ports, &program, plan.needs_devices())?)

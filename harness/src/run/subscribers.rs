@@ -63,7 +63,7 @@ impl Subscribers {
         let lengths_ms = faults.map(|fault| fault.end_ms.saturating_sub(fault.start_ms));
         let catch_up = CATCH_UP + 2 * Duration::from_millis(lengths_ms.max().unwrap_or(0));
         let mut tasks = JoinSet::new();
-        let nodes = plan.nodes.iter();
+        let nodes = plan.servers.iter();
         let nodes: Arc<[(String, String)]> = nodes
             .map(|node| (node.clone(), cluster.ip(node).to_string()))
             .collect();
@@ -145,14 +145,15 @@ impl Subscriber {
         let (node, ip) = &nodes[session.node];
         let prepared = self
             .source
-            .prepare(session.key.is_none(), self.number, node, ip)
+            .prepare(session.key.is_none(), self.number, self.spec.info(node), ip)
             .await;
         let known = self.spec.recorder.latest_change(session.key);
         let recorder = Arc::clone(&self.spec.recorder);
         let pending = recorder.subscribe(self.process, session.key, session.from, node);
         let key = session.key.map_or_else(String::new, |key| key.to_string());
         let variables = RequestVariables {
-            node,
+            node: self.spec.info(node),
+            has_bare_strings: false,
             ip,
             key: &key,
             value: &json!({ "from": session.from }),

@@ -1,13 +1,14 @@
 //! The running parts of a test (nodes, network, clients, recorder, display), and one method for
 //! each phase of the run.
 //!
-//! Read next: `clients`, `load`, `subscribers` and `final_ops` for what the clients do in each phase, `fail_fast`
+//! Read next: `clients`, `load`, `rounds`, `subscribers` and `final_ops` for what the clients do in each phase, `fail_fast`
 //! for `--fail-fast`.
 
 use super::fail_fast::ViolationWatcher;
 use super::files::RunFiles;
 use super::key_handler::KeyHandler;
 use super::load::{self, Load, Pacer, PrimaryView, Rereads};
+use super::rounds::Rounds;
 use super::subscribers::Subscribers;
 use super::{RunContext, RunOptions, clients, final_ops, observations, primary_watch, stderr_tail};
 use crate::plan::Plan;
@@ -18,7 +19,7 @@ use crate::run::interrupt::Interrupt;
 use crate::ui::events::Events;
 use crate::ui::log;
 use crate::ui::progress::Progress;
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use cluster::network::Capture;
 use cluster::{Cluster, ClusterSpec, NodeState, Site};
 use futures_util::future::{join_all, try_join_all};
@@ -43,6 +44,8 @@ pub struct Testbed {
     controls: Controls,
     /// Whether `--fail-fast` has seen a violation. The nodes are not used any more then.
     violation_seen: Arc<AtomicBool>,
+    /// The task of `--fail-fast`, during the main phase.
+    watcher: Option<JoinHandle<()>>,
     /// Background tasks, which end with the run.
     tasks: Vec<JoinHandle<()>>,
     progress: Progress,
@@ -78,7 +81,7 @@ impl Testbed {
         let (directory, header) = (files.directory.path(), &plan.header(&files.info));
         let history = directory.join("history.jsonl");
         let (note_sender, notes) = mpsc::unbounded_channel();
-        let promises = plan.history_promises();
+        let promises = (plan.history_promises(), plan.history_setup());
         let recorder = Recorder::create(&history, header, promises, events.epoch(), note_sender)
             .context("cannot write history.jsonl")?;
         let recorder = Arc::new(recorder);
@@ -118,7 +121,7 @@ impl Testbed {
             true => Some(start_capture(&cluster, directory, recorder.epoch())?),
             false => None,
         };
-        let client_spec = clients::spec(plan, &files.system, &recorder, directory.join("clients"));
+        let client_spec = clients::spec(plan, &cluster, &recorder, directory.join("clients"));
         let clients = clients::create(plan, &cluster, &client_spec)?;
         let mut testbed = Testbed {
             cluster,
@@ -128,6 +131,7 @@ impl Testbed {
             history,
             controls,
             violation_seen: Arc::default(),
+            watcher: None,
             tasks,
             progress,
             events: Events::clone(events),
@@ -136,15 +140,7 @@ impl Testbed {
             primary: None,
             subscribers: None,
         };
-        for nodes in testbed.cluster.start_groups() {
-            let starts = testbed.cluster.start_together(nodes).await;
-            let errors = starts.into_iter().filter_map(|(_, start)| start.err());
-            let errors: Vec<String> = errors.map(|error| error.to_string()).collect();
-            if !errors.is_empty() {
-                bail!("{}", errors.join("\n"));
-            }
-        }
-        testbed.cluster.set_up_database().await?;
+        testbed.cluster.start_all().await?;
         try_join_all(testbed.clients.iter_mut().map(Client::open)).await?;
         testbed.watch_primary(plan);
         Ok(testbed)
@@ -160,7 +156,7 @@ impl Testbed {
         let address = |node: &String| (node.clone(), self.cluster.ip(node).to_string());
         self.primary = Some(PrimaryView {
             claims,
-            nodes: plan.nodes.iter().map(address).collect(),
+            nodes: plan.servers.iter().map(address).collect(),
         });
     }
 
@@ -171,8 +167,42 @@ impl Testbed {
 
     /// Runs the main phase: clients work while faults come and go. Returns the executed schedule,
     /// which also tells which node was the primary when each fault began.
-    pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Schedule {
+    pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Result<Schedule> {
         self.enter(Phase::Run, Some(plan.config.time_limit));
+        if plan.config.fail_fast {
+            self.watcher = Some(tokio::spawn(self.violation_watcher(plan).run()));
+        }
+        match plan.has_rounds {
+            true => self.run_rounds(plan).await.map(|()| plan.schedule.clone()),
+            false => Ok(self.run_without_rounds(plan).await),
+        }
+    }
+
+    async fn run_rounds(&mut self, plan: &Plan) -> Result<()> {
+        let rounds = Rounds {
+            plan,
+            cluster: &self.cluster,
+            recorder: &self.recorder,
+            decrees: self.client_spec.decrees.as_ref().expect("rounds are for decrees"),
+            stop: self.controls.stop.subscribe(),
+            heal: self.controls.heal.subscribe(),
+            paused: self.controls.paused.subscribe(),
+        };
+        let clients = rounds.run(std::mem::take(&mut self.clients)).await;
+        self.end_main_phase();
+        self.clients = clients?;
+        Ok(())
+    }
+
+    fn end_main_phase(&mut self) {
+        if let Some(watcher) = self.watcher.take() {
+            watcher.abort();
+        }
+        self.enter(Phase::Heal, None);
+        self.controls.stop.send_replace(true);
+    }
+
+    async fn run_without_rounds(&mut self, plan: &Plan) -> Schedule {
         let start = tokio::time::Instant::now();
         match Subscribers::start(plan, &self.cluster, &self.client_spec) {
             Ok(subscribers) => self.subscribers = Some(subscribers),
@@ -186,16 +216,8 @@ impl Testbed {
             let heal = self.controls.heal.subscribe();
             async move { nemesis::execute(&schedule, cluster, journal, clients, start, heal).await }
         });
-        let watcher = plan
-            .config
-            .fail_fast
-            .then(|| tokio::spawn(self.violation_watcher(plan).run()));
         self.run_load(plan, switches, start).await;
-        if let Some(watcher) = watcher {
-            watcher.abort();
-        }
-        self.enter(Phase::Heal, None);
-        self.controls.stop.send_replace(true);
+        self.end_main_phase();
         faults.await.unwrap_or_else(|error| {
             tracing::error!("the nemesis failed: {error}");
             plan.schedule.clone()
@@ -278,9 +300,9 @@ impl Testbed {
         self.cluster.nodes().iter().filter(has_crashed).cloned().collect()
     }
 
-    /// Waits until the nodes serve operations again, at most for the recovery time.
+    /// Waits until the nodes serve operations again, at most for the recovery time. Rounds have their own end.
     pub async fn recover(&mut self, plan: &Plan) {
-        if self.has_violation() {
+        if self.has_violation() || plan.has_rounds {
             return;
         }
         self.enter(Phase::Recover, None);
@@ -293,12 +315,12 @@ impl Testbed {
     /// Reads every key through every node that has not crashed, or performs the other final operations
     /// of the workload. This also happens after Ctrl-C, because the verdict needs it.
     pub async fn run_final_ops(&mut self, plan: &Plan) {
-        if self.has_violation() {
+        if self.has_violation() || plan.has_rounds {
             join_all(self.clients.iter_mut().map(Client::end)).await;
             return;
         }
         let crashed = self.crashed_nodes();
-        if crashed.len() < plan.nodes.len() {
+        if plan.servers.iter().any(|node| !crashed.contains(node)) {
             tokio::time::sleep(plan.catch_up_time()).await;
         }
         self.enter(Phase::Final, None);

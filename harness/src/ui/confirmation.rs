@@ -87,7 +87,7 @@ fn describe(plan: &Plan, list: &HostList) -> String {
             list.command(&host.name).join(" ")
         );
     }
-    let ports: Vec<String> = plan.system.node.ports.iter().map(u16::to_string).collect();
+    let ports: Vec<String> = plan.ports().iter().map(u16::to_string).collect();
     let faults = match kinds(plan) {
         kinds if kinds.is_empty() => "none".to_owned(),
         kinds => kinds.join(", "),

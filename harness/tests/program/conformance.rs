@@ -119,7 +119,7 @@ fn paxos_passes_all_checks() {
         "✓ n3 is ready after ",
         "✓ decree read before anything was proposed: null",
         "✓ decree propose 1: 1",
-        "✓ decree propose 2 after 1 was chosen: 1",
+        "✓ decree propose 2 after the decision: 1",
         "✓ decree read through n3: 1",
         // Not always "fail": the request may reach a process that is just being killed.
         "✓ decree propose 1 while n1 is down: ",

@@ -98,9 +98,9 @@ fn a_new_descriptor_is_valid_or_not_written() {
         ];
         place.run(&[&arguments[..], &["--clients-do", "queue"]].concat())
     };
-    let wrong = init("mydb {port}", "http://{ip}:7000/up");
+    let wrong = init("mydb {prot}", "http://{ip}:7000/up");
     assert_eq!(wrong.status.code(), Some(255));
-    assert!(err(&wrong).contains("port"), "{}", err(&wrong));
+    assert!(err(&wrong).contains("prot"), "{}", err(&wrong));
     assert!(!place.folder.path().join("mydb/system.toml").exists());
     let right = init(start, "http://{ip}:7000/up");
     assert_eq!(right.status.code(), Some(0), "{}", err(&right));
@@ -141,6 +141,19 @@ fn a_list_of_the_nodes_has_a_default() {
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
     let text = fs::read_to_string(place.folder.path().join("mydb/system.toml")).unwrap();
     assert!(text.contains("[node.peers]\neach = \"{ip}:7000\"\n"), "{text}");
+}
+
+#[test]
+fn operations_use_the_port_template_of_the_ready_url() {
+    let place = Place::new();
+    let folder = place.folder.path().join("mydb").display().to_string();
+    let options = "--lang http --clients-do decree --no-check --start mydb --ready http://{ip}:500{index}/up";
+    place.expect(0, &format!("init {folder} {options}"));
+    let text = fs::read_to_string(place.folder.path().join("mydb/system.toml")).unwrap();
+    assert!(
+        text.contains("ports = [\"500{index}\"]") && !text.contains(":80/"),
+        "{text}"
+    );
 }
 
 #[test]

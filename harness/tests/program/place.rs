@@ -133,6 +133,10 @@ impl Place {
         fs::read_to_string(self.latest().join(file)).unwrap()
     }
 
+    pub fn history(&self) -> history::History {
+        history::read_file(&self.latest().join("history.jsonl")).unwrap()
+    }
+
     pub fn results(&self) -> Value {
         serde_json::from_str(&self.read("results.json")).unwrap()
     }

@@ -146,7 +146,7 @@ impl<'a, F: Copy> Bag<'a, F> {
 
 /// The shapes that cut a link in a cluster of this size. Only the usual shapes are left out
 /// silently.
-fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> {
+pub fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> {
     let mut possible = shapes.to_vec();
     possible.retain(|shape| shape.nodes_min() <= nodes);
     let is_requested_by_name = !shapes.starts_with(&Shape::USUAL);
@@ -165,11 +165,15 @@ fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> 
 /// Partial Network Partitioning", OSDI 2020).
 const PARTIAL_WEIGHT: usize = 3;
 
-fn partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFault> {
-    let weighted = weighted(
+pub fn weighted_shapes(shapes: &[Shape]) -> Vec<Shape> {
+    weighted(
         shapes,
         |shape| if shape.is_partial() { PARTIAL_WEIGHT } else { 1 },
-    );
+    )
+}
+
+fn partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFault> {
+    let weighted = weighted_shapes(shapes);
     let mut bag = Bag::new(&weighted);
     let mut faults = phases::mixed(request, "partition", |rng, interval_ms| {
         let shape = bag.draw(rng);
@@ -207,7 +211,7 @@ fn isolated_partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFa
 }
 
 /// Checks that the named nodes of all forms exist.
-fn check_names(forms: &[ProcessForm], kind: &str, request: &Request<'_>) -> Result<(), Error> {
+pub fn check_names(forms: &[ProcessForm], kind: &str, request: &Request<'_>) -> Result<(), Error> {
     for form in forms {
         if let Target::Node(name) = &form.target
             && !request.nodes.contains(name)
@@ -419,7 +423,7 @@ fn weighted<F: Copy>(forms: &[F], weight: impl Fn(&F) -> usize) -> Vec<F> {
     forms.iter().flat_map(copies).collect()
 }
 
-fn draw_weighted<'a>(forms: &'a [ProcessForm], rng: &mut impl Rng) -> &'a ProcessForm {
+pub fn draw_weighted<'a>(forms: &'a [ProcessForm], rng: &mut impl Rng) -> &'a ProcessForm {
     let total: u32 = forms.iter().map(|form| form.target.weight()).sum();
     let mut ticket = rng.random_range(0..total);
     for form in forms {

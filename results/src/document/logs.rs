@@ -50,15 +50,22 @@ impl Results {
 }
 
 fn excerpts(logs: logs::Logs) -> Vec<LogRow> {
-    let excerpt = |log: logs::NodeLog| {
-        let numbers = || log.lines.iter().filter_map(|line| line.number);
+    let excerpt = |log: &logs::NodeLog, file: &str, is_stdout: bool| {
+        let lines = || log.lines.iter().filter(|line| line.is_stdout == is_stdout);
         Some(LogRow {
-            from_line: numbers().min()?,
-            to_line: numbers().max()?,
-            node: log.node,
-            file: log.file,
+            from_line: lines().filter_map(|line| line.number).min()?,
+            to_line: lines().filter_map(|line| line.number).max()?,
+            node: log.node.clone(),
+            file: file.to_owned(),
         })
     };
+    let of_both_files = |log: logs::NodeLog| {
+        let of_stdout = log
+            .stdout_file
+            .as_ref()
+            .and_then(|file| excerpt(&log, file, true));
+        excerpt(&log, &log.file, false).into_iter().chain(of_stdout)
+    };
     let all = logs.shown.into_iter().chain(logs.more);
-    all.filter_map(excerpt).collect()
+    all.flat_map(of_both_files).collect()
 }

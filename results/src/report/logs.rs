@@ -1,7 +1,8 @@
 //! Excerpts of the nodes' logs around a violation, together with the clients' requests, the partitions
 //! and the primaries of that time.
 //!
-//! Shown are lines that mention the object, the first lines after a restart, and their neighbours.
+//! Shown are lines of stderr and stdout that mention the object, the first lines after a restart, and their
+//! neighbours. In a run of rounds, all lines of the round are relevant.
 //! Omitted lines are counted in place. Read next: `read`, which turns a log file into printable
 //! lines, `select`, `companions` for the programs beside the nodes, and `last_output` for crashes.
 
@@ -10,19 +11,19 @@ mod last_output;
 mod read;
 mod select;
 
-use super::Run;
 use super::mentions::ObjectName;
 use super::palette::Palette;
 use super::span::StyledSpan;
-use super::timeline;
+use super::{Run, timeline};
 use crate::document::{ViolationRow, core_operations};
 use crate::redaction::Redaction;
 use crate::text::{counted, moment, names, seconds, visible};
 use checker::Violation;
 use evidence::coverage::Coverage;
 use history::timeline::primary_claims;
-use history::{History, Note, Outcome};
+use history::{History, Note, Operation, Outcome};
 pub use last_output::{End, last_output};
+use read::OWN_STDOUT;
 pub use read::noted_line;
 use read::{Entry, EntryKind, OWN_LOG};
 use select::select_lines;
@@ -63,6 +64,8 @@ pub struct NodeLog {
     pub why: String,
     /// The file, relative to the run's directory.
     pub file: String,
+    /// The file with its stdout, if some of the lines are from there.
+    pub stdout_file: Option<String>,
     /// Its lines, in the order of time.
     pub lines: Vec<LogLine>,
 }
@@ -75,6 +78,10 @@ impl NodeLog {
             node: visible(node, 40),
             program: visible(program, 40),
             why,
+            stdout_file: lines
+                .iter()
+                .any(|(_, line)| line.is_stdout)
+                .then(|| format!("nodes/{}/{OWN_STDOUT}", visible(node, 60))),
             file: format!("nodes/{}/{}", visible(node, 60), visible(file, 60)),
             lines: lines.into_iter().map(|(_, line)| line).collect(),
         }
@@ -87,6 +94,8 @@ pub struct LogLine {
     pub at: String,
     /// The number in the file, from 1. `None` for lines that are not from the file.
     pub number: Option<usize>,
+    /// Whether it is from `stdout_file`.
+    pub is_stdout: bool,
     pub text: Vec<StyledSpan>,
     /// The class: empty, `marked`, `rule`, `rule cut`, `client` or `gap`.
     pub class: &'static str,
@@ -98,6 +107,7 @@ impl LogLine {
         LogLine {
             at: format!("{:.3}", seconds(at_ns)),
             number: None,
+            is_stdout: false,
             text: vec![StyledSpan::plain(text)],
             class,
         }
@@ -107,6 +117,7 @@ impl LogLine {
         LogLine {
             at: String::new(),
             number: None,
+            is_stdout: false,
             text: vec![StyledSpan::plain(format!("{} not shown", counted(lines, "line")))],
             class: "gap",
         }
@@ -124,12 +135,21 @@ struct Window {
 
 impl Window {
     fn new(history: &History, violation: &Violation) -> Window {
-        let around: Vec<(u64, u64)> = core_operations(history, violation)
+        let mut around: Vec<(u64, u64)> = core_operations(history, violation)
             .map(|operation| {
                 let end_ns = operation.known_end_ns().saturating_add(MARGIN_NS);
                 (operation.start_ns.saturating_sub(MARGIN_NS), end_ns)
             })
             .collect();
+        if history.setup.rounds {
+            let mut of_round = history
+                .operations
+                .iter()
+                .filter(|operation| operation.key == violation.key);
+            let from = of_round.next().map_or(0, |first| first.start_ns);
+            let core_ends = core_operations(history, violation).map(Operation::known_end_ns);
+            around = vec![(from, core_ends.max().unwrap_or(from))];
+        }
         Window {
             from: around.iter().map(|(from, _)| *from).min().unwrap_or(0),
             to: around.iter().map(|(_, to)| *to).max().unwrap_or(0),
@@ -162,7 +182,7 @@ impl Candidate {
         let mentions = self
             .entries
             .iter()
-            .filter(|entry| entry.kind == EntryKind::Mention);
+            .filter(|entry| matches!(entry.kind, EntryKind::Mention | EntryKind::Companion));
         mentions.count()
     }
 }
@@ -174,7 +194,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     };
     let (history, coverage, redaction) = (run.history, run.coverage, run.redaction);
     let window = Window::new(history, violation);
-    let key = match crate::text::is_whole_database(history) {
+    let key = match crate::text::is_whole_database(history) || history.setup.rounds {
         true => String::new(),
         false => visible(&history.key_name(violation.key), 60),
     };
@@ -182,7 +202,14 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
         key: &key,
         noun: crate::text::noun(history),
     };
-    let read = |node: &str| read::read_log(directory, node, OWN_LOG, &window, object, redaction);
+    let read = |node: &str| {
+        let mut entries = read::read_own_logs(directory, node, &window, object, redaction);
+        let others = entries.iter_mut().filter(|entry| entry.kind == EntryKind::Other);
+        others
+            .filter(|_| history.setup.rounds)
+            .for_each(|entry| entry.kind = EntryKind::Companion);
+        entries
+    };
     let mut candidates: Vec<Candidate> = Vec::new();
     for (node, why) in involved_nodes(history, coverage, violation) {
         candidates.push(Candidate {
@@ -262,7 +289,7 @@ pub fn of_node(directory: &Path, node: &str, redaction: &Redaction) -> Vec<(u64,
         to: u64::MAX,
     };
     let no_object = ObjectName { key: "", noun: "" };
-    let entries = read::read_log(directory, node, OWN_LOG, &whole_run, no_object, redaction);
+    let entries = read::read_own_logs(directory, node, &whole_run, no_object, redaction);
     entries
         .into_iter()
         .map(|entry| (entry.at_ns, entry.text))
@@ -364,7 +391,7 @@ fn partition_lines(coverage: &Coverage, node: &str, window: &Window) -> Vec<(u64
 }
 
 /// The log lines of this node about a change of the primary, which are never omitted. Those among the
-/// `entries` are marked there, the others returned: they were on stdout, or the log was full.
+/// `entries` are marked there, the others returned: the log was full.
 fn log_lines_about_primary(
     history: &History,
     node: &str,

@@ -79,7 +79,7 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
 pub fn are_conditional(history: &History) -> Vec<bool> {
     let functions = history.functions.iter();
     functions
-        .map(|name| CONDITIONAL.contains(&name.as_str()))
+        .map(|name| CONDITIONAL.contains(&name.as_str()) || history.setup.reads_may_lag && name == "read")
         .collect()
 }
 

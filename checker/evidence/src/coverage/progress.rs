@@ -132,6 +132,9 @@ impl Progress {
             nodes: history.nodes.len(),
             ..Progress::default()
         };
+        if history.setup.rounds {
+            return progress;
+        }
         progress.judge_spans(history, faults, main_ns, kinds);
         // Other histories do not tell whether the nodes were up.
         if history.header.is_some() {

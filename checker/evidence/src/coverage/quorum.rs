@@ -1,6 +1,6 @@
 //! Intervals without a quorum. There is a quorum while some running node exchanges packets, in both
 //! directions, with enough others for a majority. If the system has a fixed primary, it has to be among
-//! them.
+//! them. With roles, it takes a majority of each voting role and one node of each other role.
 //!
 //! Without a quorum, no operation can be expected to succeed. Flapping partitions and restart
 //! storms can interrupt it again and again.
@@ -8,7 +8,7 @@
 use super::intervals::contains;
 use history::fault::Link;
 use history::timeline::FaultSpan;
-use history::{Fault, History};
+use history::{Fault, History, Setup};
 
 /// Sorted, disjoint intervals without a steady quorum.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -43,14 +43,14 @@ pub fn outages(history: &History, faults: &[FaultSpan], end_ns: u64) -> Outages 
             .filter(|(_, interval)| contains(*interval, from_ns))
             .map(|(fault, _)| *fault)
             .collect();
-        if has_quorum(&history.nodes, &in_force, primary) {
+        if has_quorum(&history.nodes, &history.setup, &in_force, primary) {
             continue;
         }
         let steady: Vec<&Fault> = in_force
             .into_iter()
             .filter(|fault| fault.flap().is_none())
             .collect();
-        let intervals = match has_quorum(&history.nodes, &steady, primary) {
+        let intervals = match has_quorum(&history.nodes, &history.setup, &steady, primary) {
             true => &mut outages.on_and_off,
             false => &mut outages.lost,
         };
@@ -75,20 +75,20 @@ fn is_cut(cut: &[Link], one: &str, other: &str) -> bool {
 }
 
 /// Whether there is a quorum, with the fixed primary if there is one.
-fn has_quorum(nodes: &[String], in_force: &[&Fault], primary: Option<&String>) -> bool {
-    let quorums = quorums(nodes, in_force);
+fn has_quorum(nodes: &[String], setup: &Setup, in_force: &[&Fault], primary: Option<&String>) -> bool {
+    let quorums = quorums(nodes, setup, in_force);
     quorums
         .iter()
         .any(|members| primary.is_none_or(|primary| members.contains(&primary)))
 }
 
 /// Members of the largest quorum.
-pub fn members<'a>(nodes: &'a [String], in_force: &[&Fault]) -> Option<Vec<&'a String>> {
-    quorums(nodes, in_force).into_iter().max_by_key(Vec::len)
+pub fn members<'a>(nodes: &'a [String], setup: &Setup, in_force: &[&Fault]) -> Option<Vec<&'a String>> {
+    quorums(nodes, setup, in_force).into_iter().max_by_key(Vec::len)
 }
 
-/// All quorums: the running nodes that one of them reaches, if they are a majority of all nodes.
-fn quorums<'a>(nodes: &'a [String], in_force: &[&Fault]) -> Vec<Vec<&'a String>> {
+/// All quorums: the running nodes that one of them reaches, if they are enough.
+fn quorums<'a>(nodes: &'a [String], setup: &Setup, in_force: &[&Fault]) -> Vec<Vec<&'a String>> {
     let is_down = |node: &String| in_force.iter().any(|fault| fault.stopped().contains(node));
     let are_apart = |a: &str, b: &str| in_force.iter().any(|fault| is_cut(fault.cut(), a, b));
     let running: Vec<&String> = nodes.iter().filter(|node| !is_down(node)).collect();
@@ -96,9 +96,13 @@ fn quorums<'a>(nodes: &'a [String], in_force: &[&Fault]) -> Vec<Vec<&'a String>>
         let others = running.iter().filter(|other| !are_apart(node, other));
         others.copied().collect::<Vec<_>>()
     });
-    reached
-        .filter(|reached| reached.len() > nodes.len() / 2)
-        .collect()
+    let groups = setup.quorum(nodes);
+    let is_enough = |reached: &Vec<&String>| {
+        groups
+            .iter()
+            .all(|(group, needed)| reached.iter().filter(|node| group.contains(node)).count() >= *needed)
+    };
+    reached.filter(is_enough).collect()
 }
 
 #[cfg(test)]
@@ -116,6 +120,19 @@ mod tests {
             flap: None,
             slow_start: None,
         }
+    }
+
+    #[test]
+    fn a_quorum_has_a_majority_of_each_voting_role_and_one_node_of_each_other() {
+        let roles = serde_json::json!({"roles": [
+            {"name": "proposer", "nodes": ["n1", "n2"], "serves_clients": true, "votes": false},
+            {"name": "acceptor", "nodes": ["n3", "n4", "n5"], "serves_clients": false, "votes": true},
+        ]});
+        let setup: Setup = serde_json::from_value(roles).unwrap();
+        let survives = |down: &[&str]| has_quorum(&nodes(), &setup, &[&kill(down)], None);
+        assert!(survives(&["n1", "n3"]));
+        assert!(!survives(&["n1", "n2"]));
+        assert!(!survives(&["n3", "n4"]));
     }
 
     #[test]
@@ -179,20 +196,23 @@ mod tests {
 
     #[test]
     fn a_quorum_is_a_running_node_that_reaches_a_majority_both_ways() {
-        let has_quorum = |in_force: &[&Fault]| has_quorum(&nodes(), in_force, None);
+        let has_quorum = |in_force: &[&Fault]| has_quorum(&nodes(), &Setup::default(), in_force, None);
         assert!(has_quorum(&[]));
         assert!(has_quorum(&[&kill(&["n1", "n2"])]));
         assert!(!has_quorum(&[&kill(&["n1", "n2"]), &kill(&["n5"])]));
         let cut = one_way(&["n1", "n2"], &["n3", "n4", "n5"]);
         assert!(has_quorum(&[&cut]));
-        assert_eq!(members(&nodes(), &[&cut]).unwrap(), ["n3", "n4", "n5"]);
+        assert_eq!(
+            members(&nodes(), &Setup::default(), &[&cut]).unwrap(),
+            ["n3", "n4", "n5"]
+        );
         assert!(!has_quorum(&[&cut, &kill(&["n4"])]), "n3 and n5 are two of five");
     }
 
     #[test]
     fn a_majority_without_the_fixed_primary_is_no_quorum() {
         let nodes = nodes();
-        let has_quorum = |in_force: &[&Fault]| has_quorum(&nodes, in_force, nodes.first());
+        let has_quorum = |in_force: &[&Fault]| has_quorum(&nodes, &Setup::default(), in_force, nodes.first());
         assert!(has_quorum(&[&kill(&["n2", "n3"])]));
         assert!(!has_quorum(&[&kill(&["n1"])]));
         assert!(!has_quorum(&[&one_way(&["n1", "n2"], &["n3", "n4", "n5"])]));

@@ -30,7 +30,13 @@ impl Recovery {
             }
         }
         Recovery {
-            nodes: history.nodes.iter().cloned().zip(recovered).collect(),
+            nodes: history
+                .nodes
+                .iter()
+                .cloned()
+                .zip(recovered)
+                .filter(|(node, _)| history.setup.serves_clients(node))
+                .collect(),
             served_by_primary: history
                 .header
                 .as_ref()

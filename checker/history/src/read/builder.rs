@@ -54,10 +54,11 @@ fn state_after(kind: EventType) -> u32 {
 }
 
 impl Sink for Builder {
-    fn header(&mut self, header: Header, promises: Promises) {
+    fn header(&mut self, header: Header, promises: Promises, setup: crate::Setup) {
         self.history.nodes = header.nodes.clone();
         self.history.header = Some(header);
         self.history.promises = promises;
+        self.history.setup = setup;
     }
 
     #[inline]

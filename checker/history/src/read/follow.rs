@@ -79,8 +79,8 @@ impl<F> FollowSink<'_, F> {
 }
 
 impl<F: Follow> Sink for FollowSink<'_, F> {
-    fn header(&mut self, header: Header, promises: Promises) {
-        self.builder.header(header, promises);
+    fn header(&mut self, header: Header, promises: Promises, setup: crate::Setup) {
+        self.builder.header(header, promises, setup);
     }
 
     #[inline]

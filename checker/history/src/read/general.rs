@@ -80,8 +80,8 @@ impl GeneralDecoder {
             && let Some(schema) = header_schema(text)
         {
             self.has_header = true;
-            let (header, promises) = parse_header(text, &schema)?;
-            sink.header(header, promises);
+            let (header, promises, setup) = parse_header(text, &schema)?;
+            sink.header(header, promises, setup);
             return Ok(());
         }
         let fields = Fields::parse(text, &self.mapping).map_err(|error| malformed(line, 0, &error))?;
@@ -292,11 +292,13 @@ fn refuse_synonym(fields: &Fields<'_>, name: &str) -> Result<(), Problem> {
     }
 }
 
-fn parse_header(text: &str, schema: &str) -> Result<(Header, Promises), Problem> {
+fn parse_header(text: &str, schema: &str) -> Result<(Header, Promises, crate::Setup), Problem> {
     #[derive(Deserialize)]
     struct OtherFields {
         #[serde(default)]
         promises: Promises,
+        #[serde(default)]
+        setup: crate::Setup,
     }
     if schema != SCHEMA {
         return Err(Problem::semantic(format!(
@@ -306,7 +308,7 @@ fn parse_header(text: &str, schema: &str) -> Result<(Header, Promises), Problem>
     }
     let syntax = |error: serde_json::Error| malformed(text.as_bytes(), 0, &error);
     let others: OtherFields = from_str(text).map_err(syntax)?;
-    Ok((from_str(text).map_err(syntax)?, others.promises))
+    Ok((from_str(text).map_err(syntax)?, others.promises, others.setup))
 }
 
 /// The `schema` field, if the line is a header.

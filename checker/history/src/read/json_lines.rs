@@ -13,7 +13,7 @@ use crate::{Header, History, Note, Promises, TornTail, Values};
 
 /// Receives the content of lines, in their order.
 pub trait Sink {
-    fn header(&mut self, header: Header, promises: Promises);
+    fn header(&mut self, header: Header, promises: Promises, setup: crate::Setup);
     /// Converts an integer timestamp to nanoseconds; `None` if it has another unit than those before
     /// it.
     fn integer_time(&self, time: u64) -> Option<u64>;

@@ -1,173 +1,180 @@
-//! Chooses the services that become nodes: the most that share an image. Others with this image set up the
-//! cluster once, or run beside each node.
-//!
-//! Read next: `same_image`, `part` for the part of each service, `order` for the first node.
+//! Decides for each service whether it becomes a node, sets up the cluster, or is left out.
 
-use super::file::{Yaml, at};
-use super::order;
-use super::part::{self, Part};
-use super::program::Program;
+use super::file::at;
+use super::hosts::refers_to;
+use super::known::{APPLICATIONS, BALANCERS, CLIENTS, JOBS, MONITORING, has_word};
+use super::program::{self, Program};
 use super::remarks::Remarks;
-use super::same_image::{self, Entry, image, repository};
-use super::service::{Reader, Service};
-use crate::NODES_MAX;
+use super::roles::stem;
+use super::service::{Condition, Service};
+use crate::suggest;
 use anyhow::{Result, bail};
-use std::collections::BTreeMap;
+use history::text::visible;
 
-/// The services of a Compose file, by their part in a test.
-pub struct Cluster {
-    pub nodes: Vec<Service>,
-    /// Whether the others start when the first node is ready.
-    pub first_starts_alone: bool,
-    /// Executed once, when the nodes have been started.
-    pub setup: Option<Service>,
-    /// Services of which each node runs one, such as sentinels.
-    pub companions: Vec<Vec<Service>>,
-    /// The mapping of the first node, for its image.
-    pub yaml: Yaml,
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Part {
+    Node,
+    Setup,
+    /// Nodes work without it, even if they send metrics to it.
+    Monitoring,
+    /// With the reason.
+    LeftOut(&'static str),
 }
 
-/// Chooses the nodes. `requested` are those that the user names.
+/// Returns the services that become nodes, and those that set up the cluster. `requested` is empty for a guess.
 ///
 /// # Errors
-/// When there is no service to test, or more than one possibility.
-pub fn choose(services: &Yaml, requested: &[String], reader: &mut Reader<'_>) -> Result<Cluster> {
-    let started = started(services, requested, reader.remarks);
-    let chosen = same_image::choose(&started, requested)?;
-    let (candidates, left_out): (Vec<&Entry>, Vec<&Entry>) = started
-        .into_iter()
-        .partition(|(_, yaml)| image(yaml).as_deref().map(repository) == Some(repository(&chosen)));
-    // Some of them may not be nodes. They are counted before they are read, since each loads its files.
-    if candidates.len() > 2 * NODES_MAX {
-        bail!(
-            "{} services share an image; the limit is {NODES_MAX} nodes",
-            candidates.len()
-        );
+/// If there is no node, or a chosen service cannot be converted or needs one that is left out.
+pub fn choose(
+    services: &[Service],
+    requested: &[String],
+    remarks: &mut Remarks,
+) -> Result<[Vec<Service>; 2]> {
+    let names: Vec<&str> = services.iter().map(|service| service.name.as_str()).collect();
+    if let Some(unknown) = requested.iter().find(|name| !names.contains(&name.as_str())) {
+        let error = suggest::unknown("service", unknown, &names);
+        bail!("--service {unknown}: {}", visible(&error.to_string(), 1000));
     }
-    let candidates = candidates
+    let mut parts: Vec<Part> = services
         .iter()
-        .map(|(key, yaml)| reader.read(&key.text, key.line, yaml));
-    let candidates = candidates.collect::<Result<Vec<Service>>>()?;
-    let has_image = |service: &Service| {
-        let yaml = services.get(&service.name);
-        yaml.and_then(image).as_ref() == Some(&chosen)
+        .map(|service| part(service, services, requested))
+        .collect();
+    if requested.is_empty() {
+        leave_out_broken_balancers(services, &mut parts);
+    }
+    let with = |part: Part| {
+        let chosen = services.iter().zip(&parts).filter(|(_, other)| **other == part);
+        chosen.map(|(service, _)| service.clone()).collect::<Vec<_>>()
     };
-    let parts = part::of_all(&candidates, requested, has_image);
-    remark_shared_volumes(&candidates, &parts, reader.remarks);
-    let (mut nodes, mut setups, mut others) = (Vec::new(), Vec::new(), Vec::new());
-    for (service, part) in candidates.into_iter().zip(parts) {
-        match part {
-            Part::Node => nodes.push(service),
-            Part::Setup => setups.push(service),
-            Part::Companion => others.push(service),
-            Part::None(reason) => reader.remarks.add(service.line, reason),
+    let chosen = [with(Part::Node), with(Part::Setup)];
+    for (service, part) in services.iter().zip(&parts) {
+        let reason = match part {
+            Part::Node | Part::Setup => continue,
+            Part::Monitoring => "it looks like a tool for monitoring, analysis or administration",
+            Part::LeftOut(reason) => reason,
+        };
+        remarks.add(service.line, format!("{} is not started: {reason}", service.name));
+    }
+    if chosen[0].is_empty() {
+        bail!("no service looks like a server; name the nodes with --service");
+    }
+    for service in chosen.iter().flatten() {
+        if let Some(error) = &service.error {
+            bail!("{error} (service {})", visible(&service.name, 100));
         }
-    }
-    let Some(first) = order::first(&nodes) else {
-        bail!("no service has the program of a node; name the nodes with --service");
-    };
-    nodes[..=first].rotate_right(1);
-    let yaml = services
-        .get(&nodes[0].name)
-        .expect("the name is from this mapping")
-        .clone();
-    let mut setups = setups.into_iter();
-    let setup = setups.next();
-    for other in setups {
-        let remark = format!(
-            "{} is left out: only one program sets up the cluster; join them with `sh -c`",
-            other.name
-        );
-        reader.remarks.add(other.line, remark);
-    }
-    let mut companions: BTreeMap<String, Vec<Service>> = BTreeMap::new();
-    for other in others {
-        if let Program::Server(name) = Program::of(&other) {
-            companions.entry(name).or_default().push(other);
+        if let Some(unknown) = service
+            .depends_on
+            .keys()
+            .find(|name| !names.contains(&name.as_str()))
+        {
+            let reason = format!(
+                "{} depends on {unknown}, which is not in this file; join several files with `docker \
+                 compose -f A -f B config`",
+                service.name
+            );
+            return Err(at(service.line_of("depends_on"), reason));
         }
-    }
-    for node in nodes.iter().filter(|node| node.restarts) {
-        let remark = "restart has no counterpart: a node that exits by itself has crashed and stays down";
-        reader.remarks.add(node.line_of("restart"), remark);
-    }
-    for (key, _) in left_out {
-        remark_left_out(&key.text, key.line, &nodes, reader.remarks);
-    }
-    Ok(Cluster {
-        first_starts_alone: order::first_starts_alone(&nodes, reader.remarks),
-        nodes,
-        setup,
-        companions: companions.into_values().collect(),
-        yaml,
-    })
-}
-
-/// The services that `docker compose up` starts, and those that the user names.
-fn started<'a>(services: &'a Yaml, requested: &[String], remarks: &mut Remarks) -> Vec<&'a Entry> {
-    let is_started = |(key, yaml): &&Entry| {
-        let has_profile = yaml
-            .get("profiles")
-            .is_some_and(|profiles| !profiles.elements().is_empty());
-        !has_profile || requested.contains(&key.text)
-    };
-    let (started, others): (Vec<_>, Vec<_>) = services.entries().iter().partition(is_started);
-    for (key, _) in others {
-        let remark = format!(
-            "{} is not started, since it has `profiles`; name it with --service if it is a node",
-            key.text
-        );
-        remarks.add(key.line, remark);
-    }
-    started
-}
-
-/// Says which volumes the nodes share with other services in the file, but not in a test.
-fn remark_shared_volumes(services: &[Service], parts: &[Part], remarks: &mut Remarks) {
-    let mut users: BTreeMap<&String, Vec<&Service>> = BTreeMap::new();
-    let is_awaited = |service: &Service| {
-        services
+        let left_out = services
             .iter()
-            .any(|other| other.starts_after.contains_key(&service.name))
-    };
-    for (service, part) in services.iter().zip(parts) {
-        if matches!(part, Part::None(_)) && !is_awaited(service) {
+            .zip(&parts)
+            .filter(|(_, part)| matches!(part, Part::LeftOut(_)));
+        let missing: Vec<&Service> = left_out
+            .map(|(other, _)| other)
+            .filter(|other| needs(service, other))
+            .collect();
+        if let Some(first) = missing.first() {
+            let all = chosen.iter().flatten().chain(missing.iter().copied());
+            let reason = format!(
+                "{} needs {}, which is not started; use {}",
+                service.name,
+                first.name,
+                options(all)
+            );
+            return Err(at(service.line, reason));
+        }
+    }
+    Ok(chosen)
+}
+
+/// The options that choose these services.
+pub fn options<'a>(services: impl Iterator<Item = &'a Service>) -> String {
+    let mut options: Vec<String> = services
+        .map(|service| format!("--service {}", service.name))
+        .collect();
+    options.dedup();
+    options.join(" ")
+}
+
+pub fn needs(service: &Service, other: &Service) -> bool {
+    service.name != other.name && (service.depends_on.contains_key(&other.name) || refers_to(service, other))
+}
+
+fn part(service: &Service, all: &[Service], requested: &[String]) -> Part {
+    let is_monitoring = service.is_called(MONITORING);
+    if requested.contains(&service.name) {
+        return if is_job(service, all) && service.words().next().is_some() {
+            Part::Setup
+        } else {
+            Part::Node
+        };
+    }
+    match () {
+        () if is_monitoring => Part::Monitoring,
+        () if !requested.is_empty() => Part::LeftOut("--service does not name it"),
+        () if service.has_profile => Part::LeftOut("it has `profiles`"),
+        () if service.replicas == 0 => Part::LeftOut("it has 0 replicas"),
+        () if is_client(service, all) => Part::LeftOut("it looks like a client"),
+        () if is_job(service, all) => Part::Setup,
+        () => Part::Node,
+    }
+}
+
+/// Whether a service only uses the system.
+fn is_client(service: &Service, all: &[Service]) -> bool {
+    let mut others = all.iter().filter(|other| other.name != service.name);
+    if has_word(&service.name, JOBS) || all.len() == 1 {
+        return false;
+    }
+    if has_word(&service.name, CLIENTS) {
+        // A client agent of Consul runs the same program as the servers, and is a member of the cluster.
+        let is_server = |other: &Service| !has_word(&other.name, CLIENTS) && !other.is_called(MONITORING);
+        let is_same = |other: &Service| other.image == service.image && other.program == service.program;
+        return others.clone().any(is_server) && !others.any(|other| is_server(other) && is_same(other));
+    }
+    match &service.program {
+        Program::Client(name) => program::is_reader(name) || service.words().count() == 1,
+        Program::Tool => service.mounts.is_empty(),
+        _ => {
+            let is_single =
+                service.replicas == 1 && !others.any(|other| stem(&other.name) == stem(&service.name));
+            is_single && APPLICATIONS.split(' ').any(|name| name == service.name)
+        }
+    }
+}
+
+/// Whether a service ends when it has done its work.
+fn is_job(service: &Service, all: &[Service]) -> bool {
+    let is_awaited = |other: &Service| other.depends_on.get(&service.name) == Some(&Condition::Completed);
+    let is_peer = |other: &Service| other.name != service.name && stem(&other.name) == stem(&service.name);
+    match &service.program {
+        _ if all.iter().any(is_awaited) => true,
+        Program::Client(_) | Program::Tool => true,
+        Program::Server(name) if has_word(name, JOBS) && !all.iter().any(is_peer) => true,
+        // A server that also initializes the cluster has a port.
+        _ => has_word(&service.name, JOBS) && service.ports.is_empty(),
+    }
+}
+
+/// Clients connect directly to the nodes, so a load balancer that cannot start is no reason to refuse the file.
+fn leave_out_broken_balancers(services: &[Service], parts: &mut [Part]) {
+    for (index, service) in services.iter().enumerate() {
+        if parts[index] != Part::Node || !service.is_called(BALANCERS) {
             continue;
         }
-        for volume in service.named_volumes.keys() {
-            users.entry(volume).or_default().push(service);
+        let lacks = |(other, part): (&Service, &Part)| *part != Part::Node && needs(service, other);
+        if service.error.is_some() || services.iter().zip(parts.iter()).any(lacks) {
+            parts[index] =
+                Part::LeftOut("this load balancer lacks a file or a service, and clients do not need it");
         }
-    }
-    for (volume, users) in users {
-        if let [one, other, ..] = users.as_slice() {
-            let remark = format!(
-                "{} and {} share the volume {volume}, but each node has one of its own, empty at first; build an image \
-                 with files that they need",
-                one.name, other.name
-            );
-            remarks.add(one.named_volumes[volume], remark);
-        }
-    }
-}
-
-fn remark_left_out(name: &str, line: usize, nodes: &[Service], remarks: &mut Remarks) {
-    let is_needed = |node: &&Service| {
-        node.starts_after.contains_key(name) || node.texts().any(|text| super::hosts::is_in(text, name))
-    };
-    let remark = match nodes.iter().find(is_needed) {
-        Some(node) => format!(
-            "{name} is not started, since it has another image, but {} needs it; configure the nodes to do without",
-            node.name
-        ),
-        None => format!("{name} is not started: it has another image than the nodes"),
-    };
-    remarks.add(line, remark);
-}
-
-/// Reads the mapping with the services.
-pub fn services(file: &Yaml) -> Result<&Yaml> {
-    match file.get("services") {
-        Some(services) if !services.entries().is_empty() => Ok(services),
-        Some(services) => Err(at(services.line, "there are no services")),
-        None => bail!("there is no `services`, so this is no Compose file"),
     }
 }

@@ -14,7 +14,11 @@ const VALUES_BYTES_MAX: usize = 1 << 20;
 
 /// The values of variables in `.env`.
 #[derive(Debug, Default)]
-pub struct Variables(BTreeMap<String, String>);
+pub struct Variables {
+    values: BTreeMap<String, String>,
+    /// The value of `PWD`: files that use it expect Compose to run in their directory.
+    folder: Option<String>,
+}
 
 /// A variable with its value.
 type Entry = (String, String);
@@ -23,14 +27,19 @@ impl Variables {
     /// Reads `.env` in this folder, if there is one. Some projects have a folder of this name.
     pub fn of_folder(folder: &Path) -> Result<Variables> {
         let path = folder.join(".env");
-        match path.is_file() {
-            true => Ok(Variables(Variables::default().read_file(&path)?)),
-            false => Ok(Variables::default()),
+        let mut variables = Variables::default();
+        if path.is_file() {
+            variables.values = variables.read_file(&path)?;
         }
+        let folder = std::path::absolute(folder.join("."))?;
+        variables.folder = Some(folder.display().to_string());
+        Ok(variables)
     }
 
     pub fn get(&self, name: &str) -> Option<String> {
-        std::env::var(name).ok().or_else(|| self.0.get(name).cloned())
+        let folder = self.folder.clone().filter(|_| name == "PWD");
+        let value = folder.or_else(|| std::env::var(name).ok());
+        value.or_else(|| self.values.get(name).cloned())
     }
 
     pub fn read_file(&self, path: &Path) -> Result<BTreeMap<String, String>> {
@@ -149,7 +158,7 @@ mod tests {
             ("THREE", "13"),
             ("TWO", "$ONE #2"),
         ];
-        let found = variables.0.iter();
+        let found = variables.values.iter();
         let found: Vec<_> = found
             .map(|(name, value)| (name.as_str(), value.as_str()))
             .collect();
@@ -169,6 +178,6 @@ mod tests {
         assert!(format!("{error:#}").contains("more than 1 MiB"), "{error:#}");
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join(".env")).unwrap();
-        assert!(Variables::of_folder(folder.path()).unwrap().0.is_empty());
+        assert!(Variables::of_folder(folder.path()).unwrap().values.is_empty());
     }
 }

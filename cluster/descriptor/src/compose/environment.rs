@@ -1,22 +1,21 @@
 //! The environment variables of a service: `environment` and `env_file`.
 
 use super::file::{Yaml, at};
-use super::service::Reader;
+use super::service::{Reader, Service};
 use anyhow::{Context, Result};
 use std::collections::BTreeMap;
 
 impl Reader<'_> {
     /// Reads `environment`: a mapping, or a list of `NAME=value`.
-    pub fn environment(&mut self, yaml: &Yaml) -> Result<BTreeMap<String, String>> {
-        let mut env = BTreeMap::new();
+    pub fn environment(&self, service: &mut Service, yaml: &Yaml) -> Result<()> {
         let mut add = |name: &str, value: Option<&str>, line: usize| {
             if name.is_empty() {
                 return Err(at(line, "a variable without a name"));
             }
             // Without a value, the variable is that of the environment.
             match value.map(str::to_owned).or_else(|| self.variables.get(name)) {
-                Some(value) => drop(env.insert(name.to_owned(), value)),
-                None => self.remarks.add(
+                Some(value) => drop(service.env.insert(name.to_owned(), value)),
+                None => service.remark(
                     line,
                     format!("the variable {name} is not set here, so the nodes lack it"),
                 ),
@@ -35,10 +34,11 @@ impl Reader<'_> {
                 None => add(text, None, element.line)?,
             }
         }
-        Ok(env)
+        Ok(())
     }
 
-    pub fn env_files(&self, yaml: &Yaml) -> Result<BTreeMap<String, String>> {
+    /// Reads `env_file`. `environment` has priority, wherever it is in the service.
+    pub fn env_files(&self, service: &mut Service, yaml: &Yaml) -> Result<()> {
         let mut env = BTreeMap::new();
         for file in yaml.elements() {
             let path = file.text().or_else(|| file.get_text("path"));
@@ -50,6 +50,8 @@ impl Reader<'_> {
                 env.extend(found.with_context(|| format!("line {}: env_file", file.line))?);
             }
         }
-        Ok(env)
+        env.append(&mut service.env);
+        service.env = env;
+        Ok(())
     }
 }

@@ -1,6 +1,7 @@
 //! Reads YAML with the position of every value. Anchors and merge keys (`<<`) are resolved.
 
 use anyhow::{Result, anyhow};
+use history::text::visible;
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError};
 use std::collections::{BTreeMap, HashMap};
 
@@ -10,6 +11,8 @@ const VALUES_MAX: usize = 50_000;
 const COPIED_BYTES_MAX: usize = 4 << 20;
 /// Maximum number of lists and mappings inside each other.
 const DEPTH_MAX: usize = 50;
+/// Maximum length of an error in characters.
+const REASON_CHARS_MAX: usize = 2000;
 
 /// A value, and the line on which it begins, from 1.
 #[derive(Clone, Debug)]
@@ -69,6 +72,16 @@ impl Yaml {
         }
     }
 
+    /// The texts in a list, or a single text.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        self.elements().iter().filter_map(Yaml::text)
+    }
+
+    pub fn number(&self) -> Result<usize> {
+        let number = self.text().and_then(|text| text.parse().ok());
+        number.ok_or_else(|| at(self.line, "expected a number"))
+    }
+
     fn count(&self) -> usize {
         1 + match &self.value {
             Value::Null | Value::Text(_) => 0,
@@ -93,7 +106,7 @@ impl Yaml {
 
 /// An error at a line of the file.
 pub fn at(line: usize, reason: impl std::fmt::Display) -> anyhow::Error {
-    anyhow!("line {line}: {reason}")
+    anyhow!("line {line}: {}", visible(&reason.to_string(), REASON_CHARS_MAX))
 }
 
 /// A list or mapping whose end has not been read yet.

@@ -1,7 +1,6 @@
 //! `healthcheck` of a service, by which a node is recognized as ready.
 
 use super::file::{Yaml, at};
-use super::service::number;
 use anyhow::Result;
 use std::time::Duration;
 
@@ -11,7 +10,7 @@ pub struct Health {
     /// Time limit of one check.
     pub timeout: Option<Duration>,
     /// Time until an unhealthy container counts as such.
-    pub patience: Duration,
+    pub grace_period: Duration,
 }
 
 /// Reads a health check. `None` if it is disabled.
@@ -40,13 +39,13 @@ pub fn read(yaml: &Yaml) -> Result<Option<Health>> {
             time.ok_or_else(|| at(value.line, format!("{text:?} is not a time; an example is 10s")))?;
         Ok(Some(time))
     };
-    let retries = yaml.get("retries").map(number).transpose()?.unwrap_or(3);
+    let retries = yaml.get("retries").map(Yaml::number).transpose()?.unwrap_or(3);
     let retries = u32::try_from(retries).unwrap_or(u32::MAX);
     let interval = time("interval")?.unwrap_or(Duration::from_secs(30));
     Ok(Some(Health {
         command,
         timeout: time("timeout")?,
-        patience: time("start_period")?
+        grace_period: time("start_period")?
             .unwrap_or_default()
             .saturating_add(interval.saturating_mul(retries)),
     }))

@@ -1,161 +1,196 @@
-//! Hosts in texts. Nodes know each other by all names that the Compose file has for them, so texts keep these. Fixed
-//! addresses, and ports of the machine, do not exist in a test.
+//! Host names. Nodes know each other by all names that the Compose file has for them.
 
-use super::ports::Published;
-use super::remarks::Remarks;
+use super::addresses::DOCKER_HOST;
+use super::file::at;
 use super::service::Service;
-use super::template::OWN_ADDRESS;
-use crate::check_host_name;
+use crate::{NODES_MAX, ROLE_NAMES, check_host_name, check_node_name};
+use anyhow::Result;
 use std::collections::BTreeMap;
 
-/// The nodes by the other names that the file has for them. What runs beside a node has its address.
-pub fn aliases(
-    nodes: &[Service],
-    companions: &[Vec<Service>],
-    remarks: &mut Remarks,
-) -> BTreeMap<String, String> {
-    let mut aliases = BTreeMap::new();
-    let companions = companions.iter().flat_map(|services| services.iter().zip(nodes));
-    for (service, node) in nodes.iter().zip(nodes).chain(companions) {
-        for alias in service.aliases.iter().chain([&service.name]) {
-            if nodes.iter().any(|node| node.name == *alias) {
-                continue;
+/// Creates a node for each container. A node's name is also its host name, so `hostname` has priority.
+///
+/// # Errors
+/// If there are too many nodes, or a service has no usable name.
+pub fn name_nodes(services: &[Service]) -> Result<Vec<Service>> {
+    let mut nodes: Vec<Service> = Vec::new();
+    for service in services {
+        let count = service.replicas.max(1);
+        if count > NODES_MAX - nodes.len() {
+            return Err(at(
+                service.line,
+                format!("more than {NODES_MAX} nodes; choose some with --service"),
+            ));
+        }
+        for number in 1..=count {
+            let suffix = if count > 1 {
+                format!("-{number}")
+            } else {
+                String::new()
+            };
+            let short = service.hostname.iter().filter_map(|name| name.split('.').next());
+            let mut names = short
+                .chain([&*service.name])
+                .map(|name| name.replace('.', "-") + &suffix);
+            let is_free = |name: &String| {
+                let is_owner =
+                    |other: &Service| other.name != service.name && other.names().any(|own| own == name);
+                !services.iter().any(is_owner) && nodes.iter().all(|node| node.node != *name)
+            };
+            let Some(name) = names.find(|name| check_node_name(name).is_ok() && is_free(name)) else {
+                let reason = format!(
+                    "{} cannot be the name of a node; give the service a unique `hostname` of at most 30 \
+                     letters, digits, - and _",
+                    service.name
+                );
+                return Err(at(service.line, reason));
+            };
+            let mut node = Service {
+                node: name.clone(),
+                ..service.clone()
+            };
+            if let Some(hostname) = service.hostname.as_ref().filter(|hostname| **hostname != name) {
+                node.remark(
+                    node.line_of("hostname"),
+                    format!("the host name is {name}, and {hostname} is an alias"),
+                );
             }
-            match check_host_name(alias) {
-                Err(reason) => remarks.add(service.line, reason.to_string()),
-                // Compose knows several containers by one name. Here it is the first.
-                Ok(()) => {
-                    let of = aliases.entry(alias.clone());
-                    of.or_insert_with(|| node.name.clone());
-                }
+            if ROLE_NAMES.contains(&name.as_str()) {
+                node.remark(
+                    node.line,
+                    format!("a node with the name {name} hides the target {name} of faults"),
+                );
             }
+            nodes.push(node);
         }
     }
-    aliases
+    Ok(nodes)
 }
 
-/// The nodes by their fixed addresses, and those of what runs beside them.
-pub fn addresses(nodes: &[Service], companions: &[Vec<Service>]) -> BTreeMap<String, String> {
-    let companions = companions.iter().flat_map(|services| services.iter().zip(nodes));
-    let all = companions.chain(nodes.iter().zip(nodes));
-    all.flat_map(|(service, node)| {
-        let addresses = service.addresses.iter();
-        addresses.map(|address| (address.clone(), node.name.clone()))
-    })
-    .collect()
+/// The nodes by their other names.
+///
+/// # Errors
+/// If a service uses a name that does not mean exactly one node.
+pub fn aliases(nodes: &[Service], setups: &[Service]) -> Result<BTreeMap<String, String>> {
+    let mut owners: BTreeMap<&String, Vec<&Service>> = BTreeMap::new();
+    for node in nodes {
+        node.names()
+            .for_each(|name| owners.entry(name).or_default().push(node));
+    }
+    for (name, target, line) in nodes.iter().chain(setups).flat_map(|service| &service.links) {
+        let linked: Vec<&Service> = nodes
+            .iter()
+            .filter(|node| node.name == *target || node.addresses.contains(target))
+            .collect();
+        if linked.is_empty() && name != target && name != DOCKER_HOST {
+            let reason = format!(
+                "{name} means {target:?}, which is not a node; use a network alias of a service instead"
+            );
+            return Err(at(*line, reason));
+        }
+        owners.entry(name).or_default().extend(linked);
+    }
+    let mut aliases = container_names(nodes, setups);
+    aliases.retain(|name, _| !owners.contains_key(name));
+    for (name, owners) in owners.iter().filter(|(name, _)| check_host_name(name).is_ok()) {
+        let Some(first) = owners.first() else { continue };
+        let is_shared = owners.iter().any(|other| other.node != first.node);
+        let mut users = nodes.iter().chain(setups);
+        if is_shared && let Some(user) = users.find(|service| uses_host(service, name)) {
+            let reason = format!(
+                "{} uses the name {name}, which has the addresses of several containers, but a name can mean only one \
+                 node; use the names of single nodes, such as {}",
+                user.name, first.node
+            );
+            return Err(at(user.line, reason));
+        }
+        if nodes.iter().all(|node| node.node != **name) {
+            aliases.insert((*name).clone(), first.node.clone());
+        }
+    }
+    Ok(aliases)
 }
 
-/// Replaces addresses by the names of their nodes. An own address stays one, unless it is in a list of nodes:
-/// some programs accept no name there.
-pub fn replace_addresses(service: &mut Service, names: &BTreeMap<String, String>) {
-    let own = std::mem::take(&mut service.addresses);
-    let with_own_address: BTreeMap<String, String> = own
-        .iter()
-        .map(|address| (address.clone(), OWN_ADDRESS.to_owned()))
-        .collect();
-    let is_list = |text: &str| {
-        names
-            .keys()
-            .any(|other| !own.contains(other) && has_word(text, other))
+/// The default names of containers that services use, such as `project-db-1`, with their nodes.
+fn container_names(nodes: &[Service], setups: &[Service]) -> BTreeMap<String, String> {
+    let texts = nodes.iter().chain(setups).flat_map(Service::texts);
+    let words = texts.flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c)));
+    let node_of = |word: &str| {
+        let (start, number) = word.rsplit_once(['-', '_'])?;
+        let index = number.parse::<usize>().ok()?.checked_sub(1)?;
+        let is_named = |node: &&Service| {
+            start
+                .strip_suffix(&node.name)
+                .is_some_and(|project| project.ends_with(['-', '_']))
+        };
+        let node = nodes.iter().filter(is_named).nth(index)?;
+        check_host_name(word)
+            .is_ok()
+            .then(|| (word.to_owned(), node.node.clone()))
     };
-    for text in service.texts_mut() {
-        if !is_list(text) {
-            *text = rename(text, &with_own_address);
-        }
-        *text = rename(text, names);
-    }
+    words.filter_map(node_of).collect()
 }
 
-/// Replaces `localhost` with a port of the machine, such as `localhost:39092`, by the node's address with the port of
-/// the container. Clients on the machine use the former, and in a test the latter.
-pub fn replace_published_ports(service: &mut Service) {
-    let published = std::mem::take(&mut service.published);
-    let words = service
-        .entrypoint
-        .iter_mut()
-        .chain(&mut service.command)
-        .flatten();
-    for text in words.chain(service.env.values_mut()) {
-        *text = with_container_ports(text, &published);
-    }
+/// Whether a service has a name or the fixed address of another one in its configuration.
+pub fn refers_to(service: &Service, other: &Service) -> bool {
+    other
+        .names()
+        .chain(&other.addresses)
+        .any(|name| uses_host(service, name))
 }
 
-fn with_container_ports(text: &str, published: &[Published]) -> String {
-    let mut replaced = String::new();
-    let mut parts = text.split("localhost:");
-    replaced.extend(parts.next());
-    for part in parts {
-        let digits = part.len() - part.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-        let port = part[..digits].parse().ok();
-        let target = port.and_then(|port| published.iter().find_map(|ports| ports.target(port)));
-        match target {
-            Some(port) => replaced.push_str(&format!("{OWN_ADDRESS}:{port}{}", &part[digits..])),
-            None => replaced.extend(["localhost:", part]),
-        }
-    }
-    replaced
-}
-
-/// Replaces names of hosts. A name that is a part of a path stays: `/etc/redis/redis.conf`.
-pub fn rename(text: &str, names: &BTreeMap<String, String>) -> String {
-    let mut renamed = String::new();
-    let mut end = 0;
-    for (start, word) in words(text) {
-        let (before, after) = (&text[..start], &text[start + word.len()..]);
-        let is_path = !before.ends_with("//") && (before.ends_with('/') || after.starts_with('/'));
-        let is_host = !is_path && !after.starts_with("://");
-        if let Some(name) = names.get(word).filter(|_| is_host) {
-            renamed.push_str(&text[end..start]);
-            renamed.push_str(name);
-            end = start + word.len();
-        }
-    }
-    renamed.push_str(&text[end..]);
-    renamed
-}
-
-/// Whether a text has an address of this host: `name:80`, `http://name`, `me@name`.
-pub fn is_in(text: &str, name: &str) -> bool {
-    let has_port = |after: &str| {
-        let port = after.strip_prefix(':');
-        port.is_some_and(|port| port.starts_with(|c: char| c.is_ascii_digit()))
+/// A name of only letters can be any word, such as a user, so it needs a port or a hint nearby.
+fn uses_host(service: &Service, name: &str) -> bool {
+    let has_hint = |text: &str| {
+        let hints = [
+            "host",
+            "join",
+            "peer",
+            "seed",
+            "node",
+            "addr",
+            "replicaof",
+            "slaveof",
+            "monitor",
+            "discovery",
+            "dns",
+        ];
+        let text = text.to_lowercase().replace(&name.to_lowercase(), "");
+        hints.iter().any(|hint| text.contains(hint))
     };
-    words(text).any(|(start, word)| {
-        let before = &text[..start];
-        word == name
-            && (before.ends_with("//") || before.ends_with('@') || has_port(&text[start + word.len()..]))
-    })
+    let is_in = |label: &str, text: &str| {
+        occurrences(text, name).any(|(before, after)| {
+            let is_address = before.ends_with("//") || before.ends_with('@') || port(after).is_some();
+            let is_path = before.ends_with('/') || after.starts_with(['/', ':']);
+            is_address
+                || !is_path
+                    && (name.contains(|c: char| !c.is_alphabetic()) || has_hint(label) || has_hint(before))
+        })
+    };
+    let words: Vec<&String> = service.words().collect();
+    words.windows(2).any(|pair| is_in(pair[0], pair[1]))
+        || service.env.iter().any(|(variable, value)| is_in(variable, value))
+        || service.texts().any(|text| is_in("", text))
+        || service
+            .health
+            .iter()
+            .flat_map(|health| &health.command)
+            .any(|word| is_in("", word))
 }
 
-/// Whether a text has this word.
-pub fn has_word(text: &str, name: &str) -> bool {
-    words(text).any(|(_, word)| word == name)
+/// The text before and after each occurrence of a whole host name.
+pub fn occurrences<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    let is_part = |c: char| c.is_alphanumeric() || "-_.".contains(c);
+    let parts = text
+        .match_indices(name)
+        .map(|(start, name)| (&text[..start], &text[start + name.len()..]));
+    parts.filter(move |(before, after)| !before.ends_with(is_part) && !after.starts_with(is_part))
 }
 
-/// What could be names of hosts, with their positions.
-fn words(text: &str) -> impl Iterator<Item = (usize, &str)> {
-    let is_separator = |c: char| !c.is_alphanumeric() && !"-_.".contains(c);
-    let words = text.split(is_separator);
-    let position = move |word: &str| word.as_ptr() as usize - text.as_ptr() as usize;
-    words
-        .filter(|word| !word.is_empty())
-        .map(move |word| (position(word), word))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn hosts_are_renamed_and_paths_are_not() {
-        let names = BTreeMap::from([("redis".to_owned(), "r1".to_owned())]);
-        for (text, expected) in [
-            ("/etc/redis/redis.conf redis", "/etc/redis/redis.conf r1"),
-            ("redis://redis:6379,redis-2", "redis://r1:6379,redis-2"),
-            ("é=redis", "é=r1"),
-        ] {
-            assert_eq!(rename(text, &names), expected);
-        }
-        assert!(is_in("kafka://zoo:2181/x", "zoo") && is_in("http://zoo/", "zoo") && !is_in("zoo", "zoo"));
-    }
+/// The port at the start of a text such as `:80/path`.
+pub fn port(text: &str) -> Option<u16> {
+    let digits = text
+        .strip_prefix(':')?
+        .split(|c: char| !c.is_ascii_digit())
+        .next()?;
+    digits.parse().ok().filter(|port| *port > 0)
 }

@@ -1,75 +1,108 @@
-//! The image of the nodes. One that is built from source has to be built by the user, who learns how.
+//! The image of a service. The user has to build an image that comes from source, and a remark says how.
 
-use super::file::Yaml;
-use super::remarks::Remarks;
-use super::same_image::short_name;
+use super::file::{Yaml, at};
+use anyhow::Result;
 use history::text::command;
 use std::path::{Path, PathBuf};
 
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Image {
+    /// Empty if the service has only `build`.
     pub name: String,
-    /// What the descriptor says: the name, or the path of an archive.
-    pub reference: String,
-    /// Whether the user has to build it.
-    pub is_built: bool,
+    /// The arguments of `docker build`.
+    pub build: Option<Vec<String>>,
 }
 
 impl Image {
-    /// Finds the image of a service, and says how to build it. `folder` is that of the Compose file, `directory` that of
-    /// the descriptor, where the archive belongs.
-    pub fn new(
-        service: &Yaml,
-        service_name: &str,
-        folder: &Path,
-        directory: &Path,
-        remarks: &mut Remarks,
-    ) -> Image {
-        let name = service.get_text("image").unwrap_or(service_name).to_owned();
-        let build = service.get("build");
-        let archive = build.map(|build| archive(build, &name, folder, directory, remarks));
-        Image {
-            is_built: archive.is_some(),
-            reference: archive.unwrap_or_else(|| name.clone()),
-            name,
+    /// Reads `build`. `folder` is the directory of the Compose file.
+    pub fn read_build(&mut self, build: &Yaml, folder: &Path) -> Result<()> {
+        let context = build.text().or_else(|| build.get_text("context")).unwrap_or(".");
+        let is_remote = context.contains("://") || context.starts_with("git@");
+        let context = match is_remote {
+            true => PathBuf::from(context),
+            false => folder.join(context).components().collect(),
+        };
+        let mut words = Vec::new();
+        let mut add = |option: &str, value: String| words.extend([option.to_owned(), value]);
+        for (key, value) in build.entries() {
+            let text = value.text().unwrap_or_default();
+            match key.text.as_str() {
+                "dockerfile" => add("-f", context.join(text).display().to_string()),
+                "target" => add("--target", text.to_owned()),
+                "args" => {
+                    value
+                        .texts()
+                        .for_each(|argument| add("--build-arg", argument.to_owned()));
+                    for (name, value) in value.entries() {
+                        let value = value.text().map_or(String::new(), |value| format!("={value}"));
+                        add("--build-arg", format!("{}{value}", name.text));
+                    }
+                }
+                "dockerfile_inline" | "additional_contexts" => {
+                    let reason = format!(
+                        "{} is not supported; build the image, and replace `build` by `image`",
+                        key.text
+                    );
+                    return Err(at(key.line, reason));
+                }
+                _ => {}
+            }
         }
+        words.push(context.display().to_string());
+        self.build = Some(words);
+        Ok(())
+    }
+
+    /// The name without its version: `redis:7` and `redis:7-alpine` are the same.
+    pub fn repository(&self) -> &str {
+        let name = self.name.split('@').next().unwrap_or_default();
+        let without_tag = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
+        without_tag.map_or(name, |(name, _)| name)
+    }
+
+    /// The name without its registry, owner and version.
+    pub fn short_name(&self) -> &str {
+        self.repository().rsplit('/').next().unwrap_or_default()
+    }
+
+    /// Whether two images have the same programs, possibly in different versions.
+    pub fn is_like(&self, other: &Image) -> bool {
+        self.build == other.build && (self.build.is_some() || self.repository() == other.repository())
     }
 }
 
-/// Says how to build an image, and returns the path of the archive with it.
-fn archive(build: &Yaml, image: &str, folder: &Path, directory: &Path, remarks: &mut Remarks) -> String {
-    let name = short_name(image).to_lowercase();
-    let context = build.text().or_else(|| build.get_text("context")).unwrap_or(".");
-    let is_remote = context.contains("://") || context.starts_with("git@");
-    let context = match context {
-        "." if folder != Path::new("") => folder.to_owned(),
-        _ if is_remote => PathBuf::from(context),
-        _ => folder.join(context),
-    };
-    let mut words = ["docker", "build", "-t", &name].map(str::to_owned).to_vec();
-    if let Some(dockerfile) = build.get_text("dockerfile") {
-        words.extend(["-f".to_owned(), context.join(dockerfile).display().to_string()]);
-    }
-    if let Some(target) = build.get_text("target") {
-        words.extend(["--target".to_owned(), target.to_owned()]);
-    }
-    if let Some(arguments) = build.get("args") {
-        for argument in arguments.elements().iter().filter_map(Yaml::text) {
-            words.extend(["--build-arg".to_owned(), argument.to_owned()]);
+/// The images that the user has to build, with the names of their archives.
+#[derive(Default)]
+pub struct Archives(Vec<(Vec<String>, String)>);
+
+impl Archives {
+    /// Adds an image, and returns the commands that build it if it is new. `directory` is where the descriptor will be.
+    pub fn add(&mut self, build: &[String], name: &str, directory: &Path) -> Option<String> {
+        if self.0.iter().any(|(known, _)| known == build) {
+            return None;
         }
-        for (name, value) in arguments.entries() {
-            let value = value.text().unwrap_or_default();
-            words.extend(["--build-arg".to_owned(), format!("{}={value}", name.text)]);
+        let mut name = name.to_lowercase();
+        if self.0.iter().any(|(_, known)| *known == name) {
+            name = format!("{name}-{}", self.0.len() + 1);
         }
+        let path = directory.join(format!("{name}.tar")).display().to_string();
+        let start = ["docker", "build", "-t", &name].map(str::to_owned);
+        let save = ["docker", "save", &name, "-o", &path].map(str::to_owned);
+        self.0.push((build.to_vec(), name));
+        Some(format!(
+            "{} {} && {}",
+            command(&start),
+            command(build),
+            command(&save)
+        ))
     }
-    words.push(context.display().to_string());
-    let archive = format!("{name}.tar");
-    let path = directory.join(&archive).display().to_string();
-    let save = ["docker", "save", &name, "-o", &path].map(str::to_owned);
-    let remark = format!(
-        "the image has to be built first: {} && {}",
-        command(&words),
-        command(&save)
-    );
-    remarks.add(build.line, remark);
-    format!("./{archive}")
+
+    /// The value of `image` in the descriptor.
+    pub fn reference(&self, image: &Image) -> String {
+        let archive = self
+            .0
+            .iter()
+            .find(|(build, _)| Some(build) == image.build.as_ref());
+        archive.map_or(image.name.clone(), |(_, name)| format!("./{name}.tar"))
+    }
 }

@@ -1,147 +1,223 @@
-//! `volumes` of a service. Volumes, and folders of the machine that are empty or hold data, become empty
-//! folders for data. Small text files become files of the nodes.
+//! `volumes`, `configs` and `secrets` of a service. Volumes and data directories start empty, and small text files
+//! are copied into the descriptor.
 
 use super::file::{Yaml, at};
-use super::service::{Reader, Service};
-use super::template::literal;
+use super::quote::template;
+use super::service::{Mount, Reader, Service};
 use crate::text_file::read_text;
 use crate::{FILES_MAX, check_folder, check_not_reserved};
-use anyhow::Result;
+use anyhow::{Result, anyhow, bail};
 use std::path::{Path, PathBuf};
 
 /// The maximum size of a file in bytes.
 const FILE_BYTES_MAX: u64 = 64 << 10;
-/// Maximum number of files in a mounted folder. One with more holds data.
-const FOLDER_FILES_MAX: usize = 10;
+/// The maximum depth of a mounted directory, which also ends loops of symbolic links.
+const DEPTH_MAX: usize = 8;
+/// The extensions of files that are configuration even in a data directory.
+const CONFIGURATION: [&str; 9] = [
+    "cfg",
+    "cnf",
+    "conf",
+    "ini",
+    "properties",
+    "sh",
+    "toml",
+    "yaml",
+    "yml",
+];
 
-/// Reads the volumes of a service.
-///
-/// # Errors
-/// When one of them has no absolute path in the container.
-pub fn read(reader: &mut Reader<'_>, service: &mut Service, yaml: &Yaml) -> Result<()> {
-    for mount in yaml.elements() {
-        let (source, target) = match mount.text() {
-            Some(text) => short_form(text),
-            None if mount.get_text("type") == Some("tmpfs") => {
-                reader
-                    .remarks
-                    .add(mount.line, "tmpfs is left out: the folder is one of the image");
-                continue;
-            }
-            None => (
+impl Reader<'_> {
+    /// # Errors
+    /// If the service would lack a file.
+    pub fn volumes(&self, service: &mut Service, yaml: &Yaml) -> Result<()> {
+        for mount in yaml.elements() {
+            self.volume(service, mount)
+                .map_err(|reason| at(mount.line, reason))?;
+        }
+        Ok(())
+    }
+
+    fn volume(&self, service: &mut Service, mount: &Yaml) -> Result<()> {
+        let (line, kind) = (mount.line, mount.get_text("type"));
+        let parts = mount.text().map(|text| text.split(':').collect::<Vec<_>>());
+        let (source, target, is_read_only) = match parts.as_deref() {
+            Some([target]) => (None, *target, false),
+            Some([source, target, mode @ ..]) => (
+                Some(*source),
+                *target,
+                mode.iter().any(|mode| mode.contains("ro")),
+            ),
+            _ => (
                 mount.get_text("source"),
                 mount.get_text("target").unwrap_or_default(),
+                mount.get_text("read_only") == Some("true"),
             ),
         };
         let target = target.trim_end_matches('/');
-        if !target.starts_with('/') {
-            return Err(at(
-                mount.line,
-                format!("a volume needs an absolute path in the container, not {target:?}"),
-            ));
+        if kind == Some("tmpfs") || ["/etc/localtime", "/etc/timezone"].contains(&target) {
+            service.remark(line, format!("the mount of {target} is left out"));
+            return Ok(());
         }
-        if let Err(reason) = check_folder(target).and_then(|()| check_not_reserved(target)) {
-            reader
-                .remarks
-                .add(mount.line, format!("a volume is left out: {reason}"));
-            continue;
-        }
-        let is_path =
-            |source: &&str| source.starts_with(['.', '/', '~']) || mount.get_text("type") == Some("bind");
-        match source.filter(is_path) {
-            None => {
-                let name = source.map(|name| (name.to_owned(), mount.line));
-                service.named_volumes.extend(name);
-                service.volumes.push(target.to_owned());
+        check_folder(target)?;
+        check_not_reserved(target).map_err(|reason| anyhow!("{reason}; remove the mount"))?;
+        let mut shared_as = source.map(str::to_owned);
+        if let Some(source) =
+            source.filter(|source| source.starts_with(['.', '/', '~']) || kind == Some("bind"))
+        {
+            let path = self.path(source);
+            let is_data = !is_read_only && is_data(target) && (path.is_dir() || !path.exists());
+            if is_data {
+                keep_configuration(service, &path, target, line)?;
+            } else if path.exists() {
+                let count = service.files.len();
+                copy(service, &path, target, 0)?;
+                if service.files.len() > count {
+                    return Ok(());
+                }
+            } else if is_read_only || is_configuration(target) {
+                bail!(
+                    "{source} does not exist, so the node would lack {target}; create it, or remove the mount"
+                );
             }
-            Some(source) => of_machine(reader, service, source, target, mount.line),
+            shared_as = Some(path.display().to_string());
         }
+        let target = target.to_owned();
+        service.volumes.push(target.clone());
+        service
+            .mounts
+            .extend(shared_as.map(|source| Mount { source, target, line }));
+        Ok(())
+    }
+
+    /// Reads `configs` or `secrets`, which is the `kind`.
+    ///
+    /// # Errors
+    /// If the Compose file does not have the content.
+    pub fn configs(&self, service: &mut Service, kind: &str, yaml: &Yaml) -> Result<()> {
+        for entry in yaml.elements() {
+            let name = entry.text().or(entry.get_text("source")).unwrap_or_default();
+            let base = Path::new(if kind == "secrets" { "/run/secrets" } else { "/" });
+            let target = base
+                .join(entry.get_text("target").unwrap_or(name))
+                .display()
+                .to_string();
+            let value = |key: &str| self.file.get(kind)?.get(name)?.get_text(key);
+            let content = value("content").map(str::to_owned);
+            let content = content.or_else(|| self.variables.get(value("environment")?));
+            let added = match (value("file"), content) {
+                (Some(file), _) => copy(service, &self.path(file), &target, 0),
+                (None, Some(text)) => add_file(service, &target, text),
+                (None, None) => Err(anyhow!(
+                    "the content of {name} is unknown; give it a `file` in the top-level `{kind}`"
+                )),
+            };
+            added.map_err(|reason| at(entry.line, reason))?;
+        }
+        Ok(())
+    }
+
+    fn path(&self, source: &str) -> PathBuf {
+        let path = match source.strip_prefix("~/") {
+            Some(below) => std::env::home_dir().unwrap_or_default().join(below),
+            None => self.folder.join(source),
+        };
+        path.components().collect()
+    }
+}
+
+/// Whether a path in a container looks like a place for data or logs.
+fn is_data(target: &str) -> bool {
+    let parts = [
+        "data",
+        "/var/lib/",
+        "log",
+        "/db",
+        "stor",
+        "state",
+        "/wal",
+        "/bitnami",
+    ];
+    parts.iter().any(|part| target.contains(part)) && !is_configuration(target)
+}
+
+fn is_configuration(target: &str) -> bool {
+    let parts = ["/etc", "conf", "cert", "script", "secret", "/bin"];
+    let is_data_of_mongo = target == "/data/configdb";
+    (Path::new(target).extension().is_some() || parts.iter().any(|part| target.contains(part)))
+        && !is_data_of_mongo
+}
+
+/// Copies only the configuration from a data directory, because the rest is from earlier runs.
+fn keep_configuration(service: &mut Service, directory: &Path, target: &str, line: usize) -> Result<()> {
+    if !directory.exists() {
+        return Ok(());
+    }
+    let entries = entries(directory).ok();
+    let mut has_data = entries.is_none();
+    for name in entries.unwrap_or_default() {
+        let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+        let is_named = || name.contains("conf") || extension == "pem" || extension == "key";
+        let path = directory.join(&name);
+        match CONFIGURATION.contains(&extension) || is_named() {
+            true => copy(service, &path, &format!("{target}/{name}"), 0)?,
+            false => {
+                has_data = true;
+                service
+                    .data_files
+                    .extend(path.is_file().then(|| format!("{target}/{name}")));
+            }
+        }
+    }
+    if has_data {
+        let remark = format!(
+            "the data in {} is left out: {target} starts without data",
+            directory.display()
+        );
+        service.remark(line, remark);
     }
     Ok(())
 }
 
-/// Splits `source:target:mode`. An anonymous volume has no source.
-fn short_form(text: &str) -> (Option<&str>, &str) {
-    let mut parts = text.split(':');
-    match (parts.next(), parts.next()) {
-        (Some(source), Some(target)) => (Some(source), target),
-        _ => (None, text),
+/// Copies a file, or all files below a directory.
+fn copy(service: &mut Service, path: &Path, target: &str, depth: usize) -> Result<()> {
+    if path.is_dir() && depth < DEPTH_MAX {
+        let mut names = entries(path)?.into_iter();
+        return names
+            .try_for_each(|name| copy(service, &path.join(&name), &format!("{target}/{name}"), depth + 1));
+    }
+    // Reading a pipe would block, and a device has no end.
+    let text = path.is_file().then(|| read_text(path, FILE_BYTES_MAX).ok());
+    match text.flatten().filter(|text| !text.contains('\0')) {
+        Some(text) => add_file(service, target, text),
+        None => bail!(
+            "{} is not a readable text file of at most 64 KiB; build an image that contains {target}, or \
+             remove the mount",
+            path.display()
+        ),
     }
 }
 
-/// Takes over a file or folder of the machine.
-fn of_machine(reader: &mut Reader<'_>, service: &mut Service, source: &str, target: &str, line: usize) {
-    let home = || std::env::home_dir().unwrap_or_default();
-    let path = match source.strip_prefix("~/") {
-        Some(below) => home().join(below),
-        None => reader.folder.join(source),
-    };
-    if !path.exists() && Path::new(target).extension().is_some() {
-        reader.remarks.add(
-            line,
-            format!("{source} does not exist, so the nodes lack {target}"),
-        );
-    } else if path.is_dir() || !path.exists() {
-        match files_in(&path) {
-            Some(files) if !files.is_empty() => {
-                for (name, text) in files {
-                    add_file(reader, service, format!("{target}/{name}"), text, line);
-                }
-            }
-            is_empty => {
-                service.volumes.push(target.to_owned());
-                if is_empty.is_none() {
-                    let remark = format!(
-                        "the files in {source} are left out: {target} is a folder for data, empty at first"
-                    );
-                    reader.remarks.add(line, remark);
-                }
-            }
-        }
-    } else {
-        match read_file(&path) {
-            Some(text) => add_file(reader, service, target.to_owned(), text, line),
-            None => reader.remarks.add(
-                line,
-                format!("{source} is no text file of at most 64 KiB, so the nodes lack {target}; build an image with it"),
-            ),
-        }
+/// The sorted names in a directory, without the files of Git.
+fn entries(directory: &Path) -> Result<Vec<String>> {
+    let entries = std::fs::read_dir(directory).and_then(Iterator::collect::<Result<Vec<_>, _>>);
+    let entries = entries.map_err(|error| anyhow!("cannot read {}: {error}", directory.display()))?;
+    let names = entries
+        .iter()
+        .map(|entry| entry.file_name().to_string_lossy().into_owned());
+    let mut names: Vec<String> = names
+        .filter(|name| !name.starts_with(".git") && name != ".keep")
+        .collect();
+    names.sort();
+    Ok(names)
+}
+
+pub fn add_file(service: &mut Service, path: &str, text: String) -> Result<()> {
+    if template(path) != path {
+        bail!("{path} looks like a variable of the descriptor; rename the file");
     }
-}
-
-/// Adds a file, if a descriptor can have it.
-fn add_file(reader: &mut Reader<'_>, service: &mut Service, path: String, text: String, line: usize) {
-    let reason = if service.files.len() == FILES_MAX {
-        format!("a descriptor has at most {FILES_MAX} files")
-    } else if literal(&path) != path {
-        "its path looks like a variable of the descriptor".to_owned()
-    } else {
-        service.files.insert(path, text);
-        return;
-    };
-    let remark = format!("the nodes lack {path}, since {reason}; build an image with it");
-    reader.remarks.add(line, remark);
-}
-
-/// The files of a folder, if it has nothing else than a few small ones with text.
-fn files_in(folder: &Path) -> Option<Vec<(String, String)>> {
-    let Ok(entries) = std::fs::read_dir(folder) else {
-        return (!folder.exists()).then(Vec::new);
-    };
-    let mut paths: Vec<PathBuf> = entries
-        .take(FOLDER_FILES_MAX + 1)
-        .map(|entry| Some(entry.ok()?.path()))
-        .collect::<Option<_>>()?;
-    paths.sort();
-    if paths.len() > FOLDER_FILES_MAX {
-        return None;
+    service.files.insert(path.to_owned(), text);
+    if service.files.len() > FILES_MAX {
+        bail!("a node can have at most {FILES_MAX} mounted files; build an image that contains them");
     }
-    let file = |path: &PathBuf| Some((path.file_name()?.to_str()?.to_owned(), read_file(path)?));
-    paths.iter().map(file).collect()
-}
-
-/// The text of a regular file. A pipe would be waited for, and a device has no end.
-fn read_file(path: &Path) -> Option<String> {
-    let text = path.is_file().then(|| read_text(path, FILE_BYTES_MAX).ok())??;
-    (!text.contains('\0')).then_some(text)
+    Ok(())
 }

@@ -1,198 +1,185 @@
-//! Writes the descriptor. Every text of the Compose file becomes a quoted string.
+//! Writes the descriptor. Values that all nodes of a role share go to the role, and all others to overrides.
 
-use super::ClientSections;
-use super::image::Image;
-use super::recipe::{File, Recipe};
-use history::text::is_hidden;
-use std::collections::BTreeMap;
-use std::fmt::Write;
+use super::quote::{PEERS, key, list, string, template, templates};
+use super::roles::Role;
+use super::service::{Condition, Service};
+use super::{ClientSections, Conversion};
+use std::collections::BTreeSet;
 use std::time::Duration;
-use toml::Value;
 
-/// Length of a line in characters, beyond which a list gets several.
-const LINE_MAX: usize = 100;
 /// Time limit for a node to become ready. Many create their database at the first start.
 const START: Duration = Duration::from_secs(60);
 
-pub fn write(
-    name: &str,
-    description: &str,
-    image: &Image,
-    recipe: &Recipe,
-    clients: &ClientSections,
-) -> String {
-    let mut text = "\
-# How the harness starts and reaches this system. `harness docs plugging-in-a-system` explains all keys.
+/// A part of a node's table, as TOML. Nodes share an entry only if they have it identically.
+#[derive(Clone, PartialEq, Eq)]
+enum Entry {
+    Key(String),
+    Variable(String),
+    Ready(String),
+    File(String),
+}
 
-"
-    .to_owned();
-    add(&mut text, "name", &string(name));
-    add(&mut text, "description", &string(description));
-    add(&mut text, "nodes", &list(&recipe.nodes));
-    text.push_str("\n# The nodes find each other by name. {node} is the name of a node, {index} its number from 1.\n[node]\n");
-    add(&mut text, "image", &string(&image.reference));
-    if let Some(entrypoint) = &recipe.entrypoint {
-        add(&mut text, "entrypoint", &list(entrypoint));
+impl Conversion {
+    pub(super) fn write(&self, name: &str, description: &str, clients: &ClientSections) -> String {
+        let mut text = "# How the harness starts and reaches this system. `harness docs \
+            plugging-in-a-system` explains all keys.\n\n"
+            .to_owned();
+        text += &(pair("name", &string(name)) + &pair("description", &string(description)));
+        text.extend(clients.failover_ms.map(|ms| pair("failover_ms", &ms.to_string())));
+        let has_roles = self.roles.len() > 1;
+        if has_roles {
+            let serving = self.roles.iter().filter(|role| role.serves_clients);
+            let serving: Vec<&str> = serving.map(|role| role.name.as_str()).collect();
+            text += &format!(
+                "\n# Clients send their requests to {}, at the first of `ports`. This is a guess; \
+                 `serves_clients` changes it.\n\
+                 # Progress is expected with a majority of each role, or with one node of a role that has \
+                 `votes = false`.\n",
+                serving.join(" and ")
+            );
+        }
+        for (index, role) in self.roles.iter().enumerate() {
+            self.write_role(&mut text, index, role, has_roles);
+        }
+        if !self.aliases.is_empty() {
+            text += "\n# Further names by which the nodes find each other.\n[node.aliases]\n";
+            text.extend(
+                self.aliases
+                    .iter()
+                    .map(|(alias, node)| pair(&key(alias), &string(node))),
+            );
+        }
+        text + &clients.database + "\n" + &clients.workloads
     }
-    if !recipe.command.all.is_empty() {
-        add(&mut text, "command", &list(&recipe.command.all));
-    }
-    if recipe.first_starts_alone || !recipe.command.first.is_empty() {
-        let args = &recipe.command.first;
-        text.push_str(match args.is_empty() {
-            true => "# The others start when the first node is ready.\n",
-            false => "# The first node has these arguments until it is ready. Then the others start.\n",
-        });
-        let first = if args.is_empty() {
-            "{}".to_owned()
+
+    fn write_role(&self, text: &mut String, index: usize, role: &Role, has_roles: bool) {
+        let names: Vec<String> = role.nodes.iter().map(|node| node.node.clone()).collect();
+        let nodes = pair("nodes", &list(&names));
+        let table = if has_roles {
+            format!("role.{}", role.name)
         } else {
-            format!("{{ args = {} }}", list(args))
+            "node".to_owned()
         };
-        add(&mut text, "first", &first);
-    }
-    if !recipe.setup.is_empty() {
-        text.push_str("# Executed once in the first node, when all have been started.\n");
-        add(&mut text, "setup", &list(&recipe.setup));
-    }
-    for (key, value) in &recipe.settings {
-        add(&mut text, key, &string(value));
-    }
-    if !recipe.volumes.is_empty() {
-        add(&mut text, "volumes", &list(&recipe.volumes));
-    }
-    if !recipe.ports.is_empty() {
-        add(&mut text, "ports", &format!("{:?}", recipe.ports));
-    }
-    if let Some(each) = &recipe.peers {
-        let peers = format!("{{ each = {}, separator = \" \" }}", string(each));
-        add(&mut text, "peers", &peers);
-    }
-    table(&mut text, "[node.env]", &recipe.env);
-    let aliases = "# Further names by which the nodes find each other.\n[node.aliases]";
-    table(&mut text, aliases, &recipe.aliases);
-    if !recipe.command.others.is_empty() || !recipe.env_of_others.is_empty() {
-        text.push_str("\n# What all nodes but the first have in addition.\n[node.others]\n");
-        if !recipe.command.others.is_empty() {
-            add(&mut text, "args", &list(&recipe.command.others));
+        *text += &match has_roles {
+            true => format!("\n[{table}]\n{nodes}"),
+            false => format!(
+                "{nodes}\n# The nodes find each other by name. Clients use the first of `ports`.\n[node]\n"
+            ),
+        };
+        for (name, value) in [("serves_clients", role.serves_clients), ("votes", role.votes)] {
+            text.extend((has_roles && !value).then(|| pair(name, "false")));
         }
-        for (name, value) in &recipe.env_of_others {
-            add(&mut text, &format!("env.{}", key(name)), &string(value));
+        let all: Vec<Vec<Entry>> = role.nodes.iter().map(|node| self.entries(node)).collect();
+        let is_common = |entry: &Entry| all.iter().all(|entries| entries.contains(entry));
+        let mut common: Vec<Entry> = all[0].iter().filter(|entry| is_common(entry)).cloned().collect();
+        // A role has to be complete without its overrides.
+        if !is_common(&all[0][0]) {
+            common.insert(0, all[0][0].clone());
         }
-    }
-    text.push_str(&clients.database);
-    write_ready(&mut text, image, recipe);
-    for companion in &recipe.companions {
-        text.push_str("\n# Runs beside each node and shares its faults.\n[[node.also]]\n");
-        add(&mut text, "name", &string(&companion.name));
-        add(&mut text, "command", &list(&companion.command));
-        for (name, value) in &companion.env {
-            add(&mut text, &format!("env.{}", key(name)), &string(value));
+        if let Some(setup) = self.setup.as_ref().filter(|setup| setup.role == index) {
+            let comment = format!("# Runs once in {}, when all nodes have been started.\n", names[0]);
+            common.push(Entry::Key(comment + &pair("setup", &templates(&setup.command))));
+            if setup.command.iter().any(|word| word.contains(PEERS)) {
+                let peers = r#"{ each = "{ip}:{port}", separator = " ", split = true }"#;
+                common.push(Entry::Key(pair("peers", peers)));
+            }
+        }
+        // Operations that use {port} need `ports` in the role.
+        let has_ports = role.nodes.iter().all(|node| !node.ports.is_empty());
+        let ports = Entry::Key(pair("ports", &format!("{:?}", role.nodes[0].ports)));
+        if has_ports && !common.contains(&ports) {
+            common.push(ports);
+        }
+        write_entries(text, &table, &common);
+        for (name, mut entries) in names.iter().zip(all) {
+            entries.retain(|entry| !common.contains(entry));
+            if entries.iter().any(|entry| matches!(entry, Entry::Key(_))) {
+                *text += &format!("\n[override.{name}]\n");
+            }
+            write_entries(text, &format!("override.{name}"), &entries);
         }
     }
-    for file in &recipe.files {
-        write_file(&mut text, file);
-    }
-    text.push('\n');
-    text.push_str(&clients.workloads);
-    text
-}
 
-fn write_ready(text: &mut String, image: &Image, recipe: &Recipe) {
-    let (patience, timeout) = match (&recipe.health, recipe.ports.first()) {
-        (Some(health), _) => {
-            text.push_str("\n# A node is ready when this program succeeds in it.\n[node.ready]\n");
-            add(text, "exec", &list(&health.command));
-            (health.patience.max(START), health.timeout)
+    /// The first entry is the image.
+    fn entries(&self, node: &Service) -> Vec<Entry> {
+        let mut keys = vec![pair("image", &string(&self.archives.reference(&node.image)))];
+        for (name, words) in [("entrypoint", &node.entrypoint), ("command", &node.command)] {
+            keys.extend(words.as_ref().map(|words| pair(name, &templates(words))));
         }
-        // An image that the user builds may say less about itself than others.
-        (None, Some(port)) if image.is_built => {
-            text.push_str("\n# A node is ready when this port accepts connections.\n[node.ready]\n");
-            add(text, "port", &port.to_string());
-            (START, None)
+        keys.extend(
+            node.settings
+                .iter()
+                .map(|(name, value)| pair(name, &string(value))),
+        );
+        for (name, values) in [("volumes", &node.volumes), ("after", &self.awaited(node))] {
+            keys.extend((!values.is_empty()).then(|| pair(name, &list(values))));
         }
-        // The image says it.
-        _ => return,
-    };
-    let milliseconds = |time: Duration| time.as_millis().clamp(1, 3_600_000).to_string();
-    add(text, "timeout_ms", &milliseconds(patience));
-    if let Some(timeout) = timeout {
-        add(text, "try_timeout_ms", &milliseconds(timeout));
+        keys.extend((!node.ports.is_empty()).then(|| pair("ports", &format!("{:?}", node.ports))));
+        let env = node
+            .env
+            .iter()
+            .map(|(name, value)| pair(&key(name), &string(&template(value))));
+        let files = node.files.iter();
+        let files =
+            files.map(|(path, text)| pair("path", &string(path)) + &pair("text", &string(&template(text))));
+        let entries = keys.into_iter().map(Entry::Key).chain(env.map(Entry::Variable));
+        entries
+            .chain(self.ready(node).map(Entry::Ready))
+            .chain(files.map(Entry::File))
+            .collect()
     }
-}
 
-fn write_file(text: &mut String, file: &File) {
-    text.push_str("\n[[node.file]]\n");
-    add(text, "path", &string(&file.path));
-    if let Some(nodes) = file.nodes {
-        add(text, "nodes", &string(nodes));
-    }
-    add(text, "text", &string(&file.text));
-}
-
-fn table(text: &mut String, header: &str, values: &BTreeMap<String, String>) {
-    if !values.is_empty() {
-        let _ = write!(text, "\n{header}\n");
-        for (name, value) in values {
-            add(text, &key(name), &string(value));
+    /// The nodes that have to be healthy before a node, or any of its dependencies, starts.
+    fn awaited(&self, node: &Service) -> Vec<String> {
+        let (mut awaited, mut seen, mut open) = (BTreeSet::new(), BTreeSet::new(), vec![node]);
+        while let Some(service) = open.pop() {
+            for other in self.nodes() {
+                match service.depends_on.get(&other.name) {
+                    Some(Condition::Healthy) => drop(awaited.insert(other.node.clone())),
+                    Some(_) if seen.insert(&other.node) => open.push(other),
+                    _ => {}
+                }
+            }
         }
+        awaited.into_iter().collect()
+    }
+
+    /// `None` leaves readiness to the image.
+    fn ready(&self, node: &Service) -> Option<String> {
+        let limit =
+            |name: &str, time: Duration| pair(name, &time.as_millis().clamp(1, 3_600_000).to_string());
+        let Some(health) = &node.health else {
+            // To wait for a service without `healthcheck` is to wait for the health check of its image.
+            let is_awaited = self
+                .nodes()
+                .any(|other| other.depends_on.get(&node.name) == Some(&Condition::Healthy));
+            let comment = "# A node is ready when it has opened the first of its `ports`.\n".to_owned();
+            return (!node.ports.is_empty() && !is_awaited).then(|| comment + &limit("timeout_ms", START));
+        };
+        let mut text =
+            pair("exec", &templates(&health.command)) + &limit("timeout_ms", health.grace_period.max(START));
+        text.extend(health.timeout.map(|timeout| limit("try_timeout_ms", timeout)));
+        Some(text)
     }
 }
 
-fn add(text: &mut String, key: &str, value: &str) {
-    let _ = writeln!(text, "{key} = {value}");
-}
-
-/// A key, quoted if necessary.
-fn key(name: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '_' || c == '-';
-    match !name.is_empty() && name.chars().all(is_plain) {
-        true => name.to_owned(),
-        false => one_line(name),
-    }
-}
-
-/// A quoted string. One with several lines keeps them.
-pub fn string(text: &str) -> String {
-    let is_unsafe = |c: char| is_hidden(c) && c != '\n' && c != '\t';
-    match text.contains('\n') && !text.contains(is_unsafe) {
-        true => Value::from(text).to_string(),
-        false => one_line(text),
-    }
-}
-
-/// A quoted string on one line, in which invisible characters are escaped, also those that TOML allows.
-fn one_line(text: &str) -> String {
-    if !text.contains(is_hidden) {
-        return Value::from(text).to_string();
-    }
-    let mut quoted = "\"".to_owned();
-    for c in text.chars() {
-        match c {
-            '"' | '\\' => quoted.extend(['\\', c]),
-            _ if is_hidden(c) => drop(write!(quoted, "\\U{:08x}", u32::from(c))),
-            _ => quoted.push(c),
+/// Writes the keys of a table, and then its subtables.
+fn write_entries(text: &mut String, table: &str, entries: &[Entry]) {
+    let (mut env, mut subtables) = (String::new(), String::new());
+    for entry in entries {
+        match entry {
+            Entry::Key(line) => *text += line,
+            Entry::Variable(line) => env += line,
+            Entry::Ready(lines) => subtables += &format!("\n[{table}.ready]\n{lines}"),
+            Entry::File(lines) => subtables += &format!("\n[[{table}.file]]\n{lines}"),
         }
     }
-    quoted + "\""
+    if !env.is_empty() {
+        *text += &format!("\n[{table}.env]\n{env}");
+    }
+    *text += &subtables;
 }
 
-/// A list of strings. A long one has a line for each option with its values.
-fn list(words: &[String]) -> String {
-    let quoted: Vec<String> = words.iter().map(|word| string(word)).collect();
-    let line = format!("[{}]", quoted.join(", "));
-    if line.chars().count() <= LINE_MAX && !line.contains('\n') {
-        return line;
-    }
-    let mut list = "[".to_owned();
-    for (index, (word, quoted)) in words.iter().zip(&quoted).enumerate() {
-        let is_value = index > 0 && words[index - 1].starts_with('-') && !words[index - 1].contains('=');
-        list.push_str(if is_value && !word.starts_with('-') {
-            " "
-        } else {
-            "\n  "
-        });
-        list.push_str(quoted);
-        list.push(',');
-    }
-    list + "\n]"
+fn pair(key: &str, value: &str) -> String {
+    format!("{key} = {value}\n")
 }

@@ -5,7 +5,7 @@ use super::service::Service;
 use anyhow::Result;
 use std::ops::RangeInclusive;
 
-/// Maximum number of ports of a service. A descriptor can list fewer, and says that some are left out.
+/// Maximum number of ports that are read from a service. A descriptor can list fewer.
 const PORTS_MAX: usize = 20;
 
 /// Ports of a container that are published under others of the machine.
@@ -17,6 +17,10 @@ pub struct Published {
 }
 
 impl Published {
+    pub fn contains(&self, container_port: u16) -> bool {
+        self.container.contains(&container_port)
+    }
+
     /// The port of the container to which one of the machine leads.
     pub fn target(&self, port: u16) -> Option<u16> {
         let place = port.checked_sub(self.machine)?;

@@ -1,93 +1,96 @@
-//! The program that a service runs, as far as its command says. A server can be a node; a client cannot, nor a
-//! shell that starts no server.
+//! The program that a service runs, as far as its command and its mounted scripts show.
 
 use super::service::Service;
 
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Program {
-    /// That of the image, to which the service at most adds arguments.
+    /// The image's default entrypoint, to which the service at most adds options.
+    #[default]
     OfImage,
+    /// Any program that is not known as a client or tool.
     Server(String),
     Client(String),
+    /// Only ordinary commands, such as `sleep` or `chown`.
+    Tool,
 }
 
 /// Programs that only use a server, besides those whose names end with `-cli` or `ctl`.
-const CLIENTS: [&str; 30] = [
-    "clickhouse-client",
-    "cqlsh",
-    "createdb",
-    "createuser",
-    "cypher-shell",
-    "influx",
-    "mariadb",
-    "mariadb-admin",
-    "mariadb-dump",
-    "mongo",
-    "mongodump",
-    "mongoimport",
-    "mongorestore",
-    "mongosh",
-    "mysql",
-    "mysqladmin",
-    "mysqldump",
-    "mysqlsh",
-    "nodetool",
-    "openssl",
-    "pg_basebackup",
-    "pg_dump",
-    "pg_dumpall",
-    "pg_isready",
-    "pg_restore",
-    "pgbench",
-    "psql",
-    "redis-benchmark",
-    "sql",
-    "valkey-benchmark",
+#[rustfmt::skip]
+const CLIENTS: &[&str] = &[
+    "clickhouse-client", "cqlsh", "createdb", "createuser", "curl", "influx", "mariadb", "mariadb-admin", "mc", "mongo",
+    "mongoimport", "mongorestore", "mongosh", "mysql", "mysqladmin", "mysqlsh", "nodetool", "openssl", "pg_isready",
+    "pg_restore", "psql", "redis-trib.rb", "wget",
 ];
 /// Ordinary commands, with which a script does no more than prepare or wait.
-const TOOLS: [&str; 50] = [
-    "[", "[[", "}", ".", ":", "apk", "apt-get", "awk", "break", "cat", "cd", "chmod", "chown", "cp", "curl",
-    "date", "done", "echo", "esac", "exit", "export", "false", "fi", "find", "for", "grep", "gzip", "kill",
-    "ln", "ls", "mkdir", "mv", "nc", "printf", "read", "rm", "sed", "set", "sleep", "source", "tail", "tar",
-    "test", "touch", "trap", "true", "umask", "unzip", "wait", "wget",
+const TOOLS: &[&str] = &[
+    "[", "[[", "}", ".", ":", "apk", "apt-get", "awk", "break", "cat", "cd", "chmod", "chown", "cp", "date",
+    "done", "echo", "esac", "exit", "export", "false", "fi", "find", "for", "grep", "gzip", "kill", "ln",
+    "ls", "mkdir", "mv", "nc", "printf", "read", "rm", "sed", "set", "sleep", "source", "tail", "tar",
+    "test", "touch", "trap", "true", "umask", "unzip", "wait", "yes", "cut", "getent", "head", "seq", "tr",
 ];
 /// Words before the program of a command.
-const BEFORE: [&str; 14] = [
+const BEFORE: &[&str] = &[
     "!", "do", "elif", "else", "env", "exec", "if", "nohup", "sudo", "then", "time", "until", "while", "{",
 ];
 /// Servers that scripts also start in the background.
-const SERVERS: [&str; 5] = ["mariadbd", "mongod", "mongos", "mysqld", "postgres"];
+const SERVERS: &[&str] = &["mariadbd", "mongod", "mongos", "mysqld", "postgres"];
 
 impl Program {
     pub fn of(service: &Service) -> Program {
-        if service.name.contains("sentinel") || service.words().any(|word| word.contains("sentinel")) {
-            return Program::Server("sentinel".to_owned());
+        if service.words().any(|word| word == "--sentinel") {
+            return Program::Server("redis-sentinel".to_owned());
         }
-        // The entrypoint of an image ends by starting the program after it.
-        let is_before = |word: &&String| BEFORE.contains(&word.as_str()) || word.ends_with("entrypoint.sh");
-        let mut words = service.words().skip_while(is_before);
-        let Some(first) = words.next() else {
-            return Program::OfImage;
-        };
-        let name = name(first);
-        match name {
-            "sh" | "bash" | "ash" | "dash" | "zsh" => match words.find(|word| !word.starts_with('-')) {
-                Some(script) => of_script(script),
-                None => Program::Client(name.to_owned()),
-            },
-            _ if first.starts_with('-') => Program::OfImage,
-            _ if is_client(name) || TOOLS.contains(&name) => Program::Client(name.to_owned()),
-            _ => Program::Server(name.to_owned()),
+        if let Some(script) = script(service) {
+            return of_script(script);
+        }
+        match command(service).next().map(|word| (word, name(word))) {
+            Some((word, _)) if word.starts_with('-') => Program::OfImage,
+            Some((_, name)) if is_client(name) => Program::Client(name.to_owned()),
+            Some((_, name)) if is_shell(name) || TOOLS.contains(&name) => Program::Tool,
+            Some((_, name)) => Program::Server(name.to_owned()),
+            None => Program::OfImage,
         }
     }
 
-    /// Whether a service that names no program runs this one as well, or the other way round.
-    pub fn can_be(&self, other: &Program) -> bool {
-        self == other || [self, other].contains(&&Program::OfImage)
+    pub fn server(&self) -> Option<&str> {
+        match self {
+            Program::Server(name) => Some(name),
+            _ => None,
+        }
     }
 }
 
-/// The server that a script starts: its last program, or a known server before that.
+/// The words from the program on. The entrypoint of an image ends by starting the program after it.
+fn command(service: &Service) -> impl Iterator<Item = &String> {
+    let is_image_entrypoint =
+        |word: &str| word.ends_with("entrypoint.sh") && mounted(service, word).is_none();
+    service
+        .words()
+        .skip_while(move |word| BEFORE.contains(&word.as_str()) || is_image_entrypoint(word))
+}
+
+fn mounted<'a>(service: &'a Service, path: &str) -> Option<&'a String> {
+    let end = format!("/{}", path.trim_start_matches(['.', '/']));
+    service
+        .files
+        .iter()
+        .find(|(path, _)| path.ends_with(&end))
+        .map(|(_, text)| text)
+}
+
+/// The script that a service runs: the argument of a shell, or a mounted file.
+pub fn script(service: &Service) -> Option<&String> {
+    let mut words = command(service);
+    let first = words.next()?;
+    if !is_shell(name(first)) {
+        return mounted(service, first)
+            .filter(|text| text.lines().next().is_some_and(|line| line.ends_with("sh")));
+    }
+    let argument = words.find(|word| !word.starts_with('-'))?;
+    mounted(service, argument).or(Some(argument))
+}
+
+/// A known server in a script, else its last unknown program, else its first client.
 fn of_script(script: &str) -> Program {
     let mut quote = None;
     let is_end = |c: char| {
@@ -98,20 +101,44 @@ fn of_script(script: &str) -> Program {
         }
         quote.is_none() && ";|&\n()".contains(c)
     };
-    let programs: Vec<&str> = script.split(is_end).filter_map(program_of_command).collect();
+    let code = code(script);
+    let programs: Vec<&str> = code.split(is_end).filter_map(program_of_command).collect();
+    let is_function = |name: &str| code.contains(&format!("{name}()"));
+    let servers = programs
+        .iter()
+        .rev()
+        .filter(|name| !is_client(name) && !TOOLS.contains(name) && !is_function(name));
     let is_known = |name: &&&str| {
-        let is_server = name.contains("server") || name.ends_with("entrypoint.sh");
-        !is_client(name) && (is_server || SERVERS.contains(*name))
+        name.ends_with("-server") || name.ends_with("entrypoint.sh") || SERVERS.contains(*name)
     };
-    let is_server = |name: &&&str| !is_client(name) && !TOOLS.contains(*name);
-    let server = programs.iter().rev().find(is_known);
-    match server.or(programs.last().filter(is_server)) {
-        Some(name) => Program::Server((*name).to_owned()),
-        None => {
-            let client = programs.iter().find(|name| is_client(name));
-            Program::Client((*client.unwrap_or(&"sh")).to_owned())
+    if let Some(server) = servers.clone().find(is_known).or(servers.clone().next()) {
+        return Program::Server((*server).to_owned());
+    }
+    let client = programs.iter().find(|name| is_client(name));
+    client.map_or(Program::Tool, |name| Program::Client((*name).to_owned()))
+}
+
+/// A script without comments, here-documents, continued lines and redirections that look like `&`.
+fn code(script: &str) -> String {
+    let (mut code, mut terminator) = (String::new(), None);
+    for line in script.lines().map(str::trim) {
+        if terminator.is_some() {
+            terminator = terminator.filter(|end| *end != line);
+        } else if !line.starts_with('#') {
+            let word = line
+                .split_once("<<")
+                .and_then(|(_, after)| after.split_whitespace().next());
+            terminator = word
+                .filter(|word| !word.starts_with('<'))
+                .map(|word| word.trim_matches(['-', '\'', '"']));
+            code.extend([line, "\n"]);
         }
     }
+    code.replace("\\\n", " ").replace(">&", ">").replace("&>", ">")
+}
+
+fn is_shell(name: &str) -> bool {
+    ["sh", "bash", "ash", "dash", "zsh"].contains(&name)
 }
 
 fn program_of_command(command: &str) -> Option<&str> {
@@ -125,10 +152,18 @@ fn program_of_command(command: &str) -> Option<&str> {
 
 fn is_client(name: &str) -> bool {
     let has_usual_end = name.ends_with("-cli") || name.ends_with("ctl") && name != "pg_ctl";
-    CLIENTS.contains(&name) || has_usual_end || name.starts_with("kafka-") && !name.contains("server")
+    CLIENTS.contains(&name)
+        || has_usual_end
+        || is_reader(name)
+        || name.starts_with("kafka-") && !name.contains("server")
 }
 
-/// A program without its folder.
+/// Whether a client makes backups or load, and so does not set up a cluster.
+pub fn is_reader(name: &str) -> bool {
+    ["dump", "backup", "bench"].iter().any(|part| name.contains(part))
+}
+
+/// A program without its directory.
 fn name(word: &str) -> &str {
     let word = word.trim_matches(['"', '\'']);
     word.rsplit('/').next().unwrap_or_default()
@@ -143,6 +178,11 @@ mod tests {
         let program = |command: &str| {
             Program::of(&Service {
                 command: shlex::split(command),
+                files: [(
+                    "/init.sh".to_owned(),
+                    "# it's\nmongosh <<EOF\nrs.initiate()\nEOF\n".to_owned(),
+                )]
+                .into(),
                 ..Service::default()
             })
         };
@@ -152,9 +192,9 @@ mod tests {
             ("", Program::OfImage),
             ("--replSet rs0", Program::OfImage),
             ("/usr/bin/redis-server --port 1", server("redis-server")),
-            ("redis-sentinel /x.conf", server("sentinel")),
+            ("redis-sentinel /x.conf", server("redis-sentinel")),
             ("psql -h db", client("psql")),
-            ("tail -f /dev/null", client("tail")),
+            ("tail -f /dev/null", Program::Tool),
             ("sh -c 'pg_dump -h db -U postgres | gzip > /x'", client("pg_dump")),
             (
                 "sh -c 'while true; do pg_dump db; sleep 9; done'",
@@ -166,6 +206,8 @@ mod tests {
                 server("mongod"),
             ),
             ("sh -c 'rm -f x; gosu redis redis-server'", server("redis-server")),
+            ("sh -c './raft & sleep 1; curl x; wait'", server("raft")),
+            ("bash /init.sh", client("mongosh")),
             ("sh /start.sh", server("start.sh")),
         ] {
             assert_eq!(program(command), expected, "{command}");

@@ -1,4 +1,4 @@
-//! What cannot be carried over from a Compose file, by line.
+//! Harmless differences between a Compose file and its descriptor, by line.
 
 use history::text::visible;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,211 +1,258 @@
-//! One service of a Compose file: what the descriptor can express. The rest becomes remarks.
+//! Reads one service of a Compose file.
 //!
-//! Read next: `environment`, `mounts` for `volumes`, `ports`, `unsupported` for the keys that have no counterpart.
+//! Remarks and errors stay with the service, because they do not matter if it is left out.
+//!
+//! Read next: `environment`, `mounts`, `ports`, and `unsupported` for the keys that have no counterpart.
 
 use super::env_file::Variables;
-use super::file::{Value, Yaml, at};
+use super::file::{Key, Value, Yaml, at};
 use super::health::{self, Health};
+use super::image::Image;
 use super::ports::{self, Published};
-use super::remarks::Remarks;
-use super::{mounts, unsupported};
-use crate::{NODES_MAX, check_folder};
-use anyhow::{Context, Result};
+use super::program::Program;
+use super::unsupported;
+use crate::{StopSignal, check_folder};
+use anyhow::Result;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// What a service waits for before it starts.
+/// The state of a dependency for which a service waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
     Started,
     Healthy,
-    /// The other service has done its work and ended.
     Completed,
+}
+
+/// A volume or writable directory that other services may mount too.
+#[derive(Clone, Debug)]
+pub struct Mount {
+    pub source: String,
+    pub target: String,
+    pub line: usize,
 }
 
 /// A service, with paths and texts as in the file.
 #[derive(Clone, Debug, Default)]
 pub struct Service {
     pub name: String,
+    /// The name of its node, once it has become one.
+    pub node: String,
     pub line: usize,
-    /// Other names under which the others know it.
+    pub image: Image,
+    pub program: Program,
+    pub hostname: Option<String>,
+    /// Further host names.
     pub aliases: Vec<String>,
-    /// Its fixed addresses.
+    /// Host names from `links` and `extra_hosts`, with the service or address that each means, and the line.
+    pub links: Vec<(String, String, usize)>,
+    /// Fixed addresses.
     pub addresses: Vec<String>,
     pub entrypoint: Option<Vec<String>>,
     pub command: Option<Vec<String>>,
     pub env: BTreeMap<String, String>,
-    /// Files of the machine by their path in the image, with their text.
+    /// The text of mounted files, by their path in the image.
     pub files: BTreeMap<String, String>,
-    /// Folders for data in the image.
+    /// Data directories in the image.
     pub volumes: Vec<String>,
-    /// Volumes with a name, which other services may share, with their lines.
-    pub named_volumes: BTreeMap<String, usize>,
+    pub mounts: Vec<Mount>,
+    /// The paths of files in mounted data directories, which are not copied.
+    pub data_files: Vec<String>,
     pub ports: Vec<u16>,
     pub published: Vec<Published>,
     pub health: Option<Health>,
     /// The values of `user`, `stop_signal` and `working_dir`.
     pub settings: BTreeMap<&'static str, String>,
-    /// The services that start before it.
-    pub starts_after: BTreeMap<String, Condition>,
+    pub depends_on: BTreeMap<String, Condition>,
     pub replicas: usize,
-    /// Whether it is started again when it ends.
-    pub restarts: bool,
+    pub has_profile: bool,
     /// The line of each key.
     pub lines: BTreeMap<String, usize>,
+    pub remarks: Vec<(usize, String)>,
+    /// The first reason why the service cannot be converted, with its line.
+    pub error: Option<String>,
 }
 
-/// What services refer to, and where remarks go.
+/// The context to which services refer.
 pub struct Reader<'a> {
+    pub file: &'a Yaml,
     pub folder: &'a Path,
     pub variables: &'a Variables,
-    pub remarks: &'a mut Remarks,
 }
 
 impl Service {
-    /// The line of a key, or that of the service.
+    /// The line of a key, or else of the service.
     pub fn line_of(&self, key: &str) -> usize {
         self.lines.get(key).copied().unwrap_or(self.line)
     }
 
-    /// All texts that may name other services.
-    pub fn texts(&self) -> impl Iterator<Item = &String> {
-        self.words().chain(self.env.values()).chain(self.files.values())
+    pub fn remark(&mut self, line: usize, text: impl Into<String>) {
+        self.remarks.push((line, text.into()));
     }
 
-    pub fn texts_mut(&mut self) -> impl Iterator<Item = &mut String> {
-        let words = self.entrypoint.iter_mut().chain(&mut self.command).flatten();
-        let health = self.health.iter_mut().flat_map(|health| &mut health.command);
-        words
-            .chain(self.env.values_mut())
-            .chain(self.files.values_mut())
-            .chain(health)
-    }
-
-    /// The words of its entrypoint and its command.
+    /// The words of the entrypoint and the command.
     pub fn words(&self) -> impl Iterator<Item = &String> {
         self.entrypoint.iter().chain(&self.command).flatten()
     }
+
+    /// The words, the environment values, and the lines of files other than comments.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        let lines = self.files.values().flat_map(|text| text.lines());
+        let values = self.words().chain(self.env.values()).map(String::as_str);
+        values.chain(lines.filter(|line| !is_comment(line)))
+    }
+
+    /// The value of an option such as `--port`, also inside a script.
+    pub fn option(&self, name: &str) -> Option<&str> {
+        let words = self.words().flat_map(|word| word.split([' ', '=', '\n', ';']));
+        words.skip_while(|word| *word != name).nth(1)
+    }
+
+    /// All host names of the service.
+    pub fn names(&self) -> impl Iterator<Item = &String> {
+        [&self.name]
+            .into_iter()
+            .chain(&self.hostname)
+            .chain(&self.aliases)
+    }
+}
+
+pub fn is_comment(line: &str) -> bool {
+    line.trim_start().starts_with('#')
 }
 
 impl Reader<'_> {
-    /// Reads a service.
-    ///
-    /// # Errors
-    /// When a value cannot be what its key needs.
-    pub fn read(&mut self, name: &str, line: usize, yaml: &Yaml) -> Result<Service> {
+    pub fn read(&self, name: &Key, yaml: &Yaml) -> Service {
         let mut service = Service {
-            name: name.to_owned(),
-            line,
+            name: name.text.clone(),
+            line: name.line,
             replicas: 1,
             ..Service::default()
         };
+        let mut errors = Vec::new();
         for (key, value) in yaml.entries() {
             service.lines.insert(key.text.clone(), key.line);
-            self.read_key(&mut service, &key.text, key.line, value)
-                .with_context(|| format!("service {name}"))?;
+            errors.extend(self.read_key(&mut service, key, value).err());
         }
-        // `environment` has priority over `env_file`, wherever they are.
-        if let Some(files) = yaml.get("env_file") {
-            for (name, value) in self.env_files(files)? {
-                service.env.entry(name).or_insert(value);
-            }
+        if service.image.name.is_empty() && service.image.build.is_none() {
+            errors.push(at(name.line, "the service has no image; add `image` or `build`"));
         }
-        Ok(service)
+        if service.entrypoint.is_none() && service.command.as_ref().is_some_and(Vec::is_empty) {
+            errors.push(at(
+                service.line_of("command"),
+                "an empty command needs `entrypoint`; add it",
+            ));
+        }
+        let health = service.health.iter().flat_map(|health| &health.command);
+        if service
+            .texts()
+            .chain(health.map(String::as_str))
+            .any(|text| text.contains('\0'))
+        {
+            errors.push(at(name.line, "a program cannot get a zero byte; remove it"));
+        }
+        service.program = Program::of(&service);
+        service.error = errors.first().map(|error| format!("{error:#}"));
+        service
     }
 
-    fn read_key(&mut self, service: &mut Service, key: &str, line: usize, value: &Yaml) -> Result<()> {
-        match key {
-            "image" | "build" | "env_file" | "profiles" => {}
+    fn read_key(&self, service: &mut Service, key: &Key, value: &Yaml) -> Result<()> {
+        let (line, text) = (key.line, value.text().unwrap_or_default());
+        match key.text.as_str() {
+            "image" => service.image.name = text.to_owned(),
+            "build" => service.image.read_build(value, self.folder)?,
+            "profiles" => service.has_profile = !value.elements().is_empty(),
             "entrypoint" => service.entrypoint = words(value)?,
             "command" => service.command = words(value)?,
-            "environment" => service.env = self.environment(value)?,
-            "volumes" => mounts::read(self, service, value)?,
+            "environment" => self.environment(service, value)?,
+            "env_file" => self.env_files(service, value)?,
+            "volumes" => self.volumes(service, value)?,
+            "configs" | "secrets" => self.configs(service, &key.text, value)?,
             "ports" | "expose" => ports::read(service, value)?,
             "healthcheck" => service.health = health::read(value)?,
-            "working_dir" => {
-                let folder = value.text().unwrap_or_default();
-                let folder = match folder.trim_end_matches('/') {
-                    "" => folder,
-                    trimmed => trimmed,
-                };
-                match check_folder(folder) {
-                    Err(reason) if folder != "/" => self
-                        .remarks
-                        .add(line, format!("working_dir is left out: {reason}")),
-                    _ => drop(service.settings.insert("working_dir", folder.to_owned())),
-                }
-            }
-            "user" | "stop_signal" => {
-                let key = ["user", "stop_signal"].into_iter().find(|known| *known == key);
-                if let (Some(key), Some(text)) = (key, value.text()) {
-                    service.settings.insert(key, text.to_owned());
-                }
-            }
-            "container_name" | "hostname" => service.aliases.extend(value.text().map(str::to_owned)),
-            "networks" => {
-                for (_, network) in value.entries() {
-                    let aliases = network.get("aliases").into_iter().flat_map(Yaml::elements);
-                    service
-                        .aliases
-                        .extend(aliases.filter_map(Yaml::text).map(str::to_owned));
-                    service
-                        .addresses
-                        .extend(network.get_text("ipv4_address").map(str::to_owned));
-                }
-            }
-            "depends_on" => {
-                let condition = |of: &Yaml| match of.get_text("condition") {
-                    Some("service_healthy") => Condition::Healthy,
-                    Some("service_completed_successfully") => Condition::Completed,
-                    _ => Condition::Started,
-                };
-                let with_condition = value
-                    .entries()
-                    .iter()
-                    .map(|(name, of)| (name.text.clone(), condition(of)));
-                let names = value.elements().iter().filter_map(Yaml::text);
-                service.starts_after = with_condition
-                    .chain(names.map(|name| (name.to_owned(), Condition::Started)))
-                    .collect();
-            }
-            "restart" => service.restarts = value.text().is_some_and(|when| when != "no"),
-            "scale" => service.replicas = number(value)?,
+            "user" | "working_dir" | "stop_signal" | "hostname" | "container_name" if text.is_empty() => {}
+            "user" => drop(service.settings.insert("user", text.to_owned())),
+            "working_dir" => drop(service.settings.insert("working_dir", directory(text, line)?)),
+            "stop_signal" => match StopSignal::parse(text) {
+                Some(signal) => drop(service.settings.insert("stop_signal", signal.name().to_owned())),
+                None => service.remark(
+                    line,
+                    "stop_signal is left out: it can be SIGTERM, SIGINT or SIGQUIT",
+                ),
+            },
+            "hostname" => service.hostname = Some(text.to_owned()),
+            "container_name" => service.aliases.push(text.to_owned()),
+            "networks" => read_networks(service, value),
+            "links" | "extra_hosts" => read_links(service, key, value),
+            "depends_on" => read_dependencies(service, value),
+            "scale" => service.replicas = value.number()?,
             "deploy" => {
                 for (key, value) in value.entries() {
                     match key.text.as_str() {
-                        "replicas" => service.replicas = number(value)?,
-                        other => {
-                            unsupported::remark(&format!("deploy.{other}"), value, key.line, self.remarks)
-                        }
+                        "replicas" => service.replicas = value.number()?,
+                        other => unsupported::check(service, &format!("deploy.{other}"), key.line, value)?,
                     }
                 }
             }
-            _ => unsupported::remark(key, value, line, self.remarks),
+            other => unsupported::check(service, other, line, value)?,
         }
         Ok(())
     }
 }
 
-/// The containers of a service: `db-1`, `db-2`, as Compose numbers them.
-pub fn replicas(service: Service) -> Vec<Service> {
-    if service.replicas < 2 {
-        return vec![service];
+fn read_networks(service: &mut Service, yaml: &Yaml) {
+    for (_, network) in yaml.entries() {
+        let aliases = network.get("aliases").into_iter().flat_map(Yaml::texts);
+        service.aliases.extend(aliases.map(str::to_owned));
+        service
+            .addresses
+            .extend(network.get_text("ipv4_address").map(str::to_owned));
     }
-    let replica = |number: usize| {
-        let name = format!("{}-{number}", service.name);
-        // Compose has one name for all of them. Here it is the first.
-        let aliases = if number == 1 {
-            vec![service.name.clone()]
-        } else {
-            Vec::new()
-        };
-        Service {
-            name,
-            aliases,
-            ..service.clone()
+}
+
+/// Reads `links` (`service:name`) or `extra_hosts` (`name:address`).
+fn read_links(service: &mut Service, key: &Key, yaml: &Yaml) {
+    let listed = yaml
+        .texts()
+        .map(|text| text.split_once([':', '=']).unwrap_or((text, text)));
+    let mapped = yaml.entries().iter();
+    let mapped = mapped.map(|(name, value)| (name.text.as_str(), value.text().unwrap_or_default()));
+    for (mut name, mut target) in listed.chain(mapped) {
+        if key.text == "links" {
+            (name, target) = (target, name);
+            service
+                .depends_on
+                .entry(target.to_owned())
+                .or_insert(Condition::Started);
         }
-    };
-    (1..=service.replicas.min(NODES_MAX)).map(replica).collect()
+        service.links.push((name.to_owned(), target.to_owned(), key.line));
+    }
+}
+
+fn read_dependencies(service: &mut Service, yaml: &Yaml) {
+    let listed = yaml.texts().map(|name| (name.to_owned(), Condition::Started));
+    service.depends_on.extend(listed);
+    for (name, dependency) in yaml.entries() {
+        let condition = match dependency.get_text("condition") {
+            Some("service_healthy") => Condition::Healthy,
+            Some("service_completed_successfully") => Condition::Completed,
+            _ => Condition::Started,
+        };
+        service.depends_on.insert(name.text.clone(), condition);
+    }
+}
+
+fn directory(path: &str, line: usize) -> Result<String> {
+    match path.trim_end_matches('/') {
+        "" => Ok("/".to_owned()),
+        path if path.contains('{') => Err(at(
+            line,
+            "working_dir cannot contain a brace; rename the directory",
+        )),
+        path => check_folder(path)
+            .map(|()| path.to_owned())
+            .map_err(|reason| at(line, reason)),
+    }
 }
 
 /// The words of a command: a list, or a text that is split like a shell does.
@@ -219,16 +266,10 @@ fn words(yaml: &Yaml) -> Result<Option<Vec<String>>> {
             let words = words.ok_or_else(|| at(yaml.line, "a quotation mark of the command has no end"))?;
             words.iter().map(|word| word.replace(HASH, "#")).collect()
         }
-        _ => {
-            let text = |word: &Yaml| word.text().map(str::to_owned);
-            let words: Option<Vec<String>> = yaml.elements().iter().map(text).collect();
-            words.ok_or_else(|| at(yaml.line, "a command is a list of texts"))?
+        Value::List(words) if yaml.texts().count() == words.len() => {
+            yaml.texts().map(str::to_owned).collect()
         }
+        _ => return Err(at(yaml.line, "a command is a list of texts")),
     };
-    Ok(Some(words).filter(|words| !words.is_empty()))
-}
-
-pub fn number(yaml: &Yaml) -> Result<usize> {
-    let number = yaml.text().and_then(|text| text.parse().ok());
-    number.ok_or_else(|| at(yaml.line, "expected a number"))
+    Ok(Some(words))
 }

@@ -1,78 +1,159 @@
-//! The service that sets up the cluster: `setup` of a descriptor, executed in the first node.
+//! Turns the service that initializes the cluster into `setup`, which runs in a node with the same image.
 
-use super::companion::{remark_settings, with_program};
-use super::recipe::{File, Recipe};
-use super::remarks::Remarks;
-use super::service::Service;
-use super::template::{Nodes, literal};
+use super::choice::options;
+use super::file::at;
+use super::mounts::add_file;
+use super::program::{self, Program};
+use super::quote::PEERS;
+use super::roles::Role;
+use super::service::{Condition, Service};
+use anyhow::{Result, anyhow, bail};
+use regex::Regex;
 
-impl Recipe {
-    /// Adds the service. `image` is the name of its image.
-    pub fn add_setup(&mut self, setup: &Service, image: &str, remarks: &mut Remarks) {
-        let words: Vec<String> = setup.words().map(|word| literal(word)).collect();
-        if words.is_empty() {
-            let remark = format!("{} is left out: it has no command of its own", setup.name);
-            return remarks.add(setup.line, remark);
-        }
-        let words = with_program(words, setup, image, remarks);
-        let words = self.with_addresses(words, setup, remarks);
-        let env = setup.env.iter().map(|(name, value)| (name, literal(value)));
-        let env = env.filter(|(name, value)| self.env.get(*name) != Some(value));
-        self.setup = env.map(|(name, value)| format!("{name}={value}")).collect();
-        if !self.setup.is_empty() {
-            self.setup.insert(0, "env".to_owned());
-        }
-        self.setup.extend(words);
-        remark_settings(setup, remarks);
-        let files = setup.files.iter().map(|(path, text)| File {
-            path: path.clone(),
-            text: literal(text),
-            nodes: Some("first"),
-        });
-        self.add_files(files.collect());
+pub struct Setup {
+    /// The index of the role in whose first node the command runs.
+    pub role: usize,
+    pub command: Vec<String>,
+}
+
+/// Also adds the files of the service to the node in which it runs.
+///
+/// # Errors
+/// If `setup` cannot do what the services do.
+pub fn convert(jobs: &[Service], roles: &mut [Role]) -> Result<Option<Setup>> {
+    let Some(job) = jobs.first() else { return Ok(None) };
+    let nodes = options(roles.iter().flat_map(|role| &role.nodes));
+    let setup = match jobs {
+        [_, other, ..] => Err(anyhow!(
+            "so does {}, and there is only one `setup`; join them with `sh -c`",
+            other.name
+        )),
+        _ => convert_job(job, roles),
+    };
+    setup.map(Some).map_err(|reason| {
+        let name = &job.name;
+        at(
+            job.line,
+            format!(
+                "{name} seems to set up the cluster, but {reason}. To convert the file without \
+            it, use {nodes}"
+            ),
+        )
+    })
+}
+
+fn convert_job(job: &Service, roles: &mut [Role]) -> Result<Setup> {
+    let waits = |node: &&Service| {
+        node.depends_on
+            .get(&job.name)
+            .is_some_and(|condition| *condition != Condition::Started)
+    };
+    if let Some(node) = roles.iter().flat_map(|role| &role.nodes).find(waits) {
+        bail!(
+            "{} waits for it, and `setup` runs after the nodes have started; mount its results as files, \
+             and remove it from `depends_on`",
+            node.name
+        );
     }
-
-    /// Replaces the list of all nodes in `redis-cli --cluster create`, which only takes addresses.
-    fn with_addresses(&mut self, words: Vec<String>, setup: &Service, remarks: &mut Remarks) -> Vec<String> {
-        const CREATE: &str = "--cluster create ";
-        let (shell, script) = match words.as_slice() {
-            [shell, option, script] if shell.ends_with("sh") && option.ends_with('c') => {
-                (shell.clone(), script.clone())
-            }
-            _ => ("sh".to_owned(), history::text::command(&words)),
-        };
-        let Some((before, list)) = script.split_once(CREATE) else {
-            return words;
-        };
-        let mut end = 0;
-        let mut ports: Vec<Option<&str>> = vec![None; self.nodes.len()];
-        for word in list.split_whitespace() {
-            let Some((node, port)) = self.node_with_port(word) else {
-                break;
-            };
-            ports[node] = Some(port);
-            end = word.as_ptr() as usize + word.len() - list.as_ptr() as usize;
-        }
-        let ports: Option<Vec<&str>> = ports.into_iter().collect();
-        let Some(port) = ports.and_then(|ports| Nodes::new(&self.nodes).text(&ports)) else {
-            let remark = format!(
-                "{} does not list all nodes with a port, or ports that are numbered like them; {CREATE}needs their \
-                 addresses, which {{peers}} can have",
-                setup.name
+    let Some(role) = roles
+        .iter()
+        .position(|role| role.nodes[0].image.is_like(&job.image))
+    else {
+        bail!("`setup` runs in a node, and no node has its image; give it the image of a node");
+    };
+    let mut command = with_peer_addresses(command(job)?, job, &roles[role])?;
+    let mut conditions = roles
+        .iter()
+        .flat_map(|role| &role.nodes)
+        .flat_map(|node| node.depends_on.values());
+    let is_delayed = conditions.any(|condition| *condition == Condition::Healthy);
+    let node = &mut roles[role].nodes[0];
+    let directory = job.settings.get("working_dir");
+    if let Some(directory) = directory.filter(|_| directory != node.settings.get("working_dir")) {
+        command.splice(
+            ..0,
+            ["sh", "-c", "cd \"$0\" && exec \"$@\"", directory].map(str::to_owned),
+        );
+    }
+    let env = job
+        .env
+        .iter()
+        .filter(|(name, value)| node.env.get(*name) != Some(value));
+    let env: Vec<String> = env.map(|(name, value)| format!("{name}={value}")).collect();
+    if !env.is_empty() {
+        command.splice(..0, ["env".to_owned()].into_iter().chain(env));
+    }
+    for (path, text) in &job.files {
+        if node.files.get(path).is_some_and(|own| own != text) || path.starts_with("/docker-entrypoint") {
+            bail!(
+                "its file {path} would change {}, in which `setup` runs; mount it at another path",
+                node.name
             );
-            remarks.add(setup.line_of("command"), remark);
-            return words;
-        };
-        self.peers = Some(format!("{{ip}}:{port}"));
-        let script = format!("{before}{CREATE}{{peers}}{}", &list[end..]);
-        vec![shell, "-c".to_owned(), script]
+        }
+        add_file(node, path, text.clone())?;
     }
+    if job
+        .settings
+        .get("user")
+        .is_some_and(|user| node.settings.get("user") != Some(user))
+    {
+        node.remark(
+            job.line_of("user"),
+            format!("{} runs as the user of {}", job.name, node.name),
+        );
+    }
+    if is_delayed {
+        node.remark(
+            job.line,
+            format!(
+                "{} runs only when all nodes have been started, so health checks in `after` must not need it",
+                job.name
+            ),
+        );
+    }
+    Ok(Setup { role, command })
+}
 
-    /// Reads `node:port`, with any name of the node. Returns its place among the nodes.
-    fn node_with_port<'a>(&self, word: &'a str) -> Option<(usize, &'a str)> {
-        let (name, port) = word.rsplit_once(':')?;
-        let name = self.aliases.get(name).map_or(name, String::as_str);
-        let node = self.nodes.iter().position(|node| node == name)?;
-        (!port.is_empty() && port.chars().all(|c| c.is_ascii_digit())).then_some((node, port))
+/// The whole command. `setup` does not use the entrypoint of the image.
+fn command(job: &Service) -> Result<Vec<String>> {
+    let mut words: Vec<String> = job.words().cloned().collect();
+    let is_complete = job.entrypoint.is_some()
+        || program::script(job).is_some()
+        || matches!(job.program, Program::Client(_) | Program::Tool)
+        || words.first().is_some_and(|word| {
+            word.contains('/') && !word.starts_with('-') || word == job.image.short_name()
+        });
+    if !is_complete && !words.is_empty() && job.image.short_name() == "cockroach" {
+        words.insert(0, "/cockroach/cockroach".to_owned());
+    } else if !is_complete {
+        bail!(
+            "its program is the image's entrypoint, which the file does not show; add `entrypoint` to the service"
+        );
     }
+    let script = program::script(job).cloned().unwrap_or_else(|| words.join(" "));
+    let is_loop = script.contains("while true") && !script.contains("break") && !script.contains("exit");
+    if is_loop || ["tail -f", "sleep inf"].iter().any(|idle| script.contains(idle)) {
+        bail!("it never exits, and `setup` has to; remove the endless command");
+    }
+    Ok(words)
+}
+
+/// Before version 7, `redis-cli --cluster create` takes no names. So `{peers}` replaces the former fixed addresses.
+fn with_peer_addresses(mut words: Vec<String>, job: &Service, role: &Role) -> Result<Vec<String>> {
+    let has_addresses = role.nodes.iter().any(|node| !node.addresses.is_empty());
+    let script = program::script(job).cloned().unwrap_or_else(|| words.join(" "));
+    if !has_addresses || !script.contains("--cluster create") {
+        return Ok(words);
+    }
+    let address = |node: &Service| format!("{}:{}", node.node, node.ports.first().unwrap_or(&0));
+    let list: Vec<String> = role.nodes.iter().map(address).collect();
+    let pattern = Regex::new(&list.join(r"[\s\\]+"))?;
+    if let Some(start) = words.windows(list.len()).position(|window| window == list) {
+        words.splice(start..start + list.len(), [PEERS.to_owned()]);
+    } else if let Some(word) = words.iter_mut().find(|word| pattern.is_match(word)) {
+        *word = pattern.replace_all(word, PEERS).into_owned();
+    } else {
+        bail!("nodes have no fixed addresses; list all nodes in its command, in the order of the file");
+    }
+    Ok(words)
 }

@@ -1,142 +1,98 @@
-//! Keys that a descriptor cannot express, and why that matters or does not.
+//! Keys that a descriptor cannot express. Harmless keys get a remark, and all others are refused.
 
-use super::file::{Value, Yaml};
+use super::file::{Key, Value, Yaml, at};
 use super::remarks::Remarks;
+use super::service::Service;
+use anyhow::Result;
 
-/// Keys with their remark, which follows the name of the key.
-const KEYS: [(&[&str], &str); 11] = [
+const RESOLVE: &str = "is not supported; convert the output of `docker compose config` instead";
+
+/// Harmless keys, separated by spaces, with the remark that follows their name.
+const HARMLESS: [(&str, &str); 5] = [
     (
-        &["deploy.restart_policy"],
+        "restart deploy.restart_policy",
         "has no counterpart: a node that exits by itself has crashed and stays down",
     ),
     (
-        &[
-            "mem_limit",
-            "mem_reservation",
-            "memswap_limit",
-            "mem_swappiness",
-            "cpus",
-            "cpu_count",
-            "cpu_percent",
-            "cpu_shares",
-            "cpu_period",
-            "cpu_quota",
-            "cpuset",
-            "ulimits",
-            "shm_size",
-            "pids_limit",
-            "blkio_config",
-            "deploy.resources",
-            "oom_kill_disable",
-            "oom_score_adj",
-        ],
+        "mem_limit mem_reservation memswap_limit mem_swappiness cpus cpu_count cpu_percent cpu_shares cpu_period \
+         cpu_quota cpuset ulimits shm_size pids_limit blkio_config deploy.resources oom_kill_disable oom_score_adj",
         "is left out: nodes share the limits of this machine",
     ),
     (
-        &[
-            "privileged",
-            "cap_add",
-            "security_opt",
-            "sysctls",
-            "group_add",
-            "pid",
-            "ipc",
-            "cgroup",
-            "userns_mode",
-        ],
+        "privileged cap_add security_opt sysctls group_add cgroup userns_mode",
         "is left out: nodes get no rights on this machine",
     ),
     (
-        &["devices", "device_cgroup_rules", "gpus", "runtime"],
-        "is left out: nodes have no devices",
-    ),
-    (
-        &["network_mode"],
-        "is left out: each node has a network of its own",
-    ),
-    (
-        &["dns", "dns_search", "dns_opt"],
+        "dns dns_search dns_opt domainname",
         "is left out: there is no name server, but nodes find each other by name",
     ),
-    (
-        &["extra_hosts", "links", "external_links"],
-        "is left out: nodes only know the names of each other",
-    ),
-    (
-        &["tmpfs"],
-        "is left out: the folder is one of the image, whose changes survive restarts",
-    ),
-    (
-        &["configs", "secrets"],
-        "is left out; mount the file with `volumes` instead",
-    ),
-    (
-        &["volumes_from"],
-        "is left out; write the volumes into the service",
-    ),
-    (
-        &["extends"],
-        "is not resolved; `docker compose config > full.yml` writes a file without it, which you can use instead",
-    ),
+    ("tmpfs", "is left out: files in the directory survive restarts"),
 ];
 
 /// Keys without any effect on a test.
-const WITHOUT_EFFECT: [&str; 20] = [
-    "annotations",
-    "attach",
-    "cap_drop",
-    "deploy.endpoint_mode",
-    "deploy.labels",
-    "deploy.mode",
-    "deploy.placement",
-    "deploy.rollback_config",
-    "deploy.update_config",
-    "develop",
-    "domainname",
-    "init",
-    "labels",
-    "logging",
-    "platform",
-    "pull_policy",
-    "read_only",
-    "stdin_open",
-    "stop_grace_period",
-    "tty",
-];
+const WITHOUT_EFFECT: &str = "annotations attach cap_drop deploy.endpoint_mode deploy.labels deploy.mode \
+    deploy.placement deploy.rollback_config deploy.update_config develop init labels logging platform pre_stop \
+    pull_policy read_only stdin_open stop_grace_period tty";
 
-/// Says that a key is not carried over, unless its value means nothing.
-pub fn remark(key: &str, value: &Yaml, line: usize, remarks: &mut Remarks) {
+/// Handles a key that the converter does not copy.
+///
+/// # Errors
+/// If the node would behave differently without the key.
+pub fn check(service: &mut Service, key: &str, line: usize, value: &Yaml) -> Result<()> {
+    let is_in = |keys: &str| keys.split(' ').any(|known| known == key);
     let is_off = match &value.value {
         Value::Null => true,
-        Value::Text(text) => ["no", "false"].contains(&text.as_str()),
+        Value::Text(text) => ["", "no", "false"].contains(&text.as_str()),
         Value::List(elements) => elements.is_empty(),
         Value::Map(entries) => entries.is_empty(),
     };
-    let reason = match KEYS.iter().find(|(keys, _)| keys.contains(&key)) {
-        _ if key.starts_with("x-") => return,
-        Some(_) if is_off => return,
-        Some((_, reason)) => reason,
-        None if !WITHOUT_EFFECT.contains(&key) => "is unknown and left out",
-        None if is_off => return,
-        None => "is left out: it has no effect on a test",
+    if is_off || key.starts_with("x-") || is_in(WITHOUT_EFFECT) {
+        return Ok(());
+    }
+    if let Some((_, remark)) = HARMLESS.iter().find(|(keys, _)| is_in(keys)) {
+        service.remark(line, format!("{key} {remark}"));
+        return Ok(());
+    }
+    let reason = match key {
+        "network_mode" if matches!(value.text(), Some("bridge" | "default")) => return Ok(()),
+        "network_mode" => {
+            "is not supported, because each node has its own network; remove it, and let the services use \
+             each other's names"
+        }
+        "extends" => RESOLVE,
+        "volumes_from" => "is not supported, because nodes share no files; list the files in `volumes`",
+        "external_links" => {
+            "is not supported, because nodes reach only each other; add the service to this file"
+        }
+        "post_start" => "is not supported; move the command to the entrypoint or to a setup service",
+        _ if is_in("devices device_cgroup_rules gpus runtime pid ipc uts") => {
+            "is not supported, because nodes share no devices or namespaces; remove it if the service works without it"
+        }
+        _ => "is an unknown key; correct or remove it",
     };
-    remarks.add(line, format!("{key} {reason}"));
+    Err(at(line, format!("{key} {reason}")))
 }
 
-/// Says which keys beside `services` are not carried over.
-pub fn remark_top_level(file: &Yaml, remarks: &mut Remarks) {
-    for (key, value) in file.entries() {
-        let remark = match key.text.as_str() {
-            // Services say which of the last two they use.
-            "services" | "version" | "name" | "volumes" | "configs" | "secrets" => continue,
-            name if name.starts_with("x-") => continue,
-            "networks" if value.entries().len() < 2 => continue,
-            "networks" => "networks are left out: all nodes are in one".to_owned(),
-            "include" => "include is not resolved; `docker compose config > full.yml` writes a file without it, which you \
-                          can use instead"
-                .to_owned(),
-            name => format!("{name} is unknown and left out"),
-        };
-        remarks.add(key.line, remark);
+/// Checks a key beside `services`.
+///
+/// # Errors
+/// If the key may add services.
+pub fn check_top_level(key: &Key, value: &Yaml, remarks: &mut Remarks) -> Result<()> {
+    match key.text.as_str() {
+        "include" => return Err(at(key.line, format!("include {RESOLVE}"))),
+        "networks" if value.entries().len() > 1 => {
+            remarks.add(key.line, "networks are left out: all nodes are in one")
+        }
+        "volumes" => {
+            let is_external = |volume: &Yaml| volume.get("external").or(volume.get("driver_opts")).is_some();
+            for (name, _) in value.entries().iter().filter(|(_, volume)| is_external(volume)) {
+                remarks.add(
+                    name.line,
+                    format!("the volume {} is empty at the start of a test", name.text),
+                );
+            }
+        }
+        _ => {}
     }
+    Ok(())
 }

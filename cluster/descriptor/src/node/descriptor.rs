@@ -1,6 +1,6 @@
 //! Reads and checks the `[node]` part of a descriptor.
 
-use super::variables::{CommandTemplate, CommandVariable, PeerList};
+use super::variables::{CommandTemplate, PeerList};
 use super::{Database, DirectorySync, FileRecipe, MemberRecipe, NodeRecipe, PrimaryRecipe, Readiness};
 use crate::Invalid;
 use crate::error::invalid;
@@ -8,6 +8,7 @@ use crate::node::companion::{self, CompanionRecipe};
 use crate::node::start::{FirstNode, OtherNodes, StopSignal};
 use crate::node::version::{self, VersionRecipe};
 use crate::node::{file, image};
+use crate::port::Port;
 use crate::validated::validated;
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -26,11 +27,21 @@ struct RawNode {
     image: Option<String>,
     /// With an image: the program to start, and its first arguments. Default: those of the image.
     entrypoint: Option<Vec<CommandTemplate>>,
-    /// The program, then its arguments. Variables: {node} {index} {ip} {data} {dir} {first} {peers}
-    /// {harness} {joins}, and {brace} for a { before what would be a variable. With an image: what follows
-    /// its entrypoint, as in `docker run`.
+    /// The program, then its arguments. Variables: {node} {index} {index0} {count} {ip} {port} {data} {dir} {first}
+    /// {peers} {others} {role.NAME} {harness} {joins}, and {brace} for a { before what would be a variable. With an
+    /// image: what follows its entrypoint, as in `docker run`.
     #[serde(default)]
     command: Vec<CommandTemplate>,
+    /// Further arguments. A role or an override adds its own to them.
+    #[serde(default)]
+    args: Vec<CommandTemplate>,
+    /// Nodes and roles that have to be ready before this node starts for the first time.
+    #[serde(default)]
+    after: Vec<String>,
+    /// Whether the programs use fixed ports on 127.0.0.1. Each node still has its own network; `ports` must list
+    /// all ports at which other nodes and clients reach it.
+    #[serde(default)]
+    localhost: bool,
     /// A program and its arguments, executed once in the first node when all nodes have been started, such
     /// as `cockroach init`. It is repeated until it exits with status 0.
     #[serde(default)]
@@ -41,8 +52,8 @@ struct RawNode {
     /// With an image: folders for data, in addition to those of the image. The first is {data}.
     #[serde(default)]
     volumes: Vec<String>,
-    /// With an image: the folder in which the programs start, instead of that of the image.
-    working_dir: Option<String>,
+    /// The directory in which the programs start, such as {dir} or {data}. In an image: an absolute path.
+    working_dir: Option<CommandTemplate>,
     /// The user that runs the node's programs, for servers that refuse root. It must exist on this
     /// machine, or in the image. Files still belong to whoever runs the harness.
     user: Option<String>,
@@ -53,23 +64,23 @@ struct RawNode {
     /// What all nodes but the first have in addition, such as the address of the primary for replicas.
     #[serde(default)]
     others: OtherNodes,
-    /// The text of {peers}.
+    /// The text of {peers}, {others} and {role.NAME}.
     peers: Option<PeerList>,
     /// With an image: further host names of nodes, such as { db = "postgres-1" }. Those of nodes that a run does
     /// not have are unknown in it.
     #[serde(default)]
     aliases: BTreeMap<String, String>,
-    /// All TCP ports on which a node listens. Only --network proxy needs them.
+    /// All ports on which a node listens. The first is {port}. `localhost`, --network proxy and --hosts need them.
     #[serde(default)]
-    ports: Vec<u16>,
+    ports: Vec<Port>,
     /// What makes the creation of a file durable: "journaled", nearly any later sync, as on ext4
     /// and XFS; or "posix", only a sync of its directory. Default: journaled.
     #[serde(default = "default_directory_sync")]
     directory_sync: DirectorySync,
     /// How clients connect to the node's SQL server. Every `sql` of the descriptor needs it.
     database: Option<Database>,
-    /// How to recognize that a node is ready. With an image, the default is its health check, or a
-    /// connection to the first port that it exposes.
+    /// How to recognize that a node is ready. By default, when it has opened the first of its `ports`. With an
+    /// image, the default is its health check, or a connection to the first port that it exposes.
     ready: Option<Readiness>,
     /// How to ask a node whether it is the primary, for faults that target the primary.
     primary: Option<PrimaryRecipe>,
@@ -98,7 +109,11 @@ impl TryFrom<RawNode> for NodeRecipe {
 
     fn try_from(mut raw: RawNode) -> Result<Self, Invalid> {
         raw.check_keys()?;
-        let mut ready = raw.ready.unwrap_or_default();
+        let default = || match raw.image {
+            Some(_) => Readiness::default(),
+            None => Readiness::first_port(),
+        };
+        let mut ready = raw.ready.unwrap_or_else(default);
         ready.set_database(raw.database.as_ref())?;
         if let Some(primary) = &mut raw.primary {
             primary.set_database(raw.database.as_ref())?;
@@ -112,6 +127,11 @@ impl TryFrom<RawNode> for NodeRecipe {
             image: None,
             entrypoint: raw.entrypoint,
             command: raw.command,
+            args: raw.args,
+            after: raw.after,
+            is_on_localhost: raw.localhost,
+            of_roles: BTreeMap::new(),
+            of_nodes: BTreeMap::new(),
             version_args: Vec::new(),
             setup: raw.setup,
             env: raw.env,
@@ -133,13 +153,7 @@ impl TryFrom<RawNode> for NodeRecipe {
             member: raw.member,
             versions: raw.version,
         };
-        let uses_peers = recipe
-            .commands()
-            .chain(recipe.files.iter().map(|file| &file.text))
-            .any(|template| template.uses(CommandVariable::Peers));
-        if uses_peers && recipe.peers.is_none() {
-            return Err(invalid!("{{peers}} is used but not defined; add [node.peers]"));
-        }
+        recipe.check_variables()?;
         Ok(recipe)
     }
 }
@@ -150,8 +164,12 @@ impl RawNode {
         if self.image.is_none() {
             self.check_without_image()?;
         }
-        let working_folder = self.working_dir.iter().filter(|folder| *folder != "/");
-        for folder in self.volumes.iter().chain(working_folder) {
+        let working_dir = self.working_dir.as_ref().filter(|_| self.image.is_some());
+        let working_dir = working_dir.map(ToString::to_string).filter(|dir| dir != "/");
+        if working_dir.as_ref().is_some_and(|dir| dir.contains('{')) {
+            return Err(invalid!("`working_dir` in an image has no variables"));
+        }
+        for folder in self.volumes.iter().chain(&working_dir) {
             image::check_folder(folder)?;
         }
         for name in self.aliases.keys() {
@@ -178,10 +196,12 @@ impl RawNode {
             Err(invalid!(
                 "`entrypoint` requires `image`; without one, write the whole command in `command`"
             ))
-        } else if self.ready.is_none() {
-            Err(invalid!("missing field `ready`"))
-        } else if !self.volumes.is_empty() || self.working_dir.is_some() {
-            Err(invalid!("`volumes` and `working_dir` require `image`"))
+        } else if self.ready.is_none() && self.ports.is_empty() {
+            Err(invalid!(
+                "missing field `ready`; add it, or list the node's `ports`"
+            ))
+        } else if !self.volumes.is_empty() {
+            Err(invalid!("`volumes` requires `image`"))
         } else if !self.aliases.is_empty() {
             Err(invalid!(
                 "`aliases` requires `image`; without one, nodes know each other by address"
@@ -192,10 +212,7 @@ impl RawNode {
     }
 }
 
-fn check_ports(ports: &[u16]) -> Result<(), Invalid> {
-    if ports.contains(&0) {
-        return Err(invalid!("ports has a 0; a port is from 1 to 65535"));
-    }
+fn check_ports(ports: &[Port]) -> Result<(), Invalid> {
     for (index, port) in ports.iter().enumerate() {
         if ports[..index].contains(port) {
             return Err(invalid!("ports has {port} twice"));

@@ -74,7 +74,12 @@ impl TryFrom<RawFile> for FileRecipe {
             .variables()
             .iter()
             .skip(usize::from(in_image.is_none()))
-            .all(|variable| matches!(variable, CommandVariable::Node | CommandVariable::Index));
+            .all(|variable| {
+                matches!(
+                    variable,
+                    CommandVariable::Node | CommandVariable::Index | CommandVariable::Index0
+                )
+            });
         if below_data.is_empty() || !below_data.split('/').all(is_plain) || !has_only_names {
             return Err(invalid!(
                 "invalid path {template:?}; write a path below {{data}}/, such as {{data}}/node.conf, with no other \

@@ -6,11 +6,11 @@
 //!
 //! [`NodeRecipe::run_in`]: crate::NodeRecipe::run_in
 
-use crate::Invalid;
 use crate::error::invalid;
 use crate::node::start::StopSignal;
 use crate::node::{CommandTemplate, NodeVariables};
 use crate::template::Template;
+use crate::{Invalid, NodeInfo};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
@@ -213,12 +213,12 @@ pub fn check_host_name(name: &str) -> Result<(), Invalid> {
 /// the same name in `aliases`.
 pub fn host_files(
     node: &str,
-    hosts: &[(String, Ipv4Addr)],
+    hosts: &[(NodeInfo, Ipv4Addr)],
     aliases: &BTreeMap<String, String>,
 ) -> Vec<(PathBuf, String)> {
     let mut table = "127.0.0.1 localhost\n".to_owned();
-    let is_node = |alias: &String| hosts.iter().any(|(name, _)| name == alias);
-    for (name, ip) in hosts {
+    let is_node = |alias: &String| hosts.iter().any(|(node, _)| node.name == *alias);
+    for (NodeInfo { name, .. }, ip) in hosts {
         table.push_str(&format!("{ip} {name}"));
         for (alias, _) in aliases
             .iter()
@@ -250,7 +250,8 @@ mod tests {
 
     #[test]
     fn nodes_have_their_further_names() {
-        let hosts = [("a", 1), ("b", 2)].map(|(name, last)| (name.to_owned(), Ipv4Addr::new(10, 0, 0, last)));
+        let hosts =
+            [("a", 1), ("b", 2)].map(|(name, last)| (NodeInfo::new(name, 1), Ipv4Addr::new(10, 0, 0, last)));
         let aliases = [("db", "a"), ("a.local", "a"), ("b", "a"), ("x", "gone")];
         let aliases = aliases.map(|(alias, node)| (alias.to_owned(), node.to_owned()));
         let files = host_files("a", &hosts, &BTreeMap::from(aliases));

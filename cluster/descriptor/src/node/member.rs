@@ -4,15 +4,16 @@
 //! The crate `cluster` sends the requests. The `nemesis` crate decides which member to remove, and
 //! when.
 
-use crate::Invalid;
 use crate::error::invalid;
+use crate::node::CommandTemplate;
 use crate::node::readiness::milliseconds;
-use crate::node::{AddressTemplate, CommandTemplate, fill_address};
+use crate::node_info::{AddressTemplate, fill_address};
 use crate::template::{Template, Variable, variables};
 use crate::validated::validated;
 use crate::workload::condition::Pointer;
 use crate::workload::http_operation::{HeaderName, HttpRequest, Method, check_header, check_url};
 use crate::workload::status::StatusSet;
+use crate::{Invalid, NodeInfo};
 use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
@@ -34,10 +35,8 @@ pub struct MemberRecipe {
 /// What identifies a node in a member list.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeIdentity<'a> {
-    /// Its name.
-    pub name: &'a str,
-    /// Its number, from 1.
-    pub number: usize,
+    /// Its name, number and ports.
+    pub info: &'a NodeInfo,
     /// Its address.
     pub ip: Ipv4Addr,
     /// How often it has joined as a new member.
@@ -179,7 +178,7 @@ fn check_request<V: Variable>(
 impl MemberRecipe {
     /// The request for the member list. `asked` is the node that gets the request.
     pub fn list(&self, asked: NodeIdentity<'_>) -> HttpRequest {
-        let fill = |template: &AddressTemplate| fill_address(template, asked.name, asked.number, asked.ip);
+        let fill = |template: &AddressTemplate| fill_address(template, asked.info, &asked.ip.to_string());
         let list = &self.list;
         HttpRequest::filled(&list.method, &list.url, &list.headers, list.body.as_ref(), fill)
     }
@@ -205,7 +204,7 @@ impl MemberRecipe {
         let mut members = BTreeMap::new();
         for element in list {
             if let Some(node) = nodes.iter().find(|node| self.identifies(element, node)) {
-                members.insert(node.name.to_owned(), self.id(element)?);
+                members.insert(node.info.name.to_owned(), self.id(element)?);
             }
         }
         Ok(members)
@@ -215,8 +214,8 @@ impl MemberRecipe {
     fn identifies(&self, element: &Value, node: &NodeIdentity<'_>) -> bool {
         self.list.identity.iter().all(|(pointer, template)| {
             let text = template.fill(|variable| match variable {
-                ElementVariable::Member => node.name.to_owned(),
-                ElementVariable::MemberIndex => node.number.to_string(),
+                ElementVariable::Member => node.info.name.to_owned(),
+                ElementVariable::MemberIndex => node.info.index.to_string(),
                 ElementVariable::MemberIp => node.ip.to_string(),
                 ElementVariable::MemberJoins => node.joins.to_string(),
             });
@@ -261,11 +260,13 @@ impl MemberRecipe {
         };
         let fill = |template: &ChangeTemplate| {
             template.fill(|variable| match variable {
-                ChangeVariable::Node => asked.name.to_owned(),
-                ChangeVariable::Index => asked.number.to_string(),
+                ChangeVariable::Node => asked.info.name.to_owned(),
+                ChangeVariable::Index => asked.info.index.to_string(),
+                ChangeVariable::Index0 => (asked.info.index - 1).to_string(),
+                ChangeVariable::Port => asked.info.port().to_string(),
                 ChangeVariable::Ip => asked.ip.to_string(),
-                ChangeVariable::Member => member.name.to_owned(),
-                ChangeVariable::MemberIndex => member.number.to_string(),
+                ChangeVariable::Member => member.info.name.to_owned(),
+                ChangeVariable::MemberIndex => member.info.index.to_string(),
                 ChangeVariable::MemberIp => member.ip.to_string(),
                 ChangeVariable::MemberJoins => member.joins.to_string(),
                 ChangeVariable::Id => id.to_owned(),
@@ -298,7 +299,9 @@ variables! {
     enum ChangeVariable {
         Node = "node",
         Index = "index",
+        Index0 = "index0",
         Ip = "ip",
+        Port = "port",
         Member = "member",
         MemberIndex = "member_index",
         MemberIp = "member_ip",
@@ -331,8 +334,7 @@ mod tests {
 
     fn node(number: usize) -> NodeIdentity<'static> {
         NodeIdentity {
-            name: ["n1", "n2", "n3"][number - 1],
-            number,
+            info: Box::leak(Box::new(NodeInfo::new(&format!("n{number}"), number))),
             ip: Ipv4Addr::new(10, 0, 0, number as u8),
             joins: number as u32 / 3,
         }

@@ -5,14 +5,16 @@
 
 use crate::database::Database;
 use crate::error::invalid;
-use crate::node::readiness::{check_not_empty, check_port, check_question, milliseconds};
-use crate::node::{AddressTemplate, CommandTemplate, fill_address};
+use crate::node::CommandTemplate;
+use crate::node::readiness::{check_not_empty, check_question, milliseconds};
+use crate::node_info::{AddressTemplate, fill_address};
+use crate::port::Port;
 use crate::validated::validated;
 use crate::workload::condition::{Body, Conditions, Pointer};
 use crate::workload::http_operation::{HeaderName, HttpRequest, Method, check_header, check_url};
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
-use crate::{Invalid, compile_pattern};
+use crate::{Invalid, NodeInfo, compile_pattern};
 use protocols::resp::Reply;
 use regex::bytes::Regex;
 use schemars::JsonSchema;
@@ -45,7 +47,7 @@ enum ProbeTemplate {
         expected: HttpCondition,
     },
     Resp {
-        port: u16,
+        port: Port,
         words: Vec<CommandTemplate>,
         expected: RespCondition,
     },
@@ -115,7 +117,7 @@ impl RespCondition {
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Primary")]
 struct RawPrimary {
-    /// HTTP: the URL. Variables: {node} {index} {ip}.
+    /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port}.
     url: Option<AddressTemplate>,
     /// HTTP: the method. Default: GET.
     method: Option<Method>,
@@ -126,7 +128,7 @@ struct RawPrimary {
     /// HTTP: the statuses that mean yes. Default: 2xx.
     status: Option<StatusSet>,
     /// RESP: the port to which the command is sent.
-    port: Option<u16>,
+    port: Option<Port>,
     /// RESP: the words of the command. Without a port: a program, then its arguments. It exits with
     /// status 0 if the node is the primary.
     command: Option<Vec<CommandTemplate>>,
@@ -183,7 +185,6 @@ impl TryFrom<RawPrimary> for PrimaryRecipe {
                 }
             }
             (None, Some(port), Some(words), Some(reply), None) if !has_http_fields => {
-                check_port("port", port)?;
                 check_not_empty(&words, "its words, such as [\"ROLE\"]")?;
                 ProbeTemplate::Resp {
                     port,
@@ -246,8 +247,7 @@ impl PrimaryRecipe {
     /// The probe for one node. `fill` replaces the variables in a command.
     pub(crate) fn probe(
         &self,
-        node: &str,
-        index: usize,
+        node: &NodeInfo,
         ip: Ipv4Addr,
         fill: impl Fn(&CommandTemplate) -> String,
     ) -> PrimaryProbe {
@@ -259,7 +259,7 @@ impl PrimaryRecipe {
                 body,
                 expected,
             } => {
-                let fill = |template: &AddressTemplate| fill_address(template, node, index, ip);
+                let fill = |template: &AddressTemplate| fill_address(template, node, &ip.to_string());
                 let request = HttpRequest::filled(method, url, headers, body.as_ref(), fill);
                 PrimaryProbe::Http(request, expected.clone())
             }
@@ -268,7 +268,7 @@ impl PrimaryRecipe {
                 words,
                 expected,
             } => PrimaryProbe::Resp(
-                SocketAddrV4::new(ip, *port),
+                SocketAddrV4::new(ip, node.port_or_first(Some(port))),
                 words.iter().map(fill).collect(),
                 expected.clone(),
             ),

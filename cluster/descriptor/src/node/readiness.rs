@@ -2,17 +2,20 @@
 //!
 //! The crate `cluster` sends the probes.
 
-use crate::Invalid;
 use crate::database::Database;
 use crate::error::invalid;
+use crate::node::CommandTemplate;
 use crate::node::image::{self, HealthCheck};
-use crate::node::{AddressTemplate, CommandTemplate, fill_address};
+use crate::node_info::{AddressTemplate, AddressVariable, fill_address};
+use crate::port::Port;
 use crate::validated::validated;
 use crate::workload::http_operation::check_url;
 use crate::workload::reply::ReplySet;
 use crate::workload::status::StatusSet;
+use crate::{Invalid, NodeInfo, compile_pattern};
 use history::text::visible;
 use protocols::sql;
+use regex::bytes::Regex;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use std::fmt;
@@ -25,7 +28,7 @@ pub struct Readiness {
     template: ProbeTemplate,
     /// A port that accepts connections once a restarted node is up. For systems that do not answer
     /// the usual probe before they have found a majority. By default, restarts use the usual probe.
-    pub restart_port: Option<u16>,
+    restart_port: Option<Port>,
     /// Time limit from the start of the process until the node is ready. Default: 10 s.
     pub timeout: Duration,
     /// Pause between two probes. Default: 5 ms, in SQL 50 ms, with a program 100 ms.
@@ -42,12 +45,12 @@ enum ProbeTemplate {
         status: StatusSet,
     },
     Command {
-        port: u16,
+        port: Port,
         command: Vec<CommandTemplate>,
         reply: ReplySet,
     },
     Text {
-        port: u16,
+        port: Port,
         send: String,
         contains: String,
     },
@@ -61,7 +64,10 @@ enum ProbeTemplate {
     /// What the image says, which is not known while the descriptor is being read.
     OfImage,
     Exec(Vec<CommandTemplate>),
-    Connect(u16),
+    Connect(Port),
+    /// The node has opened the first of its `ports`.
+    FirstPort,
+    Log(Regex),
 }
 
 /// A readiness probe of one node, and the answer of a ready node.
@@ -107,6 +113,11 @@ pub enum ReadyProbe {
     Exec(Vec<String>),
     /// A TCP connection.
     Connect(SocketAddrV4),
+    /// The node listens on this TCP port, or has bound this UDP port. Nothing is sent, because simple servers
+    /// crash on a connection without a request.
+    Bound(u16),
+    /// The node prints a matching line.
+    Log(Regex),
 }
 
 /// How to recognize that a node is ready: by the answer to an HTTP GET, a RESP command, a text over
@@ -115,12 +126,12 @@ pub enum ReadyProbe {
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Readiness")]
 struct RawReadiness {
-    /// HTTP: the URL. Variables: {node} {index} {ip}.
+    /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port}.
     url: Option<AddressTemplate>,
     /// HTTP: the statuses that mean ready. Default: 2xx.
     status: Option<StatusSet>,
     /// RESP and TCP: the port to which the command or text is sent. Alone: a port that accepts connections.
-    port: Option<u16>,
+    port: Option<Port>,
     /// RESP: the words of the command. Without a port: a program, then its arguments. It exits with
     /// status 0 if the node is ready.
     command: Option<Vec<CommandTemplate>>,
@@ -136,9 +147,11 @@ struct RawReadiness {
     /// SQL: a statement, for [node.database]. The node is ready when it returns a row without null,
     /// false or zero.
     sql: Option<String>,
+    /// A regular expression for a line that the node prints when it is ready.
+    log: Option<String>,
     /// A port that accepts connections once a restarted node is up. By default, restarts use the
     /// usual probe.
-    restart_port: Option<u16>,
+    restart_port: Option<Port>,
     /// Time limit from the start of the process until the node is ready.
     #[serde(default = "timeout_ms")]
     timeout_ms: u64,
@@ -155,6 +168,7 @@ fn timeout_ms() -> u64 {
 /// Pause between two probes, and time limit of one, in milliseconds. Logging in to a database costs
 /// more than a request, and starting a program even more.
 const REQUEST_MS: (u64, u64) = (5, 100);
+const BOUND_MS: (u64, u64) = (5, 5_000);
 const SQL_MS: (u64, u64) = (50, 1_000);
 const PROGRAM_MS: (u64, u64) = (100, 5_000);
 
@@ -163,18 +177,16 @@ validated!(Readiness from RawReadiness, "a table");
 /// The combinations of fields that define a probe.
 const FORMS: &str = "expected `url` (HTTP, with an optional `status`), or `port`, `command` and `reply` (RESP), or `port`, \
                      `send` and `contains` (TCP), or only `sql`, or only `command` (a program), or only `exec` (a program \
-                     in the node), or only `port` (a connection)";
+                     in the node), or only `port` (a connection), or only `log` (a line of output)";
 
 impl TryFrom<RawReadiness> for Readiness {
     type Error = Invalid;
 
     fn try_from(raw: RawReadiness) -> Result<Self, Invalid> {
         let template = ProbeTemplate::new(&raw)?;
-        if let Some(port) = raw.restart_port {
-            check_port("restart_port", port)?;
-        }
         let (interval_ms, try_timeout_ms) = match template {
             ProbeTemplate::Sql { .. } => SQL_MS,
+            ProbeTemplate::FirstPort => BOUND_MS,
             ProbeTemplate::Program(_) | ProbeTemplate::Exec(_) => PROGRAM_MS,
             _ => REQUEST_MS,
         };
@@ -195,8 +207,14 @@ impl ProbeTemplate {
         let is_text = raw.send.is_some() || raw.contains.is_some();
         let is_request = raw.url.is_some() || raw.port.is_some() || raw.command.is_some();
         let is_other = is_text || is_request || raw.reply.is_some() || raw.status.is_some();
-        if is_other && (raw.sql.is_some() || raw.exec.is_some()) {
-            return Err(invalid!("{FORMS}"));
+        let forms = [is_other, raw.sql.is_some(), raw.exec.is_some(), raw.log.is_some()];
+        match forms.into_iter().filter(|is_used| *is_used).count() {
+            0 => return Ok(ProbeTemplate::FirstPort),
+            1 => {}
+            _ => return Err(invalid!("{FORMS}")),
+        }
+        if let Some(pattern) = &raw.log {
+            return compile_pattern(pattern).map(ProbeTemplate::Log);
         }
         if let Some(question) = &raw.sql {
             return Ok(ProbeTemplate::Sql {
@@ -210,7 +228,7 @@ impl ProbeTemplate {
             }
             return Ok(ProbeTemplate::Exec(program.clone()));
         }
-        match (&raw.url, &raw.command, raw.port, &raw.reply) {
+        match (&raw.url, &raw.command, raw.port.clone(), &raw.reply) {
             (Some(url), None, None, None) if !is_text => {
                 check_url(url).map_err(|reason| invalid!("url: {reason}"))?;
                 Ok(ProbeTemplate::Get {
@@ -220,7 +238,7 @@ impl ProbeTemplate {
             }
             (None, Some(command), Some(port), Some(reply)) if raw.status.is_none() && !is_text => {
                 check_not_empty(command, "its words, such as [\"PING\"]")?;
-                check_port("port", port)?;
+
                 Ok(ProbeTemplate::Command {
                     port,
                     command: command.clone(),
@@ -232,7 +250,6 @@ impl ProbeTemplate {
                 Ok(ProbeTemplate::Program(command.clone()))
             }
             (None, None, Some(port), None) if is_text && raw.status.is_none() => {
-                check_port("port", port)?;
                 match (&raw.send, &raw.contains) {
                     (Some(send), Some(contains)) if !contains.is_empty() => Ok(ProbeTemplate::Text {
                         port,
@@ -244,10 +261,7 @@ impl ProbeTemplate {
                     )),
                 }
             }
-            (None, None, Some(port), None) if raw.status.is_none() => {
-                check_port("port", port)?;
-                Ok(ProbeTemplate::Connect(port))
-            }
+            (None, None, Some(port), None) if raw.status.is_none() => Ok(ProbeTemplate::Connect(port)),
             _ => Err(invalid!("{FORMS}")),
         }
     }
@@ -265,13 +279,6 @@ pub(crate) fn milliseconds(name: &str, value: u64, max: u64) -> Result<Duration,
     match value >= 1 && value <= max {
         true => Ok(Duration::from_millis(value)),
         false => Err(invalid!("{name} is {value}; it must be from 1 to {max}")),
-    }
-}
-
-pub(crate) fn check_port(name: &str, port: u16) -> Result<(), Invalid> {
-    match port {
-        0 => Err(invalid!("{name} is 0; a port is from 1 to 65535")),
-        _ => Ok(()),
     }
 }
 
@@ -313,6 +320,26 @@ impl Readiness {
         Ok(())
     }
 
+    /// The default for nodes with `ports`.
+    pub(crate) fn first_port() -> Readiness {
+        Readiness::of(ProbeTemplate::FirstPort, BOUND_MS)
+    }
+
+    /// Whether the probe depends on the node's `ports`.
+    pub(crate) fn needs_port(&self) -> bool {
+        match &self.template {
+            ProbeTemplate::Get { url, .. } => url.uses(AddressVariable::Port),
+            template => matches!(template, ProbeTemplate::FirstPort),
+        }
+    }
+
+    /// The port that shows whether a restarted node is up, if there is one for that.
+    pub fn restart_port(&self, node: &NodeInfo) -> Option<u16> {
+        self.restart_port
+            .as_ref()
+            .map(|port| node.port_or_first(Some(port)))
+    }
+
     /// The configuration for nodes that speak Maelstrom's protocol.
     pub(crate) fn maelstrom() -> Readiness {
         Readiness::of(ProbeTemplate::Init, REQUEST_MS)
@@ -336,6 +363,7 @@ impl Readiness {
         &mut self,
         health: Option<&HealthCheck>,
         port: Option<u16>,
+        has_ports: bool,
     ) -> Result<(), Invalid> {
         if !matches!(self.template, ProbeTemplate::OfImage) {
             return Ok(());
@@ -346,9 +374,13 @@ impl Readiness {
                 try_timeout: health.timeout,
                 ..Readiness::of(ProbeTemplate::Exec(image::literal(&health.command)), PROGRAM_MS)
             },
+            (None, _) if has_ports => Readiness {
+                timeout: IMAGE_TIMEOUT,
+                ..Readiness::first_port()
+            },
             (None, Some(port)) => Readiness {
                 timeout: IMAGE_TIMEOUT,
-                ..Readiness::of(ProbeTemplate::Connect(port), REQUEST_MS)
+                ..Readiness::of(ProbeTemplate::Connect(port.into()), REQUEST_MS)
             },
             (None, None) => {
                 return Err(invalid!(
@@ -371,35 +403,37 @@ impl Readiness {
             | ProbeTemplate::Sql { .. }
             | ProbeTemplate::Init
             | ProbeTemplate::OfImage
+            | ProbeTemplate::FirstPort
+            | ProbeTemplate::Log(_)
             | ProbeTemplate::Connect(_) => &[],
         }
     }
 
-    /// The probe for one node. `index` is its number, from 1. `fill` replaces the variables in a
+    /// The probe for one node.  `fill` replaces the variables in a
     /// command, `fill_in_node` those in a command that the node executes.
     ///
     /// # Panics
     /// If the probe is that of an image, and [`Readiness::complete`] has not been called.
     pub(crate) fn probe(
         &self,
-        node: &str,
-        index: usize,
+        node: &NodeInfo,
         ip: Ipv4Addr,
         fill: impl Fn(&CommandTemplate) -> String,
         fill_in_node: impl Fn(&[CommandTemplate]) -> Vec<String>,
     ) -> ReadyProbe {
+        let address = |port| SocketAddrV4::new(ip, node.port_or_first(Some(port)));
         match &self.template {
             ProbeTemplate::Get { url, status } => ReadyProbe::Get {
-                url: fill_address(url, node, index, ip),
+                url: fill_address(url, node, &ip.to_string()),
                 status: status.clone(),
             },
             ProbeTemplate::Command { port, command, reply } => ReadyProbe::Command {
-                address: SocketAddrV4::new(ip, *port),
+                address: address(port),
                 words: command.iter().map(fill).collect(),
                 reply: reply.clone(),
             },
             ProbeTemplate::Text { port, send, contains } => ReadyProbe::Text {
-                address: SocketAddrV4::new(ip, *port),
+                address: address(port),
                 send: send.clone(),
                 contains: contains.clone(),
             },
@@ -411,7 +445,9 @@ impl Readiness {
             },
             ProbeTemplate::Program(words) => ReadyProbe::Program(words.iter().map(fill).collect()),
             ProbeTemplate::Exec(words) => ReadyProbe::Exec(fill_in_node(words)),
-            ProbeTemplate::Connect(port) => ReadyProbe::Connect(SocketAddrV4::new(ip, *port)),
+            ProbeTemplate::Connect(port) => ReadyProbe::Connect(address(port)),
+            ProbeTemplate::FirstPort => ReadyProbe::Bound(node.port()),
+            ProbeTemplate::Log(pattern) => ReadyProbe::Log(pattern.clone()),
             ProbeTemplate::Init => ReadyProbe::Init,
             ProbeTemplate::OfImage => panic!("the image comes before its nodes"),
         }
@@ -432,6 +468,8 @@ impl fmt::Display for ReadyProbe {
                 write!(f, "{question} to {}", sql::address(url))
             }
             ReadyProbe::Program(argv) | ReadyProbe::Exec(argv) => f.write_str(&visible(&argv.join(" "), 200)),
+            ReadyProbe::Bound(port) => write!(f, "open port {port}"),
+            ReadyProbe::Log(pattern) => write!(f, "a line with {}", visible(pattern.as_str(), 200)),
             ReadyProbe::Init => f.write_str("init message"),
             ReadyProbe::Connect(address) => {
                 write!(f, "connection to {address}")

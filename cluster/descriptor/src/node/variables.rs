@@ -1,5 +1,6 @@
 //! Texts with the `{variables}` of a node: words of commands, and addresses.
 
+use crate::NodeInfo;
 use crate::template::{Template, variables};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -9,10 +10,8 @@ use std::net::Ipv4Addr;
 /// Values of the variables in the templates of a node.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeVariables<'a> {
-    /// `{node}`: name of the node.
-    pub node: &'a str,
-    /// `{index}`: its number, from 1.
-    pub index: usize,
+    /// For `{node}`, `{index}` and `{port}`.
+    pub node: &'a NodeInfo,
     /// `{ip}`: its address.
     pub ip: Ipv4Addr,
     /// `{data}`: its data directory.
@@ -21,8 +20,8 @@ pub struct NodeVariables<'a> {
     pub harness: &'a str,
     /// `{dir}`: directory of the descriptor.
     pub dir: &'a str,
-    /// For `{peers}` and `{first}`: names and addresses of all nodes, in order.
-    pub hosts: &'a [(String, Ipv4Addr)],
+    /// For `{peers}` and `{first}`: all nodes with their addresses, in order.
+    pub hosts: &'a [(NodeInfo, Ipv4Addr)],
     /// `{joins}`: how often each node has joined as a new member. Nodes that never have may be
     /// omitted.
     pub joins: &'a BTreeMap<String, u32>,
@@ -32,11 +31,29 @@ pub struct NodeVariables<'a> {
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 pub struct PeerList {
-    /// The part for one node. Variables: {node} {index} {ip} {joins}.
+    /// The part for one node. Variables: {node} {index} {index0} {ip} {port} {joins}. Default: {ip}:{port}.
+    #[serde(default = "ip_and_port")]
     each: Template<PeerVariable>,
     /// The text between two parts. Default: a comma.
     #[serde(default = "comma")]
-    separator: String,
+    pub(super) separator: String,
+    /// Whether an argument that is only {peers}, {others} or {role.NAME} becomes one argument for each node.
+    #[serde(default)]
+    pub(super) split: bool,
+}
+
+impl Default for PeerList {
+    fn default() -> PeerList {
+        PeerList {
+            each: ip_and_port(),
+            separator: comma(),
+            split: false,
+        }
+    }
+}
+
+fn ip_and_port() -> Template<PeerVariable> {
+    Template::parse("{ip}:{port}").expect("both are variables of peers")
 }
 
 fn comma() -> String {
@@ -44,30 +61,25 @@ fn comma() -> String {
 }
 
 impl PeerList {
-    /// The text for a run with these nodes.
-    pub fn fill(&self, hosts: &[(String, Ipv4Addr)], joins: &BTreeMap<String, u32>) -> String {
-        let parts = (1usize..).zip(hosts).map(|(index, (node, ip))| {
-            self.each.fill(|variable| match variable {
-                PeerVariable::Node => node.clone(),
-                PeerVariable::Index => index.to_string(),
-                PeerVariable::Ip => ip.to_string(),
-                PeerVariable::Joins => joins_of(joins, node).to_string(),
-            })
-        });
-        parts.collect::<Vec<String>>().join(&self.separator)
+    /// The part for one node.
+    pub(super) fn part(&self, node: &NodeInfo, ip: Ipv4Addr, joins: &BTreeMap<String, u32>) -> String {
+        self.each.fill(|variable| match variable {
+            PeerVariable::Node => node.name.clone(),
+            PeerVariable::Index => node.index.to_string(),
+            PeerVariable::Index0 => (node.index - 1).to_string(),
+            PeerVariable::Ip => ip.to_string(),
+            PeerVariable::Port => node.port().to_string(),
+            PeerVariable::Joins => joins_of(joins, &node.name).to_string(),
+        })
+    }
+
+    pub(super) fn needs_port(&self) -> bool {
+        self.each.uses(PeerVariable::Port)
     }
 }
 
 pub fn joins_of(joins: &BTreeMap<String, u32>, node: &str) -> u32 {
     joins.get(node).copied().unwrap_or(0)
-}
-
-pub fn fill_address(template: &AddressTemplate, node: &str, index: usize, ip: Ipv4Addr) -> String {
-    template.fill(|variable| match variable {
-        AddressVariable::Node => node.to_owned(),
-        AddressVariable::Index => index.to_string(),
-        AddressVariable::Ip => ip.to_string(),
-    })
 }
 
 pub type CommandTemplate = Template<CommandVariable>;
@@ -76,33 +88,30 @@ variables! {
     pub enum CommandVariable {
         Node = "node",
         Index = "index",
+        Index0 = "index0",
         Ip = "ip",
+        Port = "port",
         Data = "data",
         Dir = "dir",
         First = "first",
+        Count = "count",
         Peers = "peers",
+        Others = "others",
         Harness = "harness",
         Joins = "joins",
         Brace = "brace",
     }
     const IS_WORD: bool = true;
-}
-
-pub type AddressTemplate = Template<AddressVariable>;
-
-variables! {
-    pub enum AddressVariable {
-        Node = "node",
-        Index = "index",
-        Ip = "ip",
-    }
+    const HAS_ROLES: bool = true;
 }
 
 variables! {
     enum PeerVariable {
         Node = "node",
         Index = "index",
+        Index0 = "index0",
         Ip = "ip",
+        Port = "port",
         Joins = "joins",
     }
 }

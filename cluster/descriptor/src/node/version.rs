@@ -87,17 +87,17 @@ impl Version {
 
     /// The program that has to run before the first node changes to this version. Empty if there is none.
     pub fn before(&self, variables: &NodeVariables<'_>) -> Vec<String> {
-        self.node.program(&self.before, variables)
+        self.node.of(variables.node).program(&self.before, variables)
     }
 
     /// The program that has to run when all nodes have this version. Empty if there is none.
     pub fn after(&self, variables: &NodeVariables<'_>) -> Vec<String> {
-        self.node.program(&self.after, variables)
+        self.node.of(variables.node).program(&self.after, variables)
     }
 
     /// The paths and contents of the files that a node has from this version on.
     pub fn files(&self, variables: &NodeVariables<'_>) -> Vec<(PathBuf, String)> {
-        self.node.fill_files(&self.files, variables)
+        self.node.of(variables.node).fill_files(&self.files, variables)
     }
 }
 
@@ -109,6 +109,8 @@ impl NodeRecipe {
             node.set_program(program.clone());
         }
         if let Some(image) = &recipe.image {
+            node.like_this_mut()
+                .for_each(|other| other.image_name = Some(image.clone()));
             node.image_name = Some(image.clone());
         }
         node.differ(&recipe.args, &recipe.env, &recipe.file);

@@ -3,23 +3,27 @@
 //! The first rule that matches decides. Without a match the outcome is *info*: a wrong *fail* would
 //! make the checker's verdict wrong, and so would an *ok* without its value.
 //!
-//! Read next: `result_location` for the value of an answer, `condition` for `where`, `answer/sql.rs`
-//! for SQL.
+//! Read next: `result_location` for the value of an answer, `condition` for `where`, `answer/response.rs`
+//! for HTTP, texts and commands, `answer/sql.rs` for SQL.
 
+mod response;
 mod sql;
 
-use crate::Invalid;
+pub(crate) use response::Response;
+
 use crate::error::invalid;
 use crate::validated::validated;
-use crate::workload::condition::{Body, Conditions, Pointer};
+use crate::workload::condition::{Conditions, Pointer};
 use crate::workload::reply::ReplySet;
 use crate::workload::result_location::ResultLocation;
 use crate::workload::row_count::RowCount;
 use crate::workload::sqlstate::SqlStateSet;
 use crate::workload::status::StatusSet;
+use crate::{Invalid, compile_pattern};
 use history::text::visible;
 use protocols::resp::Reply;
 use protocols::{Completion, CompletionKind, json};
+use regex::bytes::Regex;
 use schemars::JsonSchema;
 use serde_json::Value;
 use std::collections::BTreeMap;
@@ -69,6 +73,7 @@ impl TryFrom<Vec<AnswerRule>> for AnswerRules {
 #[derive(Debug, Clone)]
 struct AnswerRule {
     matches: AnswerSet,
+    pattern: Option<Regex>,
     conditions: Conditions,
     outcome: CompletionKind,
     value: Option<ResultLocation>,
@@ -88,6 +93,10 @@ enum AnswerSet {
     Rows(RowCount),
     /// Errors of an SQL server.
     SqlState(SqlStateSet),
+    /// Commands with this exit status.
+    Exit(u8),
+    /// Any text, and any output of a command.
+    Text,
 }
 
 impl AnswerSet {
@@ -96,6 +105,8 @@ impl AnswerSet {
             AnswerSet::Status(_) => Protocol::Http,
             AnswerSet::Reply(_) => Protocol::Resp,
             AnswerSet::Rows(_) | AnswerSet::SqlState(_) => Protocol::Sql,
+            AnswerSet::Exit(_) => Protocol::Command,
+            AnswerSet::Text => Protocol::Text,
         }
     }
 
@@ -106,6 +117,8 @@ impl AnswerSet {
             AnswerSet::Reply(_) => "reply",
             AnswerSet::Rows(_) => "rows",
             AnswerSet::SqlState(_) => "sqlstate",
+            AnswerSet::Exit(_) => "exit",
+            AnswerSet::Text => "any response",
         }
     }
 }
@@ -118,6 +131,8 @@ impl fmt::Display for AnswerSet {
             AnswerSet::Reply(set) => write!(f, "{field} {set}"),
             AnswerSet::Rows(set) => write!(f, "{field} {set}"),
             AnswerSet::SqlState(set) => write!(f, "{field} {set}"),
+            AnswerSet::Exit(status) => write!(f, "{field} {status}"),
+            AnswerSet::Text => f.write_str(field),
         }
     }
 }
@@ -131,6 +146,10 @@ pub(crate) enum Protocol {
     Resp,
     /// Rules match the number of rows, or the SQLSTATE of an error.
     Sql,
+    /// Rules match the text.
+    Text,
+    /// Rules match the exit status and the output.
+    Command,
 }
 
 impl fmt::Display for Protocol {
@@ -139,6 +158,8 @@ impl fmt::Display for Protocol {
             Protocol::Http => "HTTP",
             Protocol::Resp => "RESP",
             Protocol::Sql => "SQL",
+            Protocol::Text => "texts",
+            Protocol::Command => "commands",
         })
     }
 }
@@ -158,8 +179,13 @@ struct RawRule {
     rows: Option<RowCount>,
     /// SQL: the errors that match. Without a rule, errors from before a commit are fail, others info.
     sqlstate: Option<SqlStateSet>,
-    /// Further conditions: JSON pointers into the answer, with the expected values or
-    /// { same_as = "/other" }.
+    /// Commands: the exit status that matches.
+    exit: Option<u8>,
+    /// HTTP, texts and commands: a regular expression that the response contains. Its first group is the result.
+    #[serde(rename = "match")]
+    pattern: Option<String>,
+    /// Further conditions: JSON pointers into the answer, with the expected values, { same_as = "/other" },
+    /// { is = "null" }, { is = "absent" } or { is = "not-null" }.
     #[serde(default, rename = "where")]
     conditions: BTreeMap<Pointer, Value>,
     /// ok: the operation took effect; fail: it had no effect and never will; info: unknown; expired:
@@ -190,6 +216,7 @@ impl TryFrom<RawRule> for AnswerRule {
             raw.reply.map(AnswerSet::Reply),
             raw.rows.map(AnswerSet::Rows),
             raw.sqlstate.map(AnswerSet::SqlState),
+            raw.exit.map(AnswerSet::Exit),
         ];
         let mut sets = sets.into_iter().flatten();
         let matches = match (sets.next(), sets.next()) {
@@ -203,12 +230,20 @@ impl TryFrom<RawRule> for AnswerRule {
                     second.protocol()
                 ));
             }
+            (None, _) if raw.pattern.is_some() || !raw.conditions.is_empty() => AnswerSet::Text,
             (None, _) => {
                 return Err(invalid!(
-                    "missing field `status` (HTTP), `reply` (RESP), or `rows` or `sqlstate` (SQL)"
+                    "missing field `status` (HTTP), `reply` (RESP), `rows` or `sqlstate` (SQL), `exit` (command), or \
+                     `match` or `where` (text)"
                 ));
             }
         };
+        if raw.pattern.is_some() && matches!(matches.protocol(), Protocol::Resp | Protocol::Sql) {
+            return Err(invalid!(
+                "`match` is for HTTP, texts and commands, not for {}",
+                matches.protocol()
+            ));
+        }
         let is_ok = raw.outcome == CompletionKind::Ok;
         if (raw.value.is_some() || raw.empty) && !is_ok {
             return Err(invalid!("`value` and `empty` need outcome \"ok\""));
@@ -227,6 +262,7 @@ impl TryFrom<RawRule> for AnswerRule {
         }
         Ok(AnswerRule {
             matches,
+            pattern: raw.pattern.as_deref().map(compile_pattern).transpose()?,
             conditions: Conditions::try_from(raw.conditions)?,
             outcome: raw.outcome,
             value: raw.value,
@@ -242,7 +278,14 @@ impl AnswerRules {
     /// Whether every rule with outcome ok yields a value.
     pub(crate) fn return_value(&self) -> bool {
         let mut ok = self.0.iter().filter(|rule| rule.outcome == CompletionKind::Ok);
-        ok.all(|rule| rule.value.is_some() || rule.empty)
+        ok.all(|rule| rule.value.is_some() || rule.empty || rule.captures())
+    }
+
+    /// Whether a rule says that an operation had no effect.
+    pub(crate) fn can_fail(&self) -> bool {
+        self.0
+            .iter()
+            .any(|rule| matches!(rule.outcome, CompletionKind::Fail | CompletionKind::Expired))
     }
 
     /// Checks that all rules are for this protocol.
@@ -250,7 +293,10 @@ impl AnswerRules {
     /// # Errors
     /// Names the first rule that is not.
     pub(crate) fn check(&self, protocol: Protocol) -> Result<(), Invalid> {
-        let is_other = |rule: &AnswerRule| rule.matches.protocol() != protocol;
+        let is_other = |rule: &AnswerRule| match rule.matches.protocol() {
+            Protocol::Text => !matches!(protocol, Protocol::Text | Protocol::Command),
+            of_rule => of_rule != protocol,
+        };
         let Some(index) = self.0.iter().position(is_other) else {
             return Ok(());
         };
@@ -259,7 +305,12 @@ impl AnswerRules {
             Protocol::Http => "`status`",
             Protocol::Resp => "`reply`, such as \"+OK\"",
             Protocol::Sql => "`rows` or `sqlstate`",
+            Protocol::Text => "`match` or `where`",
+            Protocol::Command => "`exit`, `match` or `where`",
         };
+        if let AnswerSet::Text = matches {
+            return Err(invalid!("answers[{index}] needs {instead}"));
+        }
         Err(invalid!(
             "answers[{index}] has `{}`, which is for {}; use {instead}",
             matches.field(),
@@ -267,23 +318,11 @@ impl AnswerRules {
         ))
     }
 
-    /// Describes the rule that matches an HTTP answer: `answers[1]: status 409, so fail`.
-    pub(crate) fn matching_rule(&self, status: u16, body: &[u8]) -> Option<MatchedRule> {
-        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Status(set) if set.contains(status));
-        let index = self.first_match(matches, Body::parse(body).document())?;
-        Some(self.describe(index))
-    }
-
     /// Describes the rule that matches a RESP reply.
     pub(crate) fn matching_reply_rule(&self, reply: &Reply) -> Option<MatchedRule> {
         let matches = |set: &AnswerSet| matches!(set, AnswerSet::Reply(set) if set.contains(reply));
         let index = self.first_match(matches, &reply.to_json())?;
         Some(self.describe(index))
-    }
-
-    pub(crate) fn unmet_by_response(&self, status: u16, body: &[u8]) -> Option<Vec<(String, Value)>> {
-        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Status(set) if set.contains(status));
-        self.unmet_conditions(matches, Body::parse(body).document())
     }
 
     pub(crate) fn unmet_by_reply(&self, reply: &Reply) -> Option<Vec<(String, Value)>> {
@@ -306,7 +345,10 @@ impl AnswerRules {
 
     fn describe(&self, index: usize) -> MatchedRule {
         let rule = &self.0[index];
-        let matches = &rule.matches;
+        let matches = match &rule.pattern {
+            Some(pattern) => format!("{} with {}", rule.matches, pattern.as_str()),
+            None => rule.matches.to_string(),
+        };
         let conditions = match rule.conditions.is_empty() {
             true => String::new(),
             false => format!(" where {}", rule.conditions),
@@ -320,6 +362,7 @@ impl AnswerRules {
         let value = match &rule.value {
             Some(location) => format!(" with the value at {:?}", location.at.0),
             None if rule.empty => " and empty".to_owned(),
+            None if rule.captures() => " with the first group as the value".to_owned(),
             None => String::new(),
         };
         MatchedRule {
@@ -333,24 +376,6 @@ impl AnswerRules {
         self.0
             .iter()
             .position(|rule| matches(&rule.matches) && rule.conditions.hold(document))
-    }
-
-    /// Interprets the HTTP answer to an operation with this argument.
-    pub(crate) fn judge(&self, status: u16, body: &[u8], argument: &Value) -> Completion {
-        let matches = |set: &AnswerSet| matches!(set, AnswerSet::Status(set) if set.contains(status));
-        let summary = format!("status {status}");
-        unambiguous(&summary, |reader| {
-            let parsed = Body::read(body, reader);
-            match self.first_match(matches, parsed.document()) {
-                Some(index) => self.0[index].complete(parsed.json(), &summary, argument),
-                None => {
-                    let excerpt = visible(String::from_utf8_lossy(&body[..body.len().min(200)]).trim(), 120);
-                    Completion::unknown(format!(
-                        "{summary} matches no answer in the descriptor: {excerpt}"
-                    ))
-                }
-            }
-        })
     }
 
     /// Interprets the RESP reply to an operation with this argument.

@@ -76,6 +76,10 @@ enum Condition {
     Equals(Value),
     /// Equals the value at another pointer, and both exist.
     SameAs(Pointer),
+    /// Does not exist.
+    Absent,
+    /// Exists, and is not null.
+    NotNull,
 }
 
 impl TryFrom<BTreeMap<Pointer, Value>> for Conditions {
@@ -94,13 +98,20 @@ impl TryFrom<BTreeMap<Pointer, Value>> for Conditions {
 
 impl Condition {
     fn parse(raw: Value) -> Result<Condition, Invalid> {
-        let expected = "expected a string, a number, true, false, or { same_as = \"/other\" }";
+        let expected = "expected a string, a number, true, false, { same_as = \"/other\" }, or { is = \"null\" }, \
+                        \"absent\" or \"not-null\"";
         match raw {
-            Value::Object(table) => match (table.len(), table.get("same_as")) {
-                (1, Some(Value::String(other))) => Pointer::try_from(other.clone()).map(Condition::SameAs),
-                _ => Err(invalid!("{expected}")),
-            },
-            Value::Array(_) => Err(invalid!("{expected}")),
+            Value::Object(table) if table.len() == 1 => {
+                let text = |key: &str| table.get(key).and_then(Value::as_str);
+                match (text("same_as"), text("is")) {
+                    (Some(other), _) => Pointer::try_from(other.to_owned()).map(Condition::SameAs),
+                    (_, Some("null")) => Ok(Condition::Equals(Value::Null)),
+                    (_, Some("absent")) => Ok(Condition::Absent),
+                    (_, Some("not-null")) => Ok(Condition::NotNull),
+                    _ => Err(invalid!("{expected}")),
+                }
+            }
+            Value::Object(_) | Value::Array(_) => Err(invalid!("{expected}")),
             value => Ok(Condition::Equals(value)),
         }
     }
@@ -138,6 +149,9 @@ impl Conditions {
             match condition {
                 Condition::Equals(expected) => value(pointer) == Some(expected),
                 Condition::SameAs(other) => value(pointer).is_some() && value(pointer) == value(other),
+                // A response that is not JSON, such as an error page, lacks every field.
+                Condition::Absent => value(pointer).is_none() && !document.is_string(),
+                Condition::NotNull => value(pointer).is_some_and(|value| !value.is_null()),
             }
         })
     }
@@ -151,6 +165,8 @@ impl fmt::Display for Conditions {
             match condition {
                 Condition::Equals(value) => write!(f, "{comma}{} = {value}", pointer.0)?,
                 Condition::SameAs(other) => write!(f, "{comma}{} = {}", pointer.0, other.0)?,
+                Condition::Absent => write!(f, "{comma}{} is absent", pointer.0)?,
+                Condition::NotNull => write!(f, "{comma}{} is not null", pointer.0)?,
             }
         }
         Ok(())

@@ -3,11 +3,12 @@
 //! `answer` interprets the answers. The harness sends the requests.
 
 use crate::error::invalid;
-use crate::template::{Template, Variable, variables};
+use crate::template::{Template, Variable, json_escaped, variables};
 use crate::validated::validated;
-use crate::workload::answer::AnswerRules;
+use crate::workload::answer::{AnswerRules, Response};
 use crate::workload::steps::{NO_WRITE, StepTemplates};
-use crate::{Invalid, MatchedRule};
+use crate::workload::values::plain;
+use crate::{Invalid, MatchedRule, NodeInfo};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -36,8 +37,8 @@ pub(crate) struct HttpCall {
 /// Values of the variables in the request of an operation.
 #[derive(Debug, Clone, Copy)]
 pub struct RequestVariables<'a> {
-    /// `{node}`: name of the node that gets the request.
-    pub node: &'a str,
+    /// The node that gets the request, for `{node}`, `{index}` and `{port}`.
+    pub node: &'a NodeInfo,
     /// `{ip}`: its address.
     pub ip: &'a str,
     /// `{key}`: key of the object. A JSON string in a body, percent-encoded in URL and headers.
@@ -50,13 +51,21 @@ pub struct RequestVariables<'a> {
     pub client: u64,
     /// `{request}`: number of the request, higher than those of all earlier ones.
     pub request: u64,
+    /// Whether a string argument has no quotes outside a JSON body. The owners of locks keep theirs.
+    pub has_bare_strings: bool,
 }
 
 impl RequestVariables<'_> {
     /// The plain text of a variable, for a URL or a header. It is not yet encoded.
     fn text(&self, variable: RequestVariable) -> String {
         match variable {
-            RequestVariable::Node => self.node.to_owned(),
+            RequestVariable::Node => self.node.name.clone(),
+            RequestVariable::Index => self.node.index.to_string(),
+            RequestVariable::Index0 => (self.node.index - 1).to_string(),
+            RequestVariable::Port => self.node.port().to_string(),
+            // Commands run in the descriptor's directory.
+            RequestVariable::Dir => ".".to_owned(),
+            RequestVariable::Value if self.has_bare_strings => plain(self.value),
             RequestVariable::Ip => self.ip.to_owned(),
             RequestVariable::Key => self.key.to_owned(),
             RequestVariable::KeyBase64 => BASE64.encode(self.key),
@@ -76,11 +85,14 @@ impl RequestVariables<'_> {
         }
     }
 
-    /// The text of a variable in a JSON body.
-    fn json(&self, variable: RequestVariable) -> String {
-        match variable {
-            RequestVariable::Key => Value::from(self.key).to_string(),
-            _ => self.text(variable),
+    /// The text of a variable in a JSON body, inside or outside a string.
+    fn json(&self, variable: RequestVariable, is_in_string: bool) -> String {
+        match (variable, is_in_string) {
+            (RequestVariable::Key, false) => Value::from(self.key).to_string(),
+            (RequestVariable::Value, false) => self.value.to_string(),
+            (RequestVariable::Value, true) => json_escaped(&plain(self.value)),
+            (_, false) => self.text(variable),
+            (_, true) => json_escaped(&self.text(variable)),
         }
     }
 
@@ -156,24 +168,28 @@ impl HttpOperation {
     /// Interprets the answer to an operation with this argument. The result of a transaction
     /// repeats the argument.
     pub fn judge_with_argument(&self, status: u16, body: &[u8], argument: &Value) -> Completion {
-        self.answers.judge(status, body, argument)
+        self.answers.judge(Response::of_http(status, body), argument)
     }
 
     /// Describes the rule in `answers` that matches an answer, if any:
     /// `answers[1]: status 409, so fail`.
     pub fn matching_rule(&self, status: u16, body: &[u8]) -> Option<MatchedRule> {
-        self.answers.matching_rule(status, body)
+        self.answers.matching_rule(Response::of_http(status, body))
     }
 
     /// The values with which a response fails the `where` of a rule with outcome ok, by pointer. `None`
     /// if no such rule has its status.
     pub fn unmet_conditions(&self, status: u16, body: &[u8]) -> Option<Vec<(String, Value)>> {
-        self.answers.unmet_by_response(status, body)
+        self.answers.unmet_by_response(Response::of_http(status, body))
     }
 
     /// Whether every successful call returns a value.
     pub fn returns_value(&self) -> bool {
         self.answers.return_value()
+    }
+
+    pub(crate) fn needs_port(&self) -> bool {
+        self.call.uses(RequestVariable::Port)
     }
 
     pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
@@ -204,14 +220,16 @@ impl HttpCall {
         };
         let encoded =
             |template: &Template<RequestVariable>| template.fill_as(&escaped, &text, &percent_encode);
-        let json = |variable| match variable {
+        // A form has no quotes, unlike JSON.
+        let is_form = self.headers.iter().any(|(name, value)| {
+            name.0 == "content-type" && value.0.to_string().contains("x-www-form-urlencoded")
+        });
+        let json = |variable, is_in_string| match variable {
+            RequestVariable::Value if is_form && variables.has_bare_strings => escaped(variable),
             RequestVariable::Steps => text(variable),
-            _ => variables.json(variable),
+            _ => variables.json(variable, is_in_string),
         };
-        let body = self
-            .body
-            .as_ref()
-            .map(|body| body.fill_as(&json, &text, &|base64| base64));
+        let body = self.body.as_ref().map(|body| body.fill_json(&json, &text));
         let headers = self
             .headers
             .iter()
@@ -254,7 +272,11 @@ pub(crate) fn check_url<V: Variable>(url: &Template<V>) -> Result<(), Invalid> {
 variables! {
     pub enum RequestVariable {
         Node = "node",
+        Index = "index",
+        Index0 = "index0",
         Ip = "ip",
+        Port = "port",
+        Dir = "dir",
         Key = "key",
         KeyBase64 = "key_base64",
         Value = "value",

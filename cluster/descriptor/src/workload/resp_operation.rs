@@ -1,9 +1,10 @@
 //! A client operation over RESP, the protocol of Redis: a command, and the meaning of its replies.
 
 use crate::error::invalid;
+use crate::port::Port;
 use crate::workload::answer::AnswerRules;
 use crate::workload::http_operation::{KeyPlace, RequestTemplate, RequestVariable, RequestVariables};
-use crate::{Invalid, MatchedRule};
+use crate::{Invalid, MatchedRule, NodeInfo};
 use protocols::Completion;
 use protocols::resp::{self, Reply};
 use serde_json::Value;
@@ -11,15 +12,14 @@ use serde_json::Value;
 /// Executes a function of a workload with a RESP command.
 #[derive(Debug, Clone)]
 pub struct RespOperation {
-    /// TCP port at which nodes accept commands.
-    pub port: u16,
+    port: Port,
     command: Vec<RequestTemplate>,
     answers: AnswerRules,
 }
 
 impl RespOperation {
     pub(crate) fn new(
-        port: u16,
+        port: Port,
         command: Vec<RequestTemplate>,
         answers: AnswerRules,
     ) -> Result<RespOperation, Invalid> {
@@ -31,14 +31,16 @@ impl RespOperation {
         if command.iter().any(|word| word.uses(RequestVariable::Steps)) {
             return Err(invalid!("{{steps}} is only for HTTP"));
         }
-        if port == 0 {
-            return Err(invalid!("port is 0; a port is from 1 to 65535"));
-        }
         Ok(RespOperation {
             port,
             command,
             answers,
         })
+    }
+
+    /// The TCP port at which a node accepts commands.
+    pub fn port(&self, node: &NodeInfo) -> u16 {
+        node.port_or_first(Some(&self.port))
     }
 
     /// The encoded command for these variables. Values need no escaping, because RESP sends the

@@ -3,7 +3,7 @@
 //!
 //! `result_location` reads their results from the answer.
 
-use crate::template::{Template, variables};
+use crate::template::{Template, json_escaped, variables};
 use crate::workload::http_operation::{KeyPlace, RequestVariables};
 use protocols::sql::Dialect;
 use schemars::JsonSchema;
@@ -61,13 +61,14 @@ impl StepTemplates {
         let texts: Vec<String> = steps(variables)
             .iter()
             .map(|step| {
-                let json = |variable| match variable {
+                let plain = |variable| plain(variables.key, step, variable);
+                let json = |variable, is_in_string| match variable {
+                    _ if is_in_string => json_escaped(&plain(variable)),
                     StepVariable::Key => Value::from(key(variables.key, step)).to_string(),
                     StepVariable::Register => step[1].to_string(),
                     StepVariable::Value => step[2].to_string(),
                 };
-                let plain = |variable| plain(variables.key, step, variable);
-                self.template(step).fill_as(&json, &plain, &|base64| base64)
+                self.template(step).fill_json(&json, &plain)
             })
             .collect();
         texts.join(&self.separator)

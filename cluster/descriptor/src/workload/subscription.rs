@@ -13,6 +13,7 @@ mod request;
 use crate::Invalid;
 use crate::database::Database;
 use crate::error::invalid;
+use crate::port::Port;
 use crate::validated::validated;
 use crate::workload::condition::Pointer;
 use crate::workload::http_operation::{
@@ -95,7 +96,7 @@ pub(crate) struct RawSubscription {
     /// HTTP: how messages are separated.
     stream: Option<StreamFormat>,
     /// RESP: the port to which the command is sent.
-    port: Option<u16>,
+    port: Option<Port>,
     /// RESP: the words of the command, such as ["SUBSCRIBE", "changes"]. Each reply is a message.
     command: Option<Vec<RequestTemplate>>,
     /// PostgreSQL: the statements, such as "LISTEN changes". The rows that one returns are a message, and so is

@@ -16,8 +16,8 @@ use toml::de::{DeTable, DeValue};
 /// Fields of a workload that stand for all of its functions.
 const CLIENT_FIELDS: [&str; 2] = ["client", "functions"];
 
-/// The field of a function that has its request: over HTTP, RESP and SQL.
-const REQUEST_FIELDS: [&str; 3] = ["url", "command", "sql"];
+/// The field of a function that has its request: one for each protocol.
+const REQUEST_FIELDS: [&str; 4] = ["url", "command", "sql", "send"];
 
 /// Completes every variant in a descriptor. Tables of a wrong type are left to the deserializer.
 pub fn complete(descriptor: &mut DeTable<'_>) {

@@ -1,7 +1,7 @@
 //! Requests over HTTP, and what their answers mean.
 
 use crate::{ETCD, PAXOS, SOUND, requests};
-use descriptor::{HttpOperation, NodeVariables, ReadyProbe, RequestVariables, System};
+use descriptor::{HttpOperation, NodeInfo, NodeVariables, ReadyProbe, RequestVariables, System};
 use protocols::{Completion, CompletionKind};
 use serde_json::{Value, json};
 use std::net::Ipv4Addr;
@@ -19,12 +19,11 @@ fn judged(function: &str, status: u16, body: &str) -> Completion {
 fn paxos_is_started_with_all_its_peers() {
     let system = System::parse(PAXOS, "paxos.toml").unwrap();
     let hosts = [
-        ("n1".to_owned(), Ipv4Addr::new(10, 0, 0, 1)),
-        ("n2".to_owned(), Ipv4Addr::new(10, 0, 0, 2)),
+        (NodeInfo::new("n1", 1), Ipv4Addr::new(10, 0, 0, 1)),
+        (NodeInfo::new("n2", 2), Ipv4Addr::new(10, 0, 0, 2)),
     ];
     let variables = NodeVariables {
-        node: "n2",
-        index: 2,
+        node: &hosts[1].0,
         ip: hosts[1].1,
         data: "/run/n2/data",
         dir: "/systems",
@@ -47,7 +46,8 @@ fn paxos_is_started_with_all_its_peers() {
 #[test]
 fn a_proposal_and_a_read_are_asked_as_paxos_wants_it() {
     let variables = RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -76,7 +76,8 @@ fn a_proposal_and_a_read_are_asked_as_paxos_wants_it() {
 fn keys_and_values_cannot_break_out_of_their_place() {
     let value = json!({"a": "\"}\r\n"});
     let variables = RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -98,7 +99,8 @@ fn a_request_can_have_the_numbers_of_its_client_and_its_own() {
     let session = SOUND.replace("\"by\": \"{node}\"", "\"session\": [{client}, {request}]");
     let operation = &requests(&System::parse(&session, "kv.toml").unwrap(), "register")["write"];
     let request = operation.request(&RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -116,7 +118,8 @@ fn a_compare_and_set_is_asked_as_etcd_wants_it_and_its_answers_are_read() {
     let etcd = System::parse(ETCD, "etcd.toml").unwrap();
     let operations = requests(&etcd, "cas-register");
     let request = operations["cas"].request(&RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -169,7 +172,8 @@ fn a_variant_of_a_workload_says_only_what_is_different() {
     let etcd = System::parse(ETCD, "etcd.toml").unwrap();
     let serializable = requests(&etcd, "register/serializable");
     let variables = RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,

@@ -2,7 +2,8 @@
 //!
 //! Read next: `http` for requests and answers, `resp` for commands and replies, `sql` for statements
 //! and `mysql` for those of MySQL, `objects` for those about lists, locks and transactions, `programs`
-//! for clients that are programs, `nodes` for what differs between nodes, `primary` for the primary;
+//! for clients that are programs, `nodes` for what differs between nodes, `roles`, `primary`,
+//! `text` for texts and commands;
 //! `refusals` for the errors of invalid ones.
 
 #![expect(clippy::unwrap_used, reason = "all of this is a test, its helpers included")]
@@ -16,7 +17,9 @@ mod programs;
 mod promises;
 mod refusals;
 mod resp;
+mod roles;
 mod sql;
+mod text;
 
 use descriptor::{HttpOperation, Operations, System};
 use std::collections::BTreeMap;

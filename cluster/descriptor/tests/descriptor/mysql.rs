@@ -1,6 +1,8 @@
 //! SQL for servers with the protocol of MySQL, and the descriptor of MariaDB.
 
-use descriptor::{NodeVariables, Operations, ReadyProbe, RequestVariables, Settings, SqlOperation, System};
+use descriptor::{
+    NodeInfo, NodeVariables, Operations, ReadyProbe, RequestVariables, Settings, SqlOperation, System,
+};
 use protocols::CompletionKind;
 use protocols::sql::{Request, ServerError};
 use serde_json::{Value, json};
@@ -23,7 +25,8 @@ fn mariadb(settings: &[&str]) -> System {
 
 fn request(operation: &SqlOperation, value: &Value) -> Request {
     operation.request(&RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -128,11 +131,15 @@ fn a_procedure_needs_a_transaction() {
 #[test]
 fn the_first_node_of_mariadb_begins_the_cluster_and_all_know_each_other() {
     let system = mariadb(&["wsrep_sync_wait=1"]);
-    let hosts = [1, 2].map(|number| (format!("n{number}"), Ipv4Addr::new(10, 0, 0, number)));
+    let hosts = [1, 2].map(|number| {
+        (
+            NodeInfo::new(&format!("n{number}"), number.into()),
+            Ipv4Addr::new(10, 0, 0, number),
+        )
+    });
     let joins = BTreeMap::new();
     let variables = |index: usize| NodeVariables {
         node: &hosts[index - 1].0,
-        index,
         ip: hosts[index - 1].1,
         data: "/run/data",
         dir: "/systems",

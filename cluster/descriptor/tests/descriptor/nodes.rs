@@ -1,16 +1,16 @@
 //! Names of nodes, and what only some of them have.
 
 use crate::{SOUND, is_refused};
-use descriptor::{Image, ImageUser, NodeVariables, System};
+use descriptor::{Image, ImageUser, NodeInfo, NodeVariables, System};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 /// The command line and the environment of a node.
 fn started(system: &System, index: usize) -> (String, BTreeMap<String, String>) {
-    let hosts = [("a", 1), ("b", 2)].map(|(name, last)| (name.to_owned(), Ipv4Addr::new(10, 0, 0, last)));
+    let hosts = [("a", 1), ("b", 2)]
+        .map(|(name, last)| (NodeInfo::new(name, last.into()), Ipv4Addr::new(10, 0, 0, last)));
     let command = system.node.command_line(&NodeVariables {
         node: &hosts[index - 1].0,
-        index,
         ip: hosts[index - 1].1,
         data: "/d",
         harness: "h",
@@ -43,7 +43,7 @@ fn all_nodes_but_the_first_may_have_more() {
 fn a_descriptor_may_name_its_nodes() {
     let named = |names: &str| SOUND.replacen("\n\n", &format!("\nnodes = {names}\n\n"), 1);
     let system = System::parse(&named("[\"a\", \"b\"]"), "kv.toml").unwrap();
-    assert_eq!(system.nodes.0, ["a", "b"]);
+    assert_eq!(system.default_nodes(), ["a", "b"]);
     let refused = |names: &str, words: &str| {
         let named = named(names);
         is_refused(
@@ -91,8 +91,7 @@ fn only_programs_are_found_from_the_working_directory() {
     system.node.run_in(image("/app", "/data")).unwrap();
     assert_eq!(started(&system, 2).0, "/app/bin/x a/b e/f");
     let first = system.node.first_args(&NodeVariables {
-        node: "a",
-        index: 1,
+        node: &NodeInfo::new("a", 1),
         ip: Ipv4Addr::LOCALHOST,
         data: "/d",
         harness: "h",

@@ -2,7 +2,7 @@
 //! read.
 
 use crate::{ETCD, requests};
-use descriptor::{HttpOperation, RequestVariables, System};
+use descriptor::{HttpOperation, NodeInfo, RequestVariables, System};
 use protocols::CompletionKind;
 use serde_json::{Value, json};
 
@@ -19,7 +19,8 @@ fn http(descriptor: &str, workload: &str, f: &str) -> HttpOperation {
 /// What an operation of etcd is asked with on key 7.
 fn asked(operation: &HttpOperation, value: &Value) -> Value {
     let request = operation.request(&RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,

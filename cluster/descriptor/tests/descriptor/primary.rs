@@ -1,7 +1,7 @@
 //! `[node.primary]`: what a node is asked, and which answer means that it is the primary.
 
 use crate::{ETCD, PAXOS, SOUND, is_refused};
-use descriptor::{NodeVariables, PrimaryProbe, System};
+use descriptor::{NodeInfo, NodeVariables, PrimaryProbe, System};
 use protocols::resp::Reply;
 use std::net::Ipv4Addr;
 
@@ -11,12 +11,11 @@ const REDIS: &str = include_str!("../../../systems/redis.toml");
 fn question(descriptor: &str) -> Option<PrimaryProbe> {
     let system = System::parse(descriptor, "x.toml").unwrap();
     let hosts = [
-        ("n1".to_owned(), Ipv4Addr::new(10, 0, 0, 1)),
-        ("n2".to_owned(), Ipv4Addr::new(10, 0, 0, 2)),
+        (NodeInfo::new("n1", 1), Ipv4Addr::new(10, 0, 0, 1)),
+        (NodeInfo::new("n2", 2), Ipv4Addr::new(10, 0, 0, 2)),
     ];
     let variables = NodeVariables {
-        node: "n2",
-        index: 2,
+        node: &hosts[1].0,
         ip: Ipv4Addr::new(127, 0, 0, 9),
         data: "/run/data",
         dir: "/systems",
@@ -160,10 +159,6 @@ fn what_does_not_go_together_is_refused_with_what_does() {
             "command is empty; list the program, then its arguments",
         ),
         (
-            "port = 0\ncommand = [\"ROLE\"]\nreply = \"*\"",
-            "port is 0; a port is from 1 to 65535",
-        ),
-        (
             "url = \"https://{ip}/\"",
             "url: only URLs that begin with http:// are supported",
         ),
@@ -181,7 +176,7 @@ fn what_does_not_go_together_is_refused_with_what_does() {
         ),
         (
             "url = \"http://{ip}/\"\nwhere = { \"/a\" = { same = \"/b\" } }",
-            "where \"/a\": expected a string, a number, true, false, or { same_as = \"/other\" }",
+            "where \"/a\": expected a string, a number, true, false, { same_as = \"/other\" }, or { is = \"null\" }, \"absent\" or \"not-null\"",
         ),
     ] {
         is_refused(
@@ -195,7 +190,8 @@ fn what_does_not_go_together_is_refused_with_what_does() {
         &with("command = [\"x\", \"{key}\"]"),
         "name = \"kv\"",
         "name = \"kv\"",
-        "11:17: node.primary.command[1]: unknown variable {key}; expected one of {node} {index} {ip} {data} {dir} {first} {peers} \
+        "11:17: node.primary.command[1]: unknown variable {key}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
+         {peers} {others} \
          {harness} {joins} {brace}",
     );
 }

@@ -68,21 +68,21 @@ fn an_unknown_field_is_told_with_those_that_there_are() {
         SOUND,
         "command =",
         "comand =",
-        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `setup`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `ready`, `primary`, `member`, `also`, `file`, `version`",
+        "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `ready`, `primary`, `member`, `also`, `file`, `version`",
     );
     is_refused(
         SOUND,
         "outcome = \"fail\"",
         "outcom = \"fail\"",
         "17:19: workload.register.write.answers[1].outcom: unknown field `outcom`, expected one of \
-         `status`, `reply`, `rows`, `sqlstate`, `where`, `outcome`, `value`, `empty`, `error`, `redelivered`, `revision`",
+         `status`, `reply`, `rows`, `sqlstate`, `exit`, `match`, `where`, `outcome`, `value`, `empty`, `error`, `redelivered`, `revision`",
     );
     is_refused(
         SOUND,
         "[workload.register.write]",
         "[workloads.register.write]",
         "10:2: workloads: unknown field `workloads`, expected one of `name`, `description`, \
-         `failover_ms`, `nodes`, `node`, \
+         `failover_ms`, `nodes`, `node`, `role`, `override`, \
          `install`, `needs`, `version_args`, `settings`, `workload`",
     );
 }
@@ -162,14 +162,14 @@ fn a_missing_field_is_named() {
         SOUND,
         "method = \"PUT\"\n",
         "",
-        "10:1: workload.register.write: missing field `method` (HTTP), `command` (RESP) or `sql`",
+        "10:1: workload.register.write: missing field `method` (HTTP), `command` (RESP, or a program), `sql`, `send` (text) or `stdin`",
     );
     is_refused(
         SOUND,
         "url = \"http://{ip}/ready\", ",
         "",
         "8:9: node.ready: expected `url` (HTTP, with an optional `status`), or `port`, `command` and `reply` (RESP), or `port`, \
-         `send` and `contains` (TCP), or only `sql`, or only `command` (a program), or only `exec` (a program in the node), or only `port` (a connection)",
+         `send` and `contains` (TCP), or only `sql`, or only `command` (a program), or only `exec` (a program in the node), or only `port` (a connection), or only `log` (a line of output)",
     );
 }
 
@@ -186,7 +186,7 @@ fn a_text_that_asks_whether_a_node_is_ready_is_nothing_by_halves() {
         "status = [200, \"3xx\"]",
         "send = \"srvr\", contains = \"Mode: \"",
         "8:9: node.ready: expected `url` (HTTP, with an optional `status`), or `port`, `command` and `reply` (RESP), or \
-         `port`, `send` and `contains` (TCP), or only `sql`, or only `command` (a program), or only `exec` (a program in the node), or only `port` (a connection)",
+         `port`, `send` and `contains` (TCP), or only `sql`, or only `command` (a program), or only `exec` (a program in the node), or only `port` (a connection), or only `log` (a line of output)",
     );
 }
 
@@ -240,33 +240,33 @@ fn an_unknown_variable_is_told_with_those_of_its_place() {
         SOUND,
         "{index}",
         "{id}",
-        "5:26: node.command[2]: unknown variable {id}; expected one of {node} {index} {ip} {data} {dir} {first} \
-         {peers} {harness} {joins} {brace}",
+        "5:26: node.command[2]: unknown variable {id}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
+         {peers} {others} {harness} {joins} {brace}",
     );
     is_refused(
         SOUND,
         "{data}",
         "{date}",
-        "6:16: node.env.DATA: unknown variable {date}; expected one of {node} {index} {ip} {data} {dir} {first} \
-         {peers} {harness} {joins} {brace}",
+        "6:16: node.env.DATA: unknown variable {date}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
+         {peers} {others} {harness} {joins} {brace}",
     );
     is_refused(
         SOUND,
         "each = \"{ip}\"",
         "each = \"{data}\"",
-        "7:18: node.peers.each: unknown variable {data}; expected one of {node} {index} {ip} {joins}",
+        "7:18: node.peers.each: unknown variable {data}; expected one of {node} {index} {index0} {ip} {port} {joins}",
     );
     is_refused(
         SOUND,
         "http://{ip}/ready",
         "http://{key}/ready",
-        "8:17: node.ready.url: unknown variable {key}; expected one of {node} {index} {ip}",
+        "8:17: node.ready.url: unknown variable {key}; expected one of {node} {index} {index0} {ip} {port}",
     );
     is_refused(
         SOUND,
         "\"v\": {value}",
         "\"v\": {values}",
-        "14:8: workload.register.write.body: unknown variable {values}; expected one of {node} {ip} {key} \
+        "14:8: workload.register.write.body: unknown variable {values}; expected one of {node} {index} {index0} {ip} {port} {dir} {key} \
          {key_base64} {value} {value_base64} {old} {old_base64} {new} {new_base64} {steps} {from} {to} {amount} \
          {client} {request}",
     );
@@ -274,7 +274,7 @@ fn an_unknown_variable_is_told_with_those_of_its_place() {
         SOUND,
         "X-Key = \"{key}\"",
         "X-Key = \"{id}\"",
-        "13:21: workload.register.write.headers.X-Key: unknown variable {id}; expected one of {node} {ip} \
+        "13:21: workload.register.write.headers.X-Key: unknown variable {id}; expected one of {node} {index} {index0} {ip} {port} {dir} \
          {key} {key_base64} {value} {value_base64} {old} {old_base64} {new} {new_base64} {steps} {from} {to} {amount} \
          {client} {request}",
     );
@@ -286,7 +286,7 @@ fn what_does_not_go_together_is_refused() {
         SOUND,
         "peers = { each = \"{ip}\", separator = \" \" }\n",
         "",
-        "4:1: node: {peers} is used but not defined; add [node.peers]",
+        "4:1: node: {peers} is used but not defined; add [node.peers], or `ports` to [node]",
     );
     is_refused(
         SOUND,
@@ -319,7 +319,7 @@ fn what_does_not_go_together_is_refused() {
         "{ \"/done\" = true }",
         "{ \"/done\" = [true] }",
         "16:3: workload.register.write.answers[0]: where \"/done\": expected a string, a number, \
-         true, false, or { same_as = \"/other\" }",
+         true, false, { same_as = \"/other\" }, or { is = \"null\" }, \"absent\" or \"not-null\"",
     );
 }
 
@@ -380,15 +380,12 @@ fn what_could_not_be_carried_out_is_refused() {
 
 #[test]
 fn the_ports_of_a_node_are_ports_and_each_is_named_once() {
-    assert_eq!(
-        System::parse(PAXOS, "paxos.toml").unwrap().node.ports,
-        [7000, 7001]
-    );
-    assert!(System::parse(SOUND, "kv.toml").unwrap().node.ports.is_empty());
-    let with = |ports: &str| {
-        let text = SOUND.replace("[node]\n", &format!("[node]\nports = {ports}\n"));
-        System::parse(&text, "kv.toml")
-            .map_or_else(|told| told.to_string(), |it| format!("{:?}", it.node.ports))
+    let ports = |system: System| system.layout(&["n1".to_owned()]).unwrap().remove(0).ports;
+    assert_eq!(ports(System::parse(PAXOS, "paxos.toml").unwrap()), [7000, 7001]);
+    assert!(ports(System::parse(SOUND, "kv.toml").unwrap()).is_empty());
+    let with = |list: &str| {
+        let text = SOUND.replace("[node]\n", &format!("[node]\nports = {list}\n"));
+        System::parse(&text, "kv.toml").map_or_else(|told| told.to_string(), |it| format!("{:?}", ports(it)))
     };
     assert_eq!(with("[80]"), "[80]");
     assert!(
@@ -397,11 +394,11 @@ fn the_ports_of_a_node_are_ports_and_each_is_named_once() {
         with("[80, 80]")
     );
     assert!(
-        with("[0]").ends_with("a port is from 1 to 65535"),
+        with("[0]").contains("0 is not a port; expected a port from 1 to 65535"),
         "{}",
         with("[0]")
     );
-    assert!(with("[65536]").contains("invalid value"), "{}", with("[65536]"));
+    assert!(with("[65536]").contains("is not a port"), "{}", with("[65536]"));
     let many = format!("{:?}", (1..=17).collect::<Vec<u16>>());
     assert!(with(&many).ends_with("the limit is 16"), "{}", with(&many));
 }

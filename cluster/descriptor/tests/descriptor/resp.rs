@@ -1,7 +1,7 @@
 //! Commands over RESP, what their replies mean, and what else a node of such a system has: files, a second program.
 
 use crate::{SOUND, is_refused};
-use descriptor::{NodeVariables, Operations, ReadyProbe, RequestVariables, System};
+use descriptor::{NodeInfo, NodeVariables, Operations, ReadyProbe, RequestVariables, System};
 use protocols::CompletionKind;
 use protocols::resp::Reply;
 use serde_json::{Value, json};
@@ -49,7 +49,8 @@ fn a_command_is_sent_word_by_word_and_its_replies_are_read() {
     };
     let operation = &operations["write"];
     let sent = operation.command(&RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -103,13 +104,12 @@ fn a_command_is_sent_word_by_word_and_its_replies_are_read() {
 fn redis_has_a_second_process_and_files_that_depend_on_the_node() {
     let redis = System::parse(REDIS, "redis.toml").unwrap();
     let hosts = [
-        ("n1".to_owned(), Ipv4Addr::new(10, 0, 0, 1)),
-        ("n2".to_owned(), Ipv4Addr::new(10, 0, 0, 2)),
+        (NodeInfo::new("n1", 1), Ipv4Addr::new(10, 0, 0, 1)),
+        (NodeInfo::new("n2", 2), Ipv4Addr::new(10, 0, 0, 2)),
     ];
     let joins = std::collections::BTreeMap::new();
     let of = |index: usize| NodeVariables {
         node: &hosts[index - 1].0,
-        index,
         ip: hosts[index - 1].1,
         data: "/run/data",
         dir: "",

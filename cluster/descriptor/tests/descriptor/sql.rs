@@ -2,7 +2,7 @@
 
 use crate::is_refused;
 use descriptor::{
-    NodeVariables, Operations, PrimaryProbe, ReadyProbe, RequestVariables, Settings, SqlOperation,
+    NodeInfo, NodeVariables, Operations, PrimaryProbe, ReadyProbe, RequestVariables, Settings, SqlOperation,
     StopSignal, System,
 };
 use protocols::sql::{Request, ServerError, StatementResult};
@@ -48,7 +48,8 @@ fn operations(descriptor: &str, workload: &str) -> BTreeMap<String, SqlOperation
 
 fn request(operation: &SqlOperation, key: &str, value: &Value) -> Request {
     operation.request(&RequestVariables {
-        node: "n1",
+        node: &NodeInfo::new("n1", 1),
+        has_bare_strings: false,
         ip: "10.0.0.1",
         client: 12,
         request: 345,
@@ -232,13 +233,12 @@ fn postgres_is_asked_in_sql_and_its_first_node_starts_alone() {
     let settings = Settings::parse(&["synchronous_commit=remote_apply".to_owned()]).unwrap();
     let system = System::parse_with(POSTGRES, "postgres.toml", &settings).unwrap();
     let hosts = [
-        ("n1".to_owned(), Ipv4Addr::new(10, 0, 0, 1)),
-        ("n2".to_owned(), Ipv4Addr::new(10, 0, 0, 2)),
+        (NodeInfo::new("n1", 1), Ipv4Addr::new(10, 0, 0, 1)),
+        (NodeInfo::new("n2", 2), Ipv4Addr::new(10, 0, 0, 2)),
     ];
     let joins = BTreeMap::new();
     let of = |index: usize| NodeVariables {
         node: &hosts[index - 1].0,
-        index,
         ip: hosts[index - 1].1,
         data: "/run/data",
         dir: "/systems",

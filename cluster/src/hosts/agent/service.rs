@@ -134,7 +134,7 @@ fn listeners(port: u16) -> Result<Vec<Pid>, Error> {
     });
     let all: BTreeMap<Pid, PathBuf> = all?;
     let listens = |entry: &PathBuf| {
-        let addresses = listening::addresses(std::iter::once(entry.clone()));
+        let addresses = listening::addresses(std::iter::once(entry.clone()), listening::TCP);
         addresses.iter().any(|address| address.port() == port)
     };
     let found: BTreeMap<Pid, PathBuf> = all.into_iter().filter(|(_, entry)| listens(entry)).collect();

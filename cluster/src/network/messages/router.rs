@@ -69,6 +69,7 @@ impl Router {
             Command::SetTap(tap) => self.sink.tap = tap,
             // A node can be reached as soon as it has a mailbox.
             Command::Open(_) => {}
+            Command::Flush => self.pipeline.flush(&mut self.sink),
             Command::Close(node) => self.sink.messages.detach(node),
         }
     }

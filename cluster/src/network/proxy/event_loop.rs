@@ -73,6 +73,12 @@ impl Proxies {
             Command::SetTap(tap) => self.outbox.tap = tap,
             Command::Open(host) => self.set_listening(host, true),
             Command::Close(host) => self.set_listening(host, false),
+            Command::Flush => {
+                // First, so that no late chunk opens a connection to a node.
+                let ids: Vec<_> = self.connections.keys().copied().collect();
+                ids.into_iter().for_each(|id| self.remove(id));
+                self.pipeline.flush(&mut self.outbox);
+            }
         }
         self.handle_outbox();
     }

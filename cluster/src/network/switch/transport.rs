@@ -3,7 +3,8 @@
 use crate::error::{Context, Error, failure};
 use crate::network::backend::{Backend, BackendInfo, Transport};
 use crate::network::counters::Counters;
-use crate::network::host::Host;
+use crate::network::host::{Host, INTERFACE};
+use crate::network::localhost::PortOwners;
 use crate::network::names::{CLIENT, address};
 use crate::network::ports::Ports;
 use crate::network::rules::{RuleId, Rules};
@@ -30,22 +31,33 @@ pub static INFO: BackendInfo = BackendInfo {
 pub struct SwitchTransport {
     namespaces: Vec<Arc<OwnedFd>>,
     worker: Worker,
+    shares_localhost: bool,
 }
 
 impl SwitchTransport {
-    pub fn start(names: &Arc<[String]>, counters: Arc<Counters>) -> Result<SwitchTransport, Error> {
+    /// With `localhost`, all hosts share 127.0.0.1.
+    pub fn start(
+        names: &Arc<[String]>,
+        localhost: Option<PortOwners>,
+        counters: Arc<Counters>,
+    ) -> Result<SwitchTransport, Error> {
         if !is_inside() {
             return Err(failure!(
                 "the network needs the sandbox: call sandbox::enter first thing in main"
             ));
         }
         let nodes = &names[..names.len() - 1];
-        let hosts = build_hosts(nodes)?.into_iter();
+        let hosts = build_hosts(nodes, localhost.as_ref())?.into_iter();
         let (namespaces, devices) = hosts.map(|host| (Arc::new(host.namespace), host.device)).unzip();
         let addresses = (0..names.len()).map(|host| address(host, nodes.len())).collect();
-        let worker =
-            super::start(Ports::new(devices, addresses, counters)).context("cannot start the switch")?;
-        Ok(SwitchTransport { namespaces, worker })
+        let shares_localhost = localhost.is_some();
+        let ports = Ports::new(devices, addresses, localhost, counters);
+        let worker = super::start(ports).context("cannot start the switch")?;
+        Ok(SwitchTransport {
+            namespaces,
+            worker,
+            shares_localhost,
+        })
     }
 }
 
@@ -55,7 +67,10 @@ impl Transport for SwitchTransport {
     }
 
     fn address(&self, _viewer: HostId, host: HostId) -> Ipv4Addr {
-        address(host, self.namespaces.len() - 1)
+        match self.shares_localhost {
+            true => Ipv4Addr::LOCALHOST,
+            false => address(host, self.namespaces.len() - 1),
+        }
     }
 
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {
@@ -76,14 +91,25 @@ impl Transport for SwitchTransport {
 }
 
 /// Builds all hosts in parallel, because the kernel takes some milliseconds for each namespace.
-fn build_hosts(nodes: &[String]) -> Result<Vec<Host>, Error> {
+fn build_hosts(nodes: &[String], localhost: Option<&PortOwners>) -> Result<Vec<Host>, Error> {
+    let configure = |id: HostId, host: Host| match localhost.map_or(Ok(()), |it| it.configure(id, INTERFACE))
+    {
+        Ok(()) => Ok(host),
+        Err(why) => Err(failure!(
+            "cannot set up `localhost = true`: {why}; it needs a kernel with policy routing, and a writable /proc/sys \
+             (in Docker: --privileged)"
+        )),
+    };
     std::thread::scope(|scope| {
         let builders: Vec<_> = nodes
             .iter()
             .enumerate()
-            .map(|(i, node)| scope.spawn(move || Host::with_own_namespace(node, address(i, nodes.len()))))
+            .map(|(i, node)| {
+                scope.spawn(move || configure(i, Host::with_own_namespace(node, address(i, nodes.len()))?))
+            })
             .collect();
         let client = Host::in_this_namespace(CLIENT, address(nodes.len(), nodes.len()));
+        let client = client.and_then(|host| configure(nodes.len(), host));
         let built = builders
             .into_iter()
             .map(|builder| builder.join().expect("building a host does not panic"));

@@ -21,21 +21,14 @@ const CHARS_MAX: usize = 400;
 pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
     let list = load_hosts(list)?;
     let find = |name: &String| systems::find_configured(name, None, &options.set);
-    let recipe = options
-        .subject
-        .as_ref()
-        .map(find)
-        .transpose()?
-        .map(|system| system.node);
-    let ports = recipe.as_ref().map(|recipe| recipe.ports.as_slice());
+    let system = options.subject.as_ref().map(find).transpose()?;
     let nodes: Vec<String> = list.hosts.iter().map(|host| host.node.clone()).collect();
-    let connected = Hosts::connect(
-        &list,
-        &nodes,
-        ports.unwrap_or_default(),
-        &process::program()?,
-        true,
-    )?;
+    let layout = system.as_ref().map(|system| system.layout(&nodes)).transpose()?;
+    let (ports, recipe) = (
+        descriptor::all_ports(&layout.unwrap_or_default()),
+        system.map(|system| system.node),
+    );
+    let connected = Hosts::connect(&list, &nodes, &ports, &process::program()?, true)?;
     let (text, is_usable) = describe(&connected, recipe.as_ref(), &Placement::Hosts(list))?;
     print(&text);
     Ok(match is_usable {

@@ -54,7 +54,7 @@ fn check_in_temporary_directory(mut subject: Target, decision: &Decision, keeps_
     let recipe = &subject.system().node;
     let site = Placement::Local(decision.backend).open(
         subject.nodes(),
-        &recipe.ports,
+        &subject.ports(),
         &process::program()?,
         false,
     )?;

@@ -8,7 +8,7 @@ use crate::plan::systems::{self, DESCRIPTOR};
 use crate::plan::workload;
 use crate::run::client::sql_script;
 use anyhow::Result;
-use descriptor::{Operations, RequestVariables, System};
+use descriptor::{NodeInfo, Operations, RequestVariables, System, TextRequest, Transport};
 use results::document::CoreRow;
 use results::export::Repetition;
 use results::text::command;
@@ -86,7 +86,18 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     let system = system(run, &info);
     let node_files = system.as_ref().map(|system| system.node.file_templates());
     let database = system.as_ref().and_then(|system| system.node.database.as_ref());
-    let database_url = database.map(|database| database.url("node", "node"));
+    let first = system
+        .as_ref()
+        .map(|system| node_info(system, &info, info.nodes.first().map_or("", String::as_str)));
+    let database_url = database.zip(first).map(|(database, node)| {
+        database.url(
+            &NodeInfo {
+                name: "node".to_owned(),
+                ..node
+            },
+            "node",
+        )
+    });
     let requests = system.map(|system| requests(&system, &info, results));
     let replays = || results.replays.as_ref().map(|replays| replays.sentence());
     Ok(Repetition {
@@ -145,7 +156,12 @@ fn requests(system: &System, info: &RunInfo, results: &Results) -> Vec<(String, 
         key => key.to_string(),
     };
     let shown = violation.shown().iter();
-    let request = |member: &CoreRow| Some((member.label.clone(), typed(&operations, member, &key)?));
+    let request = |member: &CoreRow| {
+        Some((
+            member.label.clone(),
+            typed(system, info, &operations, member, &key)?,
+        ))
+    };
     shown.filter_map(request).collect()
 }
 
@@ -162,11 +178,25 @@ fn operations(system: &System, info: &RunInfo) -> Option<Operations> {
     of(&info.workload).or_else(|| of(&workload::section(&info.workload)))
 }
 
+fn node_info(system: &System, run: &RunInfo, node: &str) -> NodeInfo {
+    let mut layout = system.layout(&run.nodes).into_iter().flatten();
+    layout
+        .find(|info| info.name == node)
+        .unwrap_or_else(|| NodeInfo::new(node, 1))
+}
+
 /// A request as a command, with the name of the node as its address.
-fn typed(operations: &Operations, member: &CoreRow, key: &str) -> Option<String> {
+fn typed(
+    system: &System,
+    run: &RunInfo,
+    operations: &Operations,
+    member: &CoreRow,
+    key: &str,
+) -> Option<String> {
     let node = member.node.as_deref()?;
     let variables = RequestVariables {
-        node,
+        node: &node_info(system, run, node),
+        has_bare_strings: member.f == "propose",
         ip: node,
         key,
         value: &member.input,
@@ -189,14 +219,26 @@ fn typed(operations: &Operations, member: &CoreRow, key: &str) -> Option<String>
         }
         Operations::Resp(operations) => {
             let operation = operations.get(&member.f)?;
-            let port = operation.port.to_string();
+            let port = operation.port(variables.node).to_string();
             let cli = ["redis-cli", "-h", node, "-p", &port].map(str::to_owned);
             cli.into_iter().chain(operation.words(&variables)).collect()
         }
         Operations::Sql(database, operations) => {
             let request = operations.get(&member.f)?.request(&variables);
-            let address = protocols::sql::address(&database.url(node, node));
+            let address = protocols::sql::address(&database.url(variables.node, node));
             return Some(format!("# at {address}\n{};", sql_script(&request)));
+        }
+        Operations::Text(operations) => {
+            let piped = |text: &str, to: String| {
+                format!("{} | {to}", command(&["printf", "%s", text].map(str::to_owned)))
+            };
+            return Some(match operations.get(&member.f)?.request(&variables) {
+                TextRequest::Send(Transport::Tcp, port, text) => piped(&text, format!("nc {node} {port}")),
+                TextRequest::Send(Transport::Udp, port, text) => piped(&text, format!("nc -u {node} {port}")),
+                TextRequest::Command(words, input) if input.is_empty() => command(&words),
+                TextRequest::Command(words, input) => piped(&input, command(&words)),
+                TextRequest::NodeStdin(text) => format!("# on the stdin of {node}\n{}", text.trim_end()),
+            });
         }
         Operations::Program(_) | Operations::Maelstrom(_) => return None,
     };

@@ -1,13 +1,14 @@
 //! `harness init --compose`: writes the descriptor that `descriptor::compose` converts from a Compose file, and
 //! prints what could not be converted.
 
+mod built_in;
 mod operations;
 
 use super::lang;
 use crate::cli::InitOptions;
 use anyhow::{Context, Result};
 use descriptor::compose::{Conversion, Remarks};
-use operations::ClientFile;
+use operations::Operations;
 use std::path::Path;
 
 /// Writes the descriptor, and a client program if `--lang` needs one. Returns a summary for the user, or with
@@ -19,33 +20,39 @@ pub fn create(file: &Path, options: &InitOptions) -> Result<String> {
     let mut remarks = Remarks::default();
     let created = convert(file, options, &mut remarks);
     eprint!("{}", remarks.text(file));
-    let (text, client) = created.with_context(|| format!("cannot use {}", file.display()))?;
+    let (text, operations) = created.with_context(|| format!("cannot use {}", file.display()))?;
     if options.print {
         return Ok(text);
     }
     let mut files = vec![("system.toml", text)];
-    files.extend(client.map(|(name, text)| (name, text.to_owned())));
+    files.extend(
+        operations
+            .programs
+            .iter()
+            .map(|(name, text)| (*name, (*text).to_owned())),
+    );
     lang::write_files(&options.directory, &files)?;
-    Ok(next_steps(&files, options))
+    Ok(next_steps(&files, operations.are_written, options))
 }
 
-/// Returns the text of the descriptor and the client program.
-fn convert(path: &Path, options: &InitOptions, remarks: &mut Remarks) -> Result<(String, ClientFile)> {
+/// Returns the text of the descriptor and its operations.
+fn convert(path: &Path, options: &InitOptions, remarks: &mut Remarks) -> Result<(String, Operations)> {
     let conversion = Conversion::read(path, &options.service, &options.directory, remarks)?;
-    let (operations, client) = operations::operations(options, &conversion)?;
+    let operations = operations::operations(options, &conversion)?;
     let name = lang::system_name(&options.directory);
-    Ok((conversion.descriptor(&name, &operations)?, client))
+    Ok((conversion.descriptor(&name, &operations.sections)?, operations))
 }
 
 /// Describes the new files, and the commands to run next.
-fn next_steps(files: &[(&str, String)], options: &InitOptions) -> String {
+fn next_steps(files: &[(&str, String)], has_operations: bool, options: &InitOptions) -> String {
     let written = lang::list_files(files, options, |file| match file {
         "system.toml" => "the descriptor: how to start the nodes".to_owned(),
+        _ if options.lang.is_none() => "the client program".to_owned(),
         _ => "the client program, for registers over HTTP; adapt it to your system".to_owned(),
     });
-    let first = match options.lang {
-        None => "Write the operations of the clients at its end, then check it:",
-        Some(_) => "Check the descriptor:",
+    let first = match has_operations {
+        false => "Write the operations of the clients at its end, then check it:",
+        true => "Check the descriptor:",
     };
     format!("{written}\n{first}\n{}", lang::doctor_and_test(options))
 }

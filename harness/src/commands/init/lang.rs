@@ -134,7 +134,10 @@ pub fn write_files(directory: &Path, files: &[(&str, String)]) -> Result<()> {
     }
     std::fs::create_dir_all(directory).with_context(|| format!("cannot create {}", directory.display()))?;
     for (index, (name, text)) in files.iter().enumerate() {
-        if let Err(error) = write_new(&directory.join(name), text, "another program has just created it") {
+        let path = directory.join(name);
+        // If this fails, so does the write.
+        let _ = path.parent().map(std::fs::create_dir_all);
+        if let Err(error) = write_new(&path, text, "another program has just created it") {
             for (written, _) in &files[..index] {
                 // The first error is the one to report.
                 let _ = std::fs::remove_file(directory.join(written));
@@ -151,7 +154,7 @@ pub fn own_workloads(
     language: Language,
     database: Option<Protocol>,
     workload: Option<&str>,
-    port: Option<u16>,
+    port: Option<&str>,
 ) -> Result<(String, Option<(&'static str, &'static str)>)> {
     let client = client_of_database(language, database);
     let file = match client {
@@ -189,9 +192,15 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
             "http://{ip}:8000/ready",
         ),
     };
-    let has_peers = command.iter().any(|word| word.contains("{peers}"));
+    let has_peers = command
+        .iter()
+        .any(|word| word.contains("{peers}") || word.contains("{others}"));
     let command: Vec<String> = command.into_iter().map(quoted).collect();
     let port = port(ready);
+    let is_on_localhost = ["://localhost:", "://127.0.0.1:"]
+        .iter()
+        .any(|host| ready.contains(host));
+    let localhost = if is_on_localhost { "\nlocalhost = true" } else { "" };
     let mut tables = String::new();
     if has_peers {
         tables +=
@@ -212,7 +221,10 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
         None if setup.is_some() => "sql = \"SELECT 1\"".to_owned(),
         None => format!("url = {}", quoted(ready)),
         Some(_) => match port {
-            Some(port) => format!("port = {port}\ncommand = [\"PING\"]\nreply = \"+PONG*\""),
+            Some(port) => format!(
+                "port = {}\ncommand = [\"PING\"]\nreply = \"+PONG*\"",
+                protocol::port_value(port)
+            ),
             None => bail!("--ready {ready} has no port; write resp://{{ip}}:6379"),
         },
     };
@@ -221,7 +233,13 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
     let text = DESCRIPTOR
         .replace("{workloads}", &workloads)
         .replace("{name}", &quoted(&name))
-        .replace("{ports}", &format!("{:?}", Vec::from_iter(port)))
+        .replace(
+            "{ports}",
+            &format!(
+                "[{}]{localhost}",
+                port.map(protocol::port_value).unwrap_or_default()
+            ),
+        )
         .replace("{tables}", &tables)
         .replace("{ready}", &ready)
         .replace("{description}", &quoted(description))
@@ -233,13 +251,13 @@ fn descriptor(client: Client, options: &InitOptions) -> Result<String> {
 /// The command for a single Redis node that acknowledges writes only when they are on disk.
 const REDIS: &str = "redis-server --bind {ip} --port 6379 --protected-mode no --dir {data} --appendonly yes --appendfsync always";
 
-fn workloads(client: Client, workload: Option<&str>, is_example: bool, port: Option<u16>) -> Result<String> {
+fn workloads(client: Client, workload: Option<&str>, is_example: bool, port: Option<&str>) -> Result<String> {
     let command = match client {
         Client::Program { command, .. } => command,
         Client::Harness(protocol) => {
             return match workload {
                 None if is_example => protocol::example(protocol),
-                _ => protocol::workload(protocol, workload.unwrap_or("register"), port.unwrap_or(80)),
+                _ => protocol::workload(protocol, workload.unwrap_or("register"), port.unwrap_or("80")),
             };
         }
     };
@@ -262,10 +280,13 @@ fn database_protocol(url: &str) -> Option<Protocol> {
     }
 }
 
-/// Returns the port of a URL, if it has one.
-fn port(url: &str) -> Option<u16> {
+/// Returns the port of a URL, if it has one. It may be a template: `500{index}`.
+fn port(url: &str) -> Option<&str> {
     let host = url.split_once("://")?.1.split('/').next()?;
-    host.rsplit_once(':')?.1.parse().ok()
+    let port = host.rsplit_once(':')?.1;
+    port.starts_with(|c: char| c.is_ascii_digit())
+        .then_some(port)
+        .filter(|port| !port.contains('@'))
 }
 
 /// Returns a name for the system: that of its directory, without special characters.

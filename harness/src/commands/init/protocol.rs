@@ -41,7 +41,7 @@ pub fn tables(protocol: Protocol) -> Option<&'static str> {
 pub fn example(protocol: Protocol) -> Result<String> {
     match protocol {
         Protocol::Http => Ok(EXAMPLE_HTTP.to_owned()),
-        Protocol::Resp => resp("register", 6379),
+        Protocol::Resp => resp("register", "6379"),
         Protocol::Sql => Ok(SQL_STATEMENTS.to_owned()),
         Protocol::MySql => Ok(MYSQL_STATEMENTS.to_owned()),
     }
@@ -51,7 +51,7 @@ pub fn example(protocol: Protocol) -> Result<String> {
 ///
 /// # Errors
 /// When Redis has no commands for it, or it has no simple statements.
-pub fn workload(protocol: Protocol, name: &str, port: u16) -> Result<String> {
+pub fn workload(protocol: Protocol, name: &str, port: &str) -> Result<String> {
     match protocol {
         Protocol::Http => Ok(http(name, port)),
         Protocol::Resp => resp(name, port),
@@ -90,20 +90,20 @@ const CONDITION_FAILED: [u16; 2] = [409, 412];
 
 /// Generates a request for each function of a workload. The user has to replace the URLs and
 /// bodies.
-fn http(name: &str, port: u16) -> String {
+fn http(name: &str, port: &str) -> String {
     let mut text = HTTP_HEADER.to_owned();
     for kind in workload::ALL.iter().filter(|kind| kind.name == name) {
         for function in kind.functions {
             text += &request(kind, function, port);
         }
         if kind.name == "watch" {
-            text += &SUBSCRIPTION.replace("PORT", &port.to_string());
+            text += &SUBSCRIPTION.replace("PORT", port);
         }
     }
     text
 }
 
-fn request(kind: &Kind, function: &str, port: u16) -> String {
+fn request(kind: &Kind, function: &str, port: &str) -> String {
     let body = match function {
         "read" | "dequeue" | "generate" => "",
         "cas" => "body = '{\"old\": {old}, \"new\": {new}}'\n",
@@ -127,10 +127,18 @@ fn request(kind: &Kind, function: &str, port: u16) -> String {
     )
 }
 
+/// A port as a TOML value: a number, or a quoted template.
+pub fn port_value(port: &str) -> String {
+    port.parse::<u16>().map_or_else(
+        |_| serde_json::Value::from(port).to_string(),
+        |port| port.to_string(),
+    )
+}
+
 /// Returns the Redis commands of a workload, with the given port.
-fn resp(name: &str, port: u16) -> Result<String> {
+fn resp(name: &str, port: &str) -> Result<String> {
     let text = select(REDIS_COMMANDS, name, "--lang resp has no commands")?;
-    Ok(text.replace("port = 6379", &format!("port = {port}")))
+    Ok(text.replace("port = 6379", &format!("port = {}", port_value(port))))
 }
 
 /// Returns the paragraphs of a workload from a template, with its first one. `missing` begins the error
@@ -167,7 +175,7 @@ mod tests {
 
     #[test]
     fn a_workload_without_redis_commands_is_refused_with_alternatives() {
-        let error = workload(Protocol::Resp, "fenced-lock", 6379)
+        let error = workload(Protocol::Resp, "fenced-lock", "6379")
             .unwrap_err()
             .to_string();
         assert!(

@@ -30,6 +30,7 @@ fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule
         exchange: &exchange,
         is_other_node: false,
         is_program: false,
+        is_text: false,
         listening: &BTreeSet::new(),
     };
     for_operation(&mismatch).join("; ")
@@ -117,7 +118,10 @@ fn a_wrong_port_is_distinguished_from_a_loopback_address() {
         "{hint}"
     );
     let hint = for_port("10.0.0.1:7000", &listening("127.0.0.1:7000"), "");
-    assert!(hint.contains("let it listen at {ip}"), "{hint}");
+    assert!(
+        hint.contains("localhost = true\nports = [\"700{index0}\"]"),
+        "{hint}"
+    );
     assert!(for_port("10.0.0.1:7000", &BTreeSet::new(), "").contains("no open TCP port"));
     assert_eq!(
         address_in("http://10.0.0.1:7000/health").as_deref(),

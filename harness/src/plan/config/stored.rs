@@ -35,7 +35,7 @@ fn setting(
 }
 
 /// Options that are flags without a value.
-const SWITCHES: [&str; 4] = ["fail-fast", "no-shrink", "capture", "and-back"];
+const SWITCHES: [&str; 5] = ["fail-fast", "no-rounds", "no-shrink", "capture", "and-back"];
 
 impl RunConfig {
     /// Every option but the system, its arguments and settings, the nodes and the seed.
@@ -94,6 +94,7 @@ impl RunConfig {
             setting("redact", redact.clone(), "redact", redact.clone()),
             setting("report-max-ops", max_ops.map(|max| max.to_string()), "report_max_ops", max_ops),
             setting("fail-fast", switch(self.fail_fast), "fail_fast", self.fail_fast),
+            setting("no-rounds", switch(self.no_rounds), "no_rounds", self.no_rounds),
             setting("no-shrink", switch(no_shrink), "no_shrink", no_shrink),
             setting("capture", switch(self.capture), "capture", self.capture),
             setting("and-back", switch(self.and_back), "and_back", self.and_back),

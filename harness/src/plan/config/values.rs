@@ -5,6 +5,7 @@ use cluster::network::Latency;
 use descriptor::suggest;
 use nemesis::{Package, PackageError};
 use protocols::maelstrom::Topology;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -46,6 +47,8 @@ pub struct Nemesis {
     pub text: String,
     /// The parsed kinds of fault with their variants.
     pub packages: Vec<Package>,
+    /// The kinds that hit only the nodes of one role, with that role: `kill@acceptor`.
+    pub roles: BTreeMap<&'static str, String>,
 }
 
 impl Nemesis {
@@ -54,15 +57,23 @@ impl Nemesis {
         self.text.trim() == "all"
     }
 
-    /// Creates the value that would parse as these packages.
-    pub fn from_packages(packages: Vec<Package>) -> Nemesis {
-        let names: Vec<String> = packages.iter().map(Package::to_string).collect();
+    /// The value that would parse as these packages, with the same roles.
+    pub fn with_packages(&self, packages: Vec<Package>) -> Nemesis {
+        let name = |package: &Package| match self.roles.get(package.kind()) {
+            Some(role) => format!("{package}@{role}"),
+            None => package.to_string(),
+        };
+        let names: Vec<String> = packages.iter().map(name).collect();
         let text = if names.is_empty() {
             "none".to_owned()
         } else {
             names.join(",")
         };
-        Nemesis { text, packages }
+        Nemesis {
+            text,
+            packages,
+            roles: self.roles.clone(),
+        }
     }
 }
 
@@ -84,11 +95,25 @@ impl NamedModel {
 }
 
 pub fn parse_nemesis(text: &str) -> Result<Nemesis> {
-    let packages = nemesis::parse(text).map_err(|error| match error {
+    let items = text.split(',').map(|item| {
+        item.split_once('@')
+            .map_or((item, None), |(it, role)| (it, Some(role)))
+    });
+    let (items, roles): (Vec<&str>, Vec<Option<&str>>) =
+        items.filter(|(item, _)| !item.trim().is_empty()).unzip();
+    let packages = nemesis::parse(&items.join(",")).map_err(|error| match error {
         PackageError::Unknown { what, name, known } => anyhow!(suggest::unknown(&what, &name, known)),
         other => other.into(),
     })?;
+    if text.contains('@') && (packages.len() != roles.len() || roles.is_empty()) {
+        anyhow::bail!("a role follows one kind of fault, as in kill@acceptor");
+    }
+    let roles = packages
+        .iter()
+        .zip(roles)
+        .filter_map(|(package, role)| Some((package.kind(), role?.trim().to_owned())));
     Ok(Nemesis {
+        roles: roles.collect(),
         text: text.to_owned(),
         packages,
     })

@@ -23,6 +23,12 @@ pub fn provide(system: &mut System, requested: Option<&str>) -> Result<Option<St
 
 /// The same for nodes whose descriptor is in the folder `dir`.
 pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> Result<Option<String>> {
+    let name = node.image_name.clone();
+    for other in node.differing_mut() {
+        // The user's image replaces only that of the nodes which serve clients.
+        let requested = requested.filter(|_| other.image_name == name);
+        provide_in(other, dir, requested)?;
+    }
     let source = match (requested, &node.image_name) {
         (Some(name), _) => Source::in_folder(name, Path::new("")),
         (None, Some(name)) => Source::in_folder(name, Path::new(dir)),

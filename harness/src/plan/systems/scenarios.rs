@@ -255,7 +255,11 @@ mod tests {
     }
 
     fn usual_nodes(scenario: &Scenario) -> usize {
-        match crate::plan::systems::find(scenario.system).unwrap().nodes.0.len() {
+        match crate::plan::systems::find(scenario.system)
+            .unwrap()
+            .default_nodes()
+            .len()
+        {
             0 => 5,
             count => count,
         }

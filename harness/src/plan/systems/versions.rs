@@ -308,6 +308,9 @@ fn check_steps(system: &System, path: &[String]) -> Result<()> {
 
 /// Lets nodes find their data where their first version had it.
 fn keep_volumes(first: &NodeRecipe, next: &mut NodeRecipe) {
+    for (first, next) in first.differing().zip(next.differing_mut()) {
+        keep_volumes(first, next);
+    }
     if let (Some(first), Some(next)) = (&first.image, &mut next.image) {
         Arc::make_mut(next).volumes.clone_from(&first.volumes);
     }

@@ -3,7 +3,7 @@
 use super::{ALL, Kind, maelstrom};
 use anyhow::{Context, Result, bail};
 use checker::Model;
-use descriptor::{KeyPlace, Operations, System, WATCH_ALL, suggest};
+use descriptor::{KeyPlace, Operations, System, Values, WATCH_ALL, suggest};
 
 /// Workloads without functions of their own, and those whose functions they use.
 const BORROWERS: [(&str, &str); 3] = [
@@ -31,6 +31,10 @@ pub struct Chosen {
     pub kind: &'static Kind,
     /// Its functions in the system's protocol.
     pub operations: Operations,
+    /// For decrees: the values that clients propose.
+    pub values: Values,
+    /// For decrees: whether a read may return null after the decision.
+    pub reads_may_lag: bool,
 }
 
 impl Chosen {
@@ -74,6 +78,8 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
             section: kind.name.to_owned(),
             kind,
             operations: Operations::Maelstrom(workload),
+            values: Values::default(),
+            reads_may_lag: false,
         });
     }
     let available: Vec<&str> = system.workloads.keys().map(String::as_str).collect();
@@ -111,6 +117,8 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
     let missing = described
         .functions
         .iter()
+        // A proposal returns the decision too.
+        .filter(|function| !(kind.model == Model::Decree && **function == "read"))
         .filter(|function| !operations.has(function));
     let missing = missing.map(|function| {
         format!("[workload.{section}.{function}] is missing; describe how to request a {function}")
@@ -122,19 +130,35 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
     let without_value = without_value.map(|function| {
         format!(
             "[workload.{section}.{function}]: the answer with outcome \"ok\" has no value, but the checker needs the result \
-             of a {function}; add value = \"/pointer\", or empty = true if the result is null"
+             of a {function}; add value = \"/pointer\", a group in `match`, or empty = true if the result is null"
         )
     });
     let problems: Vec<String> = missing.chain(without_value).collect();
     if !problems.is_empty() {
         bail!("{system_name}: {}", problems.join("; "));
     }
+    let recipe = &system.workloads[&section];
+    let is_for_decrees =
+        recipe.values != Values::default() || recipe.reads_may_lag || operations.use_node_stdin();
+    if is_for_decrees && kind.model != Model::Decree {
+        bail!(
+            "{system_name}: [workload.{section}]: `values`, `reads_may_lag` and the stdin of the node are only for decrees"
+        );
+    }
     let chosen = Chosen {
+        values: recipe.values.clone(),
+        reads_may_lag: recipe.reads_may_lag,
         name: name.to_owned(),
         section,
         kind,
         operations,
     };
+    if chosen.operations.use_node_stdin() && !chosen.is_keyless() {
+        bail!(
+            "{system_name}: [workload.{}]: a line of the node's output names no key, so `stdin` cannot contain {{key}}",
+            chosen.section
+        );
+    }
     if let Some(reason) = chosen.need_for_keys(system).filter(|_| chosen.is_keyless()) {
         bail!(
             "{system_name}: [workload.{}]: no request contains {{key}}, but {reason}; add {{key}} to the requests",

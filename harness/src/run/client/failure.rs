@@ -16,6 +16,8 @@ pub enum Failure {
     ProgramExited,
     /// The client program responded with something that is not an outcome.
     InvalidResponse,
+    /// A read that may lag has returned null.
+    NotLearned,
     /// Any other reason, or none.
     #[default]
     Other,

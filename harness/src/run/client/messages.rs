@@ -31,7 +31,7 @@ impl MessageConnection {
             Workload::Kafka => self.send_to_logs(f, variables).await,
             _ => {
                 let body = workload.request(f, variables.key, variables.value);
-                let response = self.exchange(variables.node, body).await;
+                let response = self.exchange(&variables.node.name, body).await;
                 response.map(|response| workload.judge(f, &response).into())
             }
         };
@@ -49,12 +49,12 @@ impl MessageConnection {
             let offsets = variables.value.as_object().cloned().unwrap_or_default();
             return Ok(self.consumer.seek(&offsets).into());
         };
-        let response = self.exchange(variables.node, body).await?;
+        let response = self.exchange(&variables.node.name, body).await?;
         let completion = self.consumer.complete(f, variables.value, &response);
         if f == "poll"
             && let Some(body) = Consumer::commit(&completion)
         {
-            let response = self.exchange(variables.node, body).await?;
+            let response = self.exchange(&variables.node.name, body).await?;
             let kind = response.get("type").and_then(Value::as_str);
             if kind != Some("commit_offsets_ok") {
                 let reason = "the response to commit_offsets is not commit_offsets_ok";

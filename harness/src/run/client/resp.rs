@@ -55,10 +55,10 @@ impl RespConnection {
         tap: &mut Tap,
     ) -> Result<Outcome, Outcome> {
         let (connect_deadline, deadline) = deadlines(self.handle.timeout);
-        let command = operation.command(variables);
-        tap.record(|it| it.address = Some(format!("{}:{}", variables.ip, operation.port)));
+        let (command, port) = (operation.command(variables), operation.port(variables.node));
+        tap.record(|it| it.address = Some(format!("{}:{port}", variables.ip)));
         tap.record(|it| it.sent.clone_from(&command));
-        let connecting = self.connect(variables.ip, operation.port, tap);
+        let connecting = self.connect(variables.ip, port, tap);
         let mut open = connected_by(connect_deadline, connecting).await?;
         open.usage.begin_request();
         let exchange = async {

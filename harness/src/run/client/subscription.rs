@@ -11,8 +11,8 @@ use super::{ClientProgram, Outcome};
 use cluster::process::Program;
 use connection::ConnectionStream;
 use descriptor::{
-    Database, Received, ReceivedEvent, RequestVariables, SubscriptionRecipe, SubscriptionRequest, WATCH,
-    WATCH_ALL,
+    Database, NodeInfo, Received, ReceivedEvent, RequestVariables, SubscriptionRecipe, SubscriptionRequest,
+    WATCH, WATCH_ALL,
 };
 use history::EventType;
 use http::HttpStream;
@@ -139,7 +139,7 @@ impl SubscriptionSource {
         &self,
         watches_all: bool,
         number: u64,
-        node: &str,
+        node: &NodeInfo,
         ip: &str,
     ) -> Result<Prepared, Ended> {
         match self {
@@ -154,7 +154,7 @@ impl SubscriptionSource {
                 ))
             }
             SubscriptionSource::Program(program) => {
-                let started = program::start(program, number, node, ip).await?;
+                let started = program::start(program, number, &node.name, ip).await?;
                 Ok(Prepared::Program(Box::new(started)))
             }
         }

@@ -78,7 +78,7 @@ impl Drop for Usage {
 #[cfg(test)]
 pub(super) mod tests {
     use super::*;
-    use history::{Note, Promises};
+    use history::Note;
     use serde_json::json;
     use tokio::sync::mpsc::{UnboundedReceiver, unbounded_channel};
 
@@ -94,7 +94,7 @@ pub(super) mod tests {
         let header = serde_json::from_value(header).unwrap();
         let (folder, (sender, notes)) = (tempfile::tempdir().unwrap(), unbounded_channel());
         let path = folder.path().join("history.jsonl");
-        let recorder = Recorder::create(&path, &header, Promises::default(), Instant::now(), sender);
+        let recorder = Recorder::create(&path, &header, Default::default(), Instant::now(), sender);
         let handle = ClientHandle {
             number: 0,
             timeout: TIMEOUT,

@@ -57,7 +57,7 @@ impl View {
             .iter()
             .map(|node| (node.clone(), cluster.state(node)))
             .collect();
-        snapshot.quorum = available_quorum(&tally, &snapshot.nodes);
+        snapshot.quorum = available_quorum(&tally, &snapshot.nodes, &recorder.setup);
         let has_no_quorum = snapshot.quorum.as_ref().is_some_and(Vec::is_empty);
         snapshot.without_quorum = self.outage.update(has_no_quorum);
         let now_ns = recorder.epoch().elapsed().as_nanos() as u64;
@@ -70,7 +70,11 @@ impl View {
 }
 
 /// The nodes that can form a majority: empty without a quorum, `None` without active faults.
-fn available_quorum(tally: &Tally, states: &[(String, NodeState)]) -> Option<Vec<String>> {
+fn available_quorum(
+    tally: &Tally,
+    states: &[(String, NodeState)],
+    setup: &history::Setup,
+) -> Option<Vec<String>> {
     if tally.faults.is_empty() {
         return None;
     }
@@ -82,7 +86,7 @@ fn available_quorum(tally: &Tally, states: &[(String, NodeState)]) -> Option<Vec
     };
     let mut active: Vec<&Fault> = tally.faults.iter().map(|(_, fault, _)| fault).collect();
     active.push(&absent);
-    let members = quorum::members(&names, &active).unwrap_or_default();
+    let members = quorum::members(&names, setup, &active).unwrap_or_default();
     Some(members.into_iter().cloned().collect())
 }
 

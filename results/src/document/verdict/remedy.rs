@@ -17,6 +17,10 @@ pub const REMEDIES: &[(&str, &str)] = &[
         "progress",
         "`failover_ms` in the descriptor, if the system promises to serve again only after a longer time",
     ),
+    (
+        "rounds-decided",
+        "a longer --client-timeout, or `failover_ms` in the descriptor if the nodes elect a leader first",
+    ),
     ("recovered", MORE_TIME),
     ("final-reads", MORE_TIME),
     ("objects-answered", MORE_TIME),

@@ -6,13 +6,15 @@
 use super::Window;
 use crate::redaction::Redaction;
 use crate::report::mentions::ObjectName;
+use crate::store::RunDir;
 use crate::text::visible;
 use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-/// The log of the node's own program.
+/// The logs of the node's own program.
 pub const OWN_LOG: &str = "stderr.log";
+pub const OWN_STDOUT: &str = "stdout.log";
 /// Maximum part of a file that is read.
 const BYTES_MAX: u64 = 512 << 20;
 const LINE_BYTES_MAX: usize = 16 * 1024;
@@ -34,7 +36,7 @@ pub enum EntryKind {
     Primary,
     Mention,
     AfterRestart,
-    /// A line of a program beside the node.
+    /// A line of a log that never mentions the object, such as that of a program beside the node.
     Companion,
     /// Any other line near a core operation.
     Other,
@@ -45,6 +47,8 @@ pub enum EntryKind {
 pub struct Entry {
     /// The number in the file, from 1.
     pub number: usize,
+    /// Whether the file is [`OWN_STDOUT`].
+    pub is_stdout: bool,
     /// When the harness received it, in nanoseconds on the run's clock.
     pub at_ns: u64,
     /// The text, printable.
@@ -69,6 +73,30 @@ pub fn read_log(
 ) -> Vec<Entry> {
     let reader = open(directory, node, log);
     reader.map_or_else(Vec::new, |reader| entries(reader, window, object, redaction))
+}
+
+/// The entries of a node's stderr and stdout in a window, in the order of time.
+pub fn read_own_logs(
+    directory: &Path,
+    node: &str,
+    window: &Window,
+    object: ObjectName<'_>,
+    redaction: &Redaction,
+) -> Vec<Entry> {
+    let read = |log| read_log(directory, node, log, window, object, redaction);
+    let mut entries = read(OWN_LOG);
+    // The stdout of a Maelstrom node has its messages.
+    if RunDir::at(directory)
+        .info()
+        .is_none_or(|run| run.environment.network != "messages")
+    {
+        entries.extend(read(OWN_STDOUT).into_iter().map(|entry| Entry {
+            is_stdout: true,
+            ..entry
+        }));
+        entries.sort_by_key(|entry| entry.at_ns);
+    }
+    entries
 }
 
 /// Opens one of a node's logs. `directory` is that of the run.
@@ -136,6 +164,7 @@ fn entries(
         let text = text.strip_prefix(HARNESS_PREFIX).unwrap_or(&text);
         entries.push(Entry {
             number,
+            is_stdout: false,
             at_ns,
             text: printable(text, redaction),
             kind,

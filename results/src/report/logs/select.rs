@@ -47,6 +47,7 @@ pub fn select_lines(
         let line = LogLine {
             at: format!("{:.3}", seconds(entry.at_ns)),
             number: Some(entry.number),
+            is_stdout: entry.is_stdout,
             class: match entry.kind {
                 EntryKind::Harness => "rule",
                 EntryKind::Primary | EntryKind::Mention => "marked",

@@ -188,6 +188,11 @@ impl Search<'_> {
         failures.len() >= ATTEMPTS_MIN
             && nodes
                 .filter(|node| span.contains_node(*node))
+                .filter(|node| {
+                    self.history
+                        .setup
+                        .serves_clients(&self.history.nodes[usize::from(*node)])
+                })
                 .all(|node| through(node) >= ATTEMPTS_PER_NODE_MIN)
     }
 }

@@ -68,24 +68,37 @@ impl Span {
 }
 
 /// Decides which sets of nodes can serve.
-#[derive(Clone, Copy)]
 struct Quorum {
     nodes: usize,
+    /// The roles, or all nodes, each with the number of its nodes that such a set needs.
+    groups: Vec<(NodeSet, usize)>,
     /// Nodes that every such set needs: the fixed primary, if there is one.
     needed: NodeSet,
 }
 
 impl Quorum {
     fn new(history: &History) -> Quorum {
+        let set = |group: &[String]| {
+            let members = history
+                .nodes
+                .iter()
+                .take(NODES_MAX)
+                .enumerate()
+                .filter(|(_, node)| group.contains(node));
+            members.fold(0, |set, (node, _)| set | bit(node))
+        };
+        let groups = history.setup.quorum(&history.nodes).into_iter();
         Quorum {
             nodes: history.nodes.len(),
+            groups: groups.map(|(group, needed)| (set(group), needed)).collect(),
             needed: if history.promises.fixed_primary { bit(0) } else { 0 },
         }
     }
 
     /// Whether a set is a majority, with the nodes that it needs.
-    fn has(self, set: NodeSet) -> bool {
-        set.count_ones() as usize > self.nodes / 2 && is_subset(self.needed, set)
+    fn has(&self, set: NodeSet) -> bool {
+        let has_enough = |(group, needed): &(NodeSet, usize)| (set & group).count_ones() as usize >= *needed;
+        self.groups.iter().all(has_enough) && is_subset(self.needed, set)
     }
 }
 
@@ -107,7 +120,7 @@ struct Disruption {
 /// Finds all maximal spans within the main phase, without the first `failover_ns` after each
 /// change.
 pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failover_ns: u64) -> Vec<Span> {
-    let quorum = Quorum::new(history);
+    let quorum = &Quorum::new(history);
     if quorum.nodes > NODES_MAX {
         return Vec::new();
     }
@@ -170,7 +183,7 @@ pub fn steady_spans(
     within_ns: (u64, u64),
     shortest_ns: u64,
 ) -> Vec<Span> {
-    let quorum = Quorum::new(history);
+    let quorum = &Quorum::new(history);
     if quorum.nodes > NODES_MAX {
         return Vec::new();
     }
@@ -203,7 +216,7 @@ fn after_failover(
     changes: &[u64],
     flapping: &[(u64, u64)],
     failover_ns: u64,
-    quorum: Quorum,
+    quorum: &Quorum,
 ) -> Vec<Span> {
     let mut remaining = Vec::new();
     for pair in changes.windows(2) {
@@ -292,14 +305,14 @@ fn connectivity(nodes: usize, disruptions: &[Disruption], now_ns: u64) -> (NodeS
 }
 
 /// The nodes that are up and connected to a majority, whose members need not reach each other.
-fn nodes_reaching_a_majority(quorum: Quorum, disruptions: &[Disruption], now_ns: u64) -> NodeSet {
+fn nodes_reaching_a_majority(quorum: &Quorum, disruptions: &[Disruption], now_ns: u64) -> NodeSet {
     let (up, unreachable) = connectivity(quorum.nodes, disruptions, now_ns);
     let reaching = (0..quorum.nodes).filter(|node| quorum.has(up & !unreachable[*node]));
     reaching.fold(0, |set, node| set | bit(node)) & up
 }
 
 /// The largest majorities whose nodes are all up, with every pair connected.
-fn connected_majorities(quorum: Quorum, disruptions: &[Disruption], now_ns: u64) -> Vec<NodeSet> {
+fn connected_majorities(quorum: &Quorum, disruptions: &[Disruption], now_ns: u64) -> Vec<NodeSet> {
     let nodes = quorum.nodes;
     let (up, unreachable) = connectivity(nodes, disruptions, now_ns);
     // While a set contains a disconnected pair, either one node leaves it, or all that this node
@@ -321,7 +334,7 @@ fn connected_majorities(quorum: Quorum, disruptions: &[Disruption], now_ns: u64)
 }
 
 /// Drops sets that are no majority, and subsets of others that are at least as old.
-fn largest(mut spans: Vec<OpenSpan>, quorum: Quorum) -> Vec<OpenSpan> {
+fn largest(mut spans: Vec<OpenSpan>, quorum: &Quorum) -> Vec<OpenSpan> {
     spans.sort_by_key(|span| (span.since_ns, std::cmp::Reverse(span.majority.count_ones())));
     let mut kept: Vec<OpenSpan> = Vec::new();
     for span in spans {

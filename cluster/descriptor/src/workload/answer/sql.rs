@@ -16,6 +16,7 @@ impl AnswerRules {
     /// The rules of an operation that has none: it is ok if its statements succeed.
     pub(crate) fn any_rows() -> AnswerRules {
         AnswerRules(vec![AnswerRule {
+            pattern: None,
             matches: AnswerSet::Rows(RowCount::Any),
             conditions: Default::default(),
             outcome: CompletionKind::Ok,

@@ -5,6 +5,7 @@ use super::{RawSubscription, StreamFormat};
 use crate::Invalid;
 use crate::database::Database;
 use crate::error::invalid;
+use crate::port::Port;
 use crate::workload::http_operation::{
     HttpCall, HttpRequest, Method, RequestTemplate, RequestVariable, RequestVariables,
 };
@@ -27,7 +28,7 @@ pub enum SubscriptionRequest {
 #[derive(Debug, Clone)]
 pub enum RequestRecipe {
     Http(Box<HttpCall>, StreamFormat),
-    Resp(u16, Vec<RequestTemplate>),
+    Resp(Port, Vec<RequestTemplate>),
     Sql(Vec<SqlTemplate>),
 }
 
@@ -58,7 +59,7 @@ impl RequestRecipe {
             let command = command.ok_or_else(|| {
                 invalid!("`command` is missing; list its words, such as [\"SUBSCRIBE\", \"changes\"]")
             })?;
-            let port = raw.port.filter(|port| *port > 0);
+            let port = raw.port.take();
             RequestRecipe::Resp(
                 port.ok_or_else(|| invalid!("`port` is missing, to which the command is sent"))?,
                 command,
@@ -88,7 +89,10 @@ impl RequestRecipe {
             RequestRecipe::Http(call, _) => SubscriptionRequest::Http(call.request(variables)),
             RequestRecipe::Resp(port, command) => {
                 let words: Vec<String> = command.iter().map(|word| word.word(variables)).collect();
-                SubscriptionRequest::Resp(*port, resp::command(words.iter().map(String::as_str)))
+                SubscriptionRequest::Resp(
+                    variables.node.port_or_first(Some(port)),
+                    resp::command(words.iter().map(String::as_str)),
+                )
             }
             RequestRecipe::Sql(statements) => {
                 let fill = |statement: &SqlTemplate| statement.0.sql(Dialect::Postgres, variables);

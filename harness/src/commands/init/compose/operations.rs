@@ -6,26 +6,32 @@ use crate::cli::{InitOptions, Language};
 use anyhow::Result;
 use descriptor::compose::{ClientSections, Conversion, Guess, Protocol};
 
-/// The name and text of a client program.
-pub type ClientFile = Option<(&'static str, &'static str)>;
+/// The part of a descriptor that is about clients.
+pub struct Operations {
+    pub sections: ClientSections,
+    /// The paths and texts of client programs.
+    pub programs: Vec<(&'static str, &'static str)>,
+    /// False if the operations are only a commented example.
+    pub are_written: bool,
+}
 
 /// Returns `[node.database]` for clients that speak SQL.
-fn database(guess: Guess, nodes: &Conversion) -> String {
+fn database(guess: &Guess, nodes: &Conversion) -> String {
     let tables = guess.database().and_then(protocol::tables).unwrap_or_default();
     let url = nodes.database_url(guess);
     format!("# How clients connect, and the tables that they use.\n[node.database]\nurl = {url}\n{tables}\n")
 }
 
-/// Returns the operations in the requested language, or else a commented example in the protocol that fits.
-pub fn operations(options: &InitOptions, nodes: &Conversion) -> Result<(ClientSections, ClientFile)> {
+/// Returns the operations in the requested language, or else those of a built-in system, or else a commented example
+/// in the protocol that fits.
+pub fn operations(options: &InitOptions, nodes: &Conversion) -> Result<Operations> {
     let guess = nodes.guess_protocol();
     let workload = options.clients_do.as_deref();
-    let first_port = nodes.first_port();
     let Some(language) = options.lang else {
-        return Ok((
-            example(guess, first_port, workload.unwrap_or("register"), nodes)?,
-            None,
-        ));
+        return match super::built_in::operations(nodes, workload) {
+            Some(operations) => Ok(operations),
+            None => example(guess.as_ref(), workload.unwrap_or("register"), nodes),
+        };
     };
     let wanted = |guess: &Guess| match language {
         Language::Sql => guess.database().is_some(),
@@ -34,34 +40,38 @@ pub fn operations(options: &InitOptions, nodes: &Conversion) -> Result<(ClientSe
     };
     let guess = guess.filter(wanted);
     let usual = match language {
-        Language::Sql => Some(5432),
-        Language::Resp => Some(6379),
+        Language::Sql => Some("5432"),
+        Language::Resp => Some("6379"),
         _ => None,
     };
-    let port = guess.map(|guess| guess.port).or(first_port).or(usual);
-    let database = match (language, port) {
+    let port = nodes.client_port().or(usual.map(str::to_owned));
+    let database = match (language, port.clone()) {
         (Language::Sql, Some(port)) => {
             let protocol = Protocol::Sql;
-            format!("\n{}", database(guess.unwrap_or(Guess { protocol, port }), nodes))
+            format!(
+                "\n{}",
+                database(guess.as_ref().unwrap_or(&Guess { protocol, port }), nodes)
+            )
         }
         _ => String::new(),
     };
-    let protocol = guess.and_then(Guess::database);
-    let (workloads, client) = lang::own_workloads(language, protocol, workload, port)?;
+    let protocol = guess.as_ref().and_then(Guess::database);
+    let (workloads, client) = lang::own_workloads(language, protocol, workload, port.as_deref())?;
     let workloads = format!("# The operations of the clients.\n{workloads}");
-    Ok((ClientSections { database, workloads }, client))
+    Ok(Operations {
+        sections: ClientSections {
+            failover_ms: None,
+            database,
+            workloads,
+        },
+        programs: Vec::from_iter(client),
+        are_written: true,
+    })
 }
 
-fn example(
-    guess: Option<Guess>,
-    port: Option<u16>,
-    workload: &str,
-    nodes: &Conversion,
-) -> Result<ClientSections> {
-    let (protocol, port) = match guess {
-        Some(guess) => (guess.protocol, guess.port),
-        None => (Protocol::Http, port.unwrap_or(80)),
-    };
+fn example(guess: Option<&Guess>, workload: &str, nodes: &Conversion) -> Result<Operations> {
+    let protocol = guess.map_or(Protocol::Http, |guess| guess.protocol);
+    let port = nodes.client_port().unwrap_or_else(|| "80".to_owned());
     let hint = match protocol {
         Protocol::Http => {
             "This example is for nodes that speak HTTP. `harness init --compose` with --lang python, go, shell, rust\n\
@@ -75,7 +85,7 @@ fn example(
         }
         Protocol::MySql => "These fit MySQL. `harness init --compose` with --lang sql writes them without #.",
     };
-    let text = protocol::workload(protocol, workload, port)?;
+    let text = protocol::workload(protocol, workload, &port)?;
     // The first paragraph is a comment.
     let (_, functions) = text.split_once("\n\n").unwrap_or(("", &text));
     let database = guess
@@ -85,8 +95,12 @@ fn example(
     let text =
         format!("What is left to write: the operations of the clients.\n{hint}\n\n{database}{functions}");
     let comment = |line: &str| format!("# {line}").trim_end().to_owned() + "\n";
-    Ok(ClientSections {
-        database: String::new(),
-        workloads: text.lines().map(comment).collect(),
+    Ok(Operations {
+        sections: ClientSections {
+            workloads: text.lines().map(comment).collect(),
+            ..ClientSections::default()
+        },
+        programs: Vec::new(),
+        are_written: false,
     })
 }

@@ -1,0 +1,69 @@
+//! How a run used its nodes, where that differs from identical nodes that run from start to end.
+//!
+//! It never affects whether a history is legal, only which operations could be expected to succeed. A run stores it
+//! in the [header line](crate::Header).
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+/// The roles and rounds of a run.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+pub struct Setup {
+    /// The roles of the nodes. Empty if all nodes are alike.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub roles: Vec<Role>,
+    /// Whether each key is a round, for which all nodes started without data.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub rounds: bool,
+    /// Whether a read that failed may be that of a learner without a value, which is no sign of trouble.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reads_may_lag: bool,
+}
+
+/// A group of nodes that run the same program.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[non_exhaustive]
+#[schemars(rename = "NodeRole")]
+pub struct Role {
+    /// Name of the role.
+    pub name: String,
+    /// Names of its nodes.
+    pub nodes: Vec<String>,
+    /// Whether clients send requests to these nodes.
+    pub serves_clients: bool,
+    /// Whether the system needs a majority of these nodes. Otherwise it needs one of them.
+    pub votes: bool,
+}
+
+impl Role {
+    /// The number of its nodes that the system needs.
+    pub fn needed(&self) -> usize {
+        if self.votes { self.nodes.len() / 2 + 1 } else { 1 }
+    }
+}
+
+impl Setup {
+    /// Whether all nodes are alike and run from start to end.
+    pub fn is_default(&self) -> bool {
+        *self == Setup::default()
+    }
+
+    /// Whether clients send requests to a node.
+    pub fn serves_clients(&self, node: &str) -> bool {
+        let mut silent = self.roles.iter().filter(|role| !role.serves_clients);
+        !silent.any(|role| role.nodes.iter().any(|name| name == node))
+    }
+
+    /// The groups of `nodes`, each with the number of its nodes that a quorum contains.
+    pub fn quorum<'a>(&'a self, nodes: &'a [String]) -> Vec<(&'a [String], usize)> {
+        match self.roles.is_empty() {
+            true => vec![(nodes, nodes.len() / 2 + 1)],
+            false => self
+                .roles
+                .iter()
+                .map(|role| (&role.nodes[..], role.needed()))
+                .collect(),
+        }
+    }
+}

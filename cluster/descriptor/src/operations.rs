@@ -1,0 +1,149 @@
+//! All functions of one workload, which share a protocol.
+
+use crate::error::invalid;
+use crate::{
+    ClientCommand, Database, HttpOperation, Invalid, KeyPlace, Operation, RespOperation, SqlOperation,
+    TextOperation,
+};
+use protocols::maelstrom::Workload;
+use std::collections::BTreeMap;
+
+/// How to execute the functions of a workload.
+#[derive(Debug, Clone)]
+pub enum Operations {
+    /// One HTTP request for each function.
+    Http(BTreeMap<String, HttpOperation>),
+    /// One RESP command for each function.
+    Resp(BTreeMap<String, RespOperation>),
+    /// SQL statements for each function, and how to connect to a node.
+    Sql(Database, BTreeMap<String, SqlOperation>),
+    /// A text or a command for each function.
+    Text(BTreeMap<String, TextOperation>),
+    /// A client program for all functions.
+    Program(ClientCommand),
+    /// Messages of Maelstrom's protocol.
+    Maelstrom(Workload),
+}
+
+impl Operations {
+    /// Whether the function is defined.
+    pub fn has(&self, function: &str) -> bool {
+        match self {
+            Operations::Http(operations) => operations.contains_key(function),
+            Operations::Resp(operations) => operations.contains_key(function),
+            Operations::Sql(_, operations) => operations.contains_key(function),
+            Operations::Text(operations) => operations.contains_key(function),
+            // The program itself refuses functions that it does not know.
+            Operations::Program(_) => true,
+            Operations::Maelstrom(workload) => workload.functions().contains(&function),
+        }
+    }
+
+    /// Whether an optional function of the workload is defined. A client program has those that its
+    /// descriptor lists.
+    pub fn has_optional(&self, function: &str) -> bool {
+        match self {
+            Operations::Program(client) => client.has_optional(function),
+            _ => self.has(function),
+        }
+    }
+
+    /// Whether each operation starts a program.
+    pub fn are_commands(&self) -> bool {
+        matches!(self, Operations::Text(operations) if operations.values().any(TextOperation::is_command))
+    }
+
+    /// Whether the responses are lines that the node prints.
+    pub fn use_node_stdin(&self) -> bool {
+        matches!(self, Operations::Text(operations) if operations.values().any(TextOperation::uses_node_stdin))
+    }
+
+    pub(crate) fn need_port(&self) -> bool {
+        match self {
+            Operations::Http(operations) => operations.values().any(HttpOperation::needs_port),
+            Operations::Text(operations) => operations.values().any(TextOperation::needs_port),
+            _ => false,
+        }
+    }
+
+    pub(crate) fn new(
+        table: BTreeMap<String, Operation>,
+        database: Option<&Database>,
+    ) -> Result<Operations, Invalid> {
+        let (mut http, mut resp, mut sql) = (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+        let mut text = BTreeMap::new();
+        for (function, operation) in table {
+            match operation {
+                Operation::Http(operation) => drop(http.insert(function, operation)),
+                Operation::Resp(operation) => drop(resp.insert(function, operation)),
+                Operation::Sql(operation) => drop(sql.insert(function, operation)),
+                Operation::Text(operation) => drop(text.insert(function, operation)),
+            }
+        }
+        let protocols = [
+            http.keys().next().zip(Some("HTTP")),
+            resp.keys().next().zip(Some("RESP")),
+            sql.keys().next().zip(Some("SQL")),
+            text.keys().next().zip(Some("a text or a command")),
+        ];
+        let used: Vec<_> = protocols.into_iter().flatten().collect();
+        if let [(first, protocol), (second, other_protocol), ..] = used[..] {
+            return Err(invalid!(
+                "`{first}` uses {protocol} and `{second}` uses {other_protocol}; all functions of a workload need the \
+                 same protocol"
+            ));
+        }
+        if let Some(function) = sql.keys().next() {
+            let Some(database) = database else {
+                return Err(invalid!(
+                    "`{function}` uses `sql`, so the descriptor needs [node.database] with a `url`, such as \
+                     \"postgres://postgres@{{ip}}:5432/postgres\" or \"mysql://root@{{ip}}:3306/test\""
+                ));
+            };
+            for (function, operation) in &mut sql {
+                let set = operation.set_dialect(database.dialect());
+                set.map_err(|reason| invalid!("`{function}`: {reason}"))?;
+            }
+            return Ok(Operations::Sql(database.clone(), sql));
+        }
+        if !text.is_empty() {
+            return Ok(Operations::Text(text));
+        }
+        Ok(match resp.is_empty() {
+            true => Operations::Http(http),
+            false => Operations::Resp(resp),
+        })
+    }
+
+    /// Whether some request contains a key. Otherwise the system cannot tell one object from another.
+    /// Client programs and Maelstrom nodes always receive the key.
+    pub fn name_keys(&self, place: KeyPlace) -> bool {
+        match self {
+            Operations::Http(operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Resp(operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Sql(_, operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Text(operations) => operations.values().any(|operation| operation.names_key(place)),
+            Operations::Program(_) | Operations::Maelstrom(_) => true,
+        }
+    }
+
+    /// Whether every successful call of the function returns a value.
+    pub fn returns_value(&self, function: &str) -> bool {
+        match self {
+            Operations::Http(operations) => {
+                operations.get(function).is_some_and(HttpOperation::returns_value)
+            }
+            Operations::Resp(operations) => {
+                operations.get(function).is_some_and(RespOperation::returns_value)
+            }
+            Operations::Sql(_, operations) => {
+                operations.get(function).is_some_and(SqlOperation::returns_value)
+            }
+            Operations::Text(operations) => {
+                operations.get(function).is_some_and(TextOperation::returns_value)
+            }
+            // Unknown before the first answer, so assume the best.
+            Operations::Program(_) | Operations::Maelstrom(_) => true,
+        }
+    }
+}

@@ -1,0 +1,179 @@
+//! Nodes that differ: `[role.NAME]` for a group of nodes, and `[override.NODE]` for a single one.
+//!
+//! Both take the keys of `[node]`. A role inherits from `[node]`, and an override from the node's role. The tables
+//! are merged before they are deserialized, so an error in an inherited key has the position of the original.
+
+use crate::node_names::NodeNames;
+use crate::{NodeRecipe, ROLE_NAMES, check_node_name};
+use schemars::{JsonSchema, Schema, SchemaGenerator};
+use serde::Deserialize;
+use serde_json::json;
+use std::borrow::Cow;
+use toml::Spanned;
+use toml::de::{DeTable, DeValue};
+
+/// The keys of a role that `[node]` does not have.
+const ROLE_KEYS: [&str; 3] = ["nodes", "serves_clients", "votes"];
+
+/// The keys of `[node]` that describe the whole cluster.
+const CLUSTER_KEYS: [&str; 7] = [
+    "aliases",
+    "database",
+    "directory_sync",
+    "localhost",
+    "member",
+    "primary",
+    "version",
+];
+
+/// The lists that extend an inherited list. All others replace it.
+const EXTENDING_KEYS: [&str; 2] = ["args", "file"];
+
+/// A group of nodes that run the same program, such as the acceptors of Paxos.
+#[derive(Debug, Clone, Deserialize)]
+#[serde(expecting = "a table")]
+pub struct Role {
+    pub(crate) nodes: NodeNames,
+    /// Whether clients send requests to these nodes.
+    #[serde(default = "yes")]
+    pub serves_clients: bool,
+    /// Whether the system needs a majority of these nodes. Otherwise one of them is enough.
+    #[serde(default = "yes")]
+    pub votes: bool,
+    pub(crate) node: NodeRecipe,
+    /// Offset in the descriptor, which determines the order of the roles.
+    #[serde(skip)]
+    pub(crate) position: usize,
+}
+
+fn yes() -> bool {
+    true
+}
+
+impl JsonSchema for Role {
+    fn schema_name() -> Cow<'static, str> {
+        "Role".into()
+    }
+
+    fn json_schema(generator: &mut SchemaGenerator) -> Schema {
+        let mut schema = NodeRecipe::json_schema(generator);
+        let flag =
+            |description: &str| json!({"description": description, "type": "boolean", "default": true});
+        let nodes = generator.subschema_for::<NodeNames>().to_value();
+        if let Some(keys) = schema.get_mut("properties").and_then(|keys| keys.as_object_mut()) {
+            keys.retain(|key, _| !CLUSTER_KEYS.contains(&key.as_str()));
+            keys.insert("nodes".into(), nodes);
+            keys.insert(
+                "serves_clients".into(),
+                flag("Whether clients send requests to these nodes."),
+            );
+            keys.insert(
+                "votes".into(),
+                flag("Whether the system needs a majority of these nodes."),
+            );
+        }
+        schema.insert(
+            "description".into(),
+            "A group of nodes that run the same program.".into(),
+        );
+        schema.insert("required".into(), json!(["nodes"]));
+        schema
+    }
+}
+
+/// An error with its byte offset.
+type Located = (usize, String);
+
+/// Adds the inherited keys to all roles and overrides, and moves the keys of each role's nodes to a subtable `node`.
+/// With roles, `[node]` is removed, because it need not be complete. Returns the offset of each role.
+///
+/// Tables of a wrong type are left to the deserializer.
+pub(crate) fn complete(descriptor: &mut DeTable<'_>) -> Result<Vec<(String, usize)>, Located> {
+    let base = descriptor.get("node").and_then(|node| node.get_ref().as_table());
+    let base = base.cloned().unwrap_or_default();
+    let mut roles = Vec::new();
+    for (name, position, role) in tables(descriptor, "role") {
+        check_role_name(&name).map_err(|reason| (position, reason))?;
+        let own: Vec<_> = ROLE_KEYS
+            .iter()
+            .filter_map(|key| role.remove_entry(*key))
+            .collect();
+        let node = merge(&base, role)?;
+        *role = own.into_iter().collect();
+        let span = position..position;
+        let key = Spanned::new(span.clone(), "node".into());
+        role.insert(key, Spanned::new(span, DeValue::Table(node.clone())));
+        roles.push((name, position, role.get("nodes").cloned(), node));
+    }
+    for (name, position, table) in tables(descriptor, "override") {
+        let role = roles
+            .iter()
+            .find(|(role, _, nodes, _)| has_node(role, nodes.as_ref(), &name));
+        if role.is_none() && !roles.is_empty() {
+            return Err((
+                position,
+                format!("override.{name}: no role has a node of this name"),
+            ));
+        }
+        *table = merge(role.map_or(&base, |(.., node)| node), table)?;
+    }
+    if !roles.is_empty() {
+        descriptor.remove("node");
+    }
+    Ok(roles
+        .into_iter()
+        .map(|(name, position, ..)| (name, position))
+        .collect())
+}
+
+/// The subtables of a table, with their names and offsets.
+fn tables<'a, 'i>(descriptor: &'a mut DeTable<'i>, key: &str) -> Vec<(String, usize, &'a mut DeTable<'i>)> {
+    let Some(DeValue::Table(table)) = descriptor.get_mut(key).map(Spanned::get_mut) else {
+        return Vec::new();
+    };
+    let subtables = table
+        .iter_mut()
+        .filter_map(|(name, value)| match value.get_mut() {
+            DeValue::Table(table) => Some((name.get_ref().to_string(), name.span().start, table)),
+            _ => None,
+        });
+    subtables.collect()
+}
+
+fn check_role_name(name: &str) -> Result<(), String> {
+    check_node_name(name).map_err(|reason| format!("role {name:?} names its nodes, and {reason}"))?;
+    match ROLE_NAMES.contains(&name) || name == "client" {
+        true => Err(format!("{name} has a special meaning in faults; rename the role")),
+        false => Ok(()),
+    }
+}
+
+/// Whether a role lists a node, or would give this name to one.
+fn has_node(role: &str, nodes: Option<&Spanned<DeValue<'_>>>, node: &str) -> bool {
+    match nodes.and_then(|nodes| nodes.get_ref().as_array()) {
+        Some(names) => names.iter().any(|name| name.get_ref().as_str() == Some(node)),
+        None => node
+            .strip_prefix(role)
+            .is_some_and(|number| number.parse::<u8>().is_ok()),
+    }
+}
+
+/// The keys of `base`, replaced or extended by `own`.
+fn merge<'i>(base: &DeTable<'i>, own: &DeTable<'i>) -> Result<DeTable<'i>, Located> {
+    let mut merged = base.clone();
+    for (key, value) in own.iter() {
+        let name: &str = key.get_ref();
+        if CLUSTER_KEYS.contains(&name) {
+            let reason = format!("`{name}` applies to the whole cluster; move it to [node]");
+            return Err((key.span().start, reason));
+        }
+        match (merged.get_mut(name).map(Spanned::get_mut), value.get_ref()) {
+            (Some(DeValue::Table(env)), DeValue::Table(more)) if name == "env" => env.extend(more.clone()),
+            (Some(DeValue::Array(list)), DeValue::Array(more)) if EXTENDING_KEYS.contains(&name) => {
+                more.iter().for_each(|element| list.push(element.clone()));
+            }
+            _ => drop(merged.insert(key.clone(), value.clone())),
+        }
+    }
+    Ok(merged)
+}

@@ -1,0 +1,155 @@
+//! Rules for responses that are text: the body of an HTTP response, a text over TCP or UDP, the output of a command.
+
+use super::{AnswerRule, AnswerRules, AnswerSet, MatchedRule, unambiguous};
+use crate::workload::condition::Body;
+use history::text::visible;
+use protocols::{Completion, CompletionKind, json};
+use serde_json::Value;
+
+/// A response as the rules see it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Response<'a> {
+    status: Status,
+    body: &'a [u8],
+    /// `match` searches it after the body.
+    stderr: &'a str,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Status {
+    Http(u16),
+    Exit(i32),
+    None,
+}
+
+impl<'a> Response<'a> {
+    pub fn of_http(status: u16, body: &'a [u8]) -> Response<'a> {
+        Response {
+            status: Status::Http(status),
+            ..Response::of_text(body)
+        }
+    }
+
+    pub fn of_command(status: i32, stdout: &'a [u8], stderr: &'a str) -> Response<'a> {
+        Response {
+            status: Status::Exit(status),
+            body: stdout,
+            stderr,
+        }
+    }
+
+    pub fn of_text(body: &'a [u8]) -> Response<'a> {
+        Response {
+            status: Status::None,
+            body,
+            stderr: "",
+        }
+    }
+
+    fn is_in(&self, set: &AnswerSet) -> bool {
+        match (set, self.status) {
+            (AnswerSet::Status(set), Status::Http(status)) => set.contains(status),
+            (AnswerSet::Exit(expected), Status::Exit(status)) => i32::from(*expected) == status,
+            (set, _) => matches!(set, AnswerSet::Text),
+        }
+    }
+
+    /// The text in which `match` searches, without the white space around it.
+    fn searched(&self) -> Vec<u8> {
+        [self.body.trim_ascii(), self.stderr.as_bytes()]
+            .join(&b'\n')
+            .trim_ascii()
+            .to_vec()
+    }
+
+    fn excerpt(&self) -> String {
+        let text = self.searched();
+        visible(&String::from_utf8_lossy(&text[..text.len().min(200)]), 120)
+    }
+
+    fn summary(&self) -> String {
+        match self.status {
+            Status::Http(status) => format!("status {status}"),
+            Status::Exit(status) => format!("exit status {status}"),
+            Status::None => format!("the response `{}`", self.excerpt()),
+        }
+    }
+}
+
+impl AnswerRule {
+    fn matches_response(&self, response: Response<'_>, document: &Value) -> bool {
+        let has_text = || {
+            self.pattern
+                .as_ref()
+                .is_none_or(|pattern| pattern.is_match(&response.searched()))
+        };
+        response.is_in(&self.matches) && self.conditions.hold(document) && has_text()
+    }
+
+    /// The first group of `match`: JSON if possible, else a string. Null if the group took no part in the match.
+    fn captured(&self, response: Response<'_>) -> Option<Value> {
+        let text = response.searched();
+        let groups = self
+            .pattern
+            .as_ref()
+            .filter(|_| self.captures())?
+            .captures(&text)?;
+        let group = groups
+            .get(1)
+            .map(|group| String::from_utf8_lossy(group.as_bytes()));
+        Some(group.map_or(Value::Null, |text| {
+            json::parse(&text).unwrap_or_else(|_| text.into())
+        }))
+    }
+
+    /// Whether the result is the first group of `match`.
+    pub(super) fn captures(&self) -> bool {
+        let has_group = self
+            .pattern
+            .as_ref()
+            .is_some_and(|pattern| pattern.captures_len() > 1);
+        has_group && self.outcome == CompletionKind::Ok && self.value.is_none() && !self.empty
+    }
+}
+
+impl AnswerRules {
+    /// Describes the rule that matches a response: `answers[1]: status 409, so fail`.
+    pub(crate) fn matching_rule(&self, response: Response<'_>) -> Option<MatchedRule> {
+        let body = Body::parse(response.body);
+        let index = self
+            .0
+            .iter()
+            .position(|rule| rule.matches_response(response, body.document()))?;
+        Some(self.describe(index))
+    }
+
+    pub(crate) fn unmet_by_response(&self, response: Response<'_>) -> Option<Vec<(String, Value)>> {
+        self.unmet_conditions(|set| response.is_in(set), Body::parse(response.body).document())
+    }
+
+    /// Interprets the response to an operation with this argument.
+    pub(crate) fn judge(&self, response: Response<'_>, argument: &Value) -> Completion {
+        let summary = response.summary();
+        unambiguous(&summary, |reader| {
+            let body = Body::read(response.body, reader);
+            let Some(rule) = self
+                .0
+                .iter()
+                .find(|rule| rule.matches_response(response, body.document()))
+            else {
+                let excerpt = match response.status {
+                    Status::None => String::new(),
+                    _ => format!(": {}", response.excerpt()),
+                };
+                return Completion::unknown(format!(
+                    "{summary} matches no answer in the descriptor{excerpt}"
+                ));
+            };
+            let mut completion = rule.complete(body.json(), &summary, argument);
+            if completion.kind == CompletionKind::Ok {
+                completion.value = rule.captured(response).or(completion.value);
+            }
+            completion
+        })
+    }
+}

@@ -1,0 +1,160 @@
+//! A client operation without a built-in protocol: a text over TCP or UDP, a command, or a line on the node's stdin.
+//!
+//! Variables become plain text, without quotes or encoding.
+
+use crate::error::invalid;
+use crate::port::Port;
+use crate::workload::answer::{AnswerRules, Protocol, Response};
+use crate::workload::http_operation::{KeyPlace, RequestTemplate, RequestVariable, RequestVariables};
+use crate::{Invalid, MatchedRule};
+use protocols::Completion;
+use schemars::JsonSchema;
+use serde::Deserialize;
+use serde_json::Value;
+
+/// How a text reaches a port.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
+#[serde(rename_all = "lowercase")]
+pub enum Transport {
+    /// Over a new TCP connection.
+    #[default]
+    Tcp,
+    /// In one UDP datagram.
+    Udp,
+}
+
+/// A request with variables.
+#[derive(Debug, Clone)]
+pub(crate) enum TextCall {
+    Send(Transport, Option<Port>, RequestTemplate),
+    Command(Vec<RequestTemplate>, Option<RequestTemplate>),
+    NodeStdin(RequestTemplate),
+}
+
+/// What a client does for one operation.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum TextRequest {
+    /// Sends a text to a port of the node, and reads the response there.
+    Send(Transport, u16, String),
+    /// Runs a program with these arguments and this input.
+    Command(Vec<String>, String),
+    /// Writes a text to the stdin of the node. The response is a line that the node prints.
+    NodeStdin(String),
+}
+
+/// What a client has received.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct TextResponse {
+    /// The response; for a command, its stdout.
+    pub text: Vec<u8>,
+    /// For a command, its exit status and the end of its stderr.
+    pub exit: Option<(i32, String)>,
+}
+
+impl TextResponse {
+    fn as_response(&self) -> Response<'_> {
+        match &self.exit {
+            Some((status, stderr)) => Response::of_command(*status, &self.text, stderr),
+            None => Response::of_text(&self.text),
+        }
+    }
+}
+
+/// Executes a function of a workload with a text or a command.
+#[derive(Debug, Clone)]
+pub struct TextOperation {
+    call: TextCall,
+    answers: AnswerRules,
+}
+
+impl TextOperation {
+    pub(crate) fn new(call: TextCall, answers: AnswerRules) -> Result<TextOperation, Invalid> {
+        let protocol = match &call {
+            TextCall::Command(words, _) if words.is_empty() => {
+                return Err(invalid!("command is empty; list the program, then its arguments"));
+            }
+            TextCall::Command(..) => Protocol::Command,
+            TextCall::NodeStdin(_) if answers.can_fail() => {
+                return Err(invalid!(
+                    "a line of the node's output may belong to another request, so its outcome cannot be \"fail\"; use \"info\""
+                ));
+            }
+            TextCall::Send(..) | TextCall::NodeStdin(_) => Protocol::Text,
+        };
+        answers.check(protocol)?;
+        let operation = TextOperation { call, answers };
+        match operation
+            .templates()
+            .iter()
+            .any(|template| template.uses(RequestVariable::Steps))
+        {
+            true => Err(invalid!("{{steps}} is only for HTTP")),
+            false => Ok(operation),
+        }
+    }
+
+    /// The request for these variables.
+    pub fn request(&self, variables: &RequestVariables<'_>) -> TextRequest {
+        let variables = &RequestVariables {
+            has_bare_strings: true,
+            ..*variables
+        };
+        let fill = |template: &RequestTemplate| template.word(variables);
+        match &self.call {
+            TextCall::Send(transport, port, text) => TextRequest::Send(
+                *transport,
+                variables.node.port_or_first(port.as_ref()),
+                fill(text),
+            ),
+            TextCall::Command(words, input) => TextRequest::Command(
+                words.iter().map(fill).collect(),
+                input.as_ref().map(fill).unwrap_or_default(),
+            ),
+            TextCall::NodeStdin(text) => TextRequest::NodeStdin(fill(text)),
+        }
+    }
+
+    /// Interprets the response to an operation with this argument.
+    pub fn judge(&self, response: &TextResponse, argument: &Value) -> Completion {
+        self.answers.judge(response.as_response(), argument)
+    }
+
+    /// Describes the rule in `answers` that matches a response, if any.
+    pub fn matching_rule(&self, response: &TextResponse) -> Option<MatchedRule> {
+        self.answers.matching_rule(response.as_response())
+    }
+
+    /// Whether every successful call returns a value.
+    pub fn returns_value(&self) -> bool {
+        self.answers.return_value()
+    }
+
+    /// Whether each call starts a program.
+    pub fn is_command(&self) -> bool {
+        matches!(self.call, TextCall::Command(..))
+    }
+
+    /// Whether it writes to the stdin of the node.
+    pub fn uses_node_stdin(&self) -> bool {
+        matches!(self.call, TextCall::NodeStdin(_))
+    }
+
+    pub(crate) fn names_key(&self, place: KeyPlace) -> bool {
+        self.templates().iter().any(|template| template.names_key(place))
+    }
+
+    pub(crate) fn needs_port(&self) -> bool {
+        matches!(self.call, TextCall::Send(_, None, _))
+            || self
+                .templates()
+                .iter()
+                .any(|template| template.uses(RequestVariable::Port))
+    }
+
+    pub(crate) fn templates(&self) -> Vec<&RequestTemplate> {
+        match &self.call {
+            TextCall::Send(_, _, text) | TextCall::NodeStdin(text) => vec![text],
+            TextCall::Command(words, input) => words.iter().chain(input).collect(),
+        }
+    }
+}

@@ -1,0 +1,233 @@
+//! Converts Compose files as people write them.
+//!
+//! Each `files/NAME.yml` has its descriptor and its remarks in `NAME.snap`. With `INSTA_UPDATE=always`, the test
+//! writes that file; review it. A new case is a new `NAME.yml`.
+
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
+
+mod refusals;
+
+use descriptor::compose::{ClientSections, Conversion, Protocol, Remarks};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+const FILES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/compose/files");
+
+/// Returns the descriptor and the remarks, or the error.
+fn convert_file(path: &Path, services: &[&str]) -> Result<(String, String), String> {
+    let mut remarks = Remarks::default();
+    let services: Vec<String> = services.iter().map(|name| (*name).to_owned()).collect();
+    let clients = ClientSections {
+        failover_ms: None,
+        database: String::new(),
+        workloads: String::new(),
+    };
+    let conversion = Conversion::read(path, &services, Path::new("db"), &mut remarks);
+    let text = conversion.and_then(|conversion| conversion.descriptor("db", &clients));
+    let relative = |text: String| text.replace(path.parent().unwrap().to_str().unwrap(), ".");
+    let text = text.map_err(|error| relative(format!("{error:#}")))?;
+    Ok((text, relative(remarks.text(Path::new(path.file_name().unwrap())))))
+}
+
+fn convert(yaml: &str, services: &[&str]) -> Result<(String, String), String> {
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("compose.yml");
+    fs::write(&path, yaml).unwrap();
+    convert_file(&path, services)
+}
+
+fn fixture(name: &str) -> PathBuf {
+    Path::new(FILES).join(format!("{name}.yml"))
+}
+
+#[test]
+fn every_file_becomes_its_descriptor() {
+    let files = fs::read_dir(FILES).unwrap().map(|entry| entry.unwrap().path());
+    let files: Vec<PathBuf> = files
+        .filter(|path| path.extension().is_some_and(|it| it == "yml"))
+        .collect();
+    assert!(files.len() >= 15, "{files:?}");
+    for file in files {
+        let name = file.file_stem().unwrap().to_str().unwrap();
+        let (text, remarks) = convert_file(&file, &[]).unwrap_or_else(|error| panic!("{name}: {error}"));
+        insta::with_settings!({ snapshot_path => FILES, prepend_module_to_snapshot => false, omit_expression => true }, {
+            insta::assert_snapshot!(name, format!("{text}=== remarks ===\n{remarks}"));
+        });
+    }
+}
+
+#[test]
+fn clients_get_the_port_and_protocol_of_the_serving_nodes() {
+    let read =
+        |name| Conversion::read(&fixture(name), &[], Path::new("db"), &mut Remarks::default()).unwrap();
+    for (name, image, port, protocol) in [
+        ("etcd", "etcd", Some("2379"), None),
+        ("own", "mydb", Some("7000"), None),
+        ("own-ports", "db", Some("{port}"), Some(Protocol::Resp)),
+        ("redis-sentinel", "redis", Some("6379"), Some(Protocol::Resp)),
+        ("tikv", "tidb", Some("4000"), Some(Protocol::MySql)),
+        ("two-images", "store", None, None),
+    ] {
+        let conversion = read(name);
+        assert_eq!(conversion.image_name(), image);
+        assert_eq!(conversion.client_port().as_deref(), port, "{name}");
+        assert_eq!(
+            conversion.guess_protocol().map(|guess| guess.protocol),
+            protocol,
+            "{name}"
+        );
+    }
+    for (name, url) in [
+        ("postgres", "postgres://shop:s3cret%2Fword@{ip}:5432/shop"),
+        ("cockroach", "postgres://root@{ip}:26257/defaultdb"),
+        ("patroni", "postgres://postgres:secret@{ip}:5432/postgres"),
+    ] {
+        let conversion = read(name);
+        assert_eq!(
+            conversion.database_url(&conversion.guess_protocol().unwrap()),
+            format!("{url:?}")
+        );
+    }
+}
+
+#[test]
+fn chosen_services_have_to_be_complete() {
+    let file = fixture("two-images");
+    let error = convert_file(&file, &["meta1"]).unwrap_err();
+    assert!(
+        error.ends_with("use --service meta1 --service meta2 --service meta3"),
+        "{error}"
+    );
+    let (text, remarks) = convert_file(&file, &["meta1", "meta2", "meta3"]).unwrap();
+    assert!(
+        text.contains("nodes = [\"meta1\", \"meta2\", \"meta3\"]") && !text.contains("[role"),
+        "{text}"
+    );
+    assert!(
+        remarks.contains("two-images.yml:6: store1 is not started"),
+        "{remarks}"
+    );
+    let error = convert_file(&file, &["meta11"]).unwrap_err();
+    assert!(error.contains("did you mean `meta1`?"), "{error}");
+}
+
+#[test]
+fn harmless_differences_become_remarks() {
+    let yaml = r#"
+services:
+  primary:
+    image: x
+    working_dir: /app/
+    volumes: ["/etc/localtime:/etc/localtime:ro", /data/]
+    ports: ["1-65535"]
+"#;
+    let (text, remarks) = convert(yaml, &[]).unwrap();
+    assert!(
+        text.contains("working_dir = \"/app\"\nvolumes = [\"/data\"]\n"),
+        "{text}"
+    );
+    for words in [
+        "compose.yml:3: a node with the name primary hides the target primary of faults",
+        "compose.yml:6: the mount of /etc/localtime is left out",
+        "compose.yml:7: the ports after the first 16 are left out",
+    ] {
+        assert!(remarks.contains(words), "{remarks}");
+    }
+}
+
+#[test]
+fn data_of_earlier_runs_is_left_out_and_configuration_is_kept() {
+    let directory = tempfile::tempdir().unwrap();
+    let path = |name: &str| directory.path().join(name);
+    fs::create_dir(path("db")).unwrap();
+    fs::write(path("db/state.json"), "{}").unwrap();
+    fs::write(path("db/db.conf"), "port 7000").unwrap();
+    // This is version 1 of the format.
+    fs::write(path("compose.yml"), "db: { image: x, volumes: ['./db:/data'] }").unwrap();
+    let (text, remarks) = convert_file(&path("compose.yml"), &[]).unwrap();
+    assert!(
+        text.contains("volumes = [\"/data\"]\nports = [7000]") && text.contains("/data/db.conf"),
+        "{text}"
+    );
+    assert!(
+        !text.contains("state.json") && remarks.contains("the data in ./db is left out"),
+        "{text}{remarks}"
+    );
+    fs::write(
+        path("compose.yml"),
+        "db: { image: x, command: -f /data/state.json, volumes: ['./db:/data'] }",
+    )
+    .unwrap();
+    let error = convert_file(&path("compose.yml"), &[]).unwrap_err();
+    assert!(
+        error.contains("/data/state.json is in a data directory"),
+        "{error}"
+    );
+}
+
+#[test]
+fn addresses_of_the_machine_and_fixed_addresses_become_nodes() {
+    let yaml = r#"
+services:
+  db1:
+    image: x
+    command: --listen 172.20.0.2:80 --peer host.docker.internal:8002 --admin localhost:8001
+    ports: ["8001:80"]
+    networks: { a: { ipv4_address: 172.20.0.2 } }
+  db2:
+    image: x
+    command: --peer 172.20.0.2:80 --advertise localhost:8002
+    ports: ["8002:80"]
+"#;
+    let (text, _) = convert(yaml, &[]).unwrap();
+    for command in [
+        r#"["--listen", "{ip}:80", "--peer", "db2:80", "--admin", "localhost:8001"]"#,
+        r#"["--peer", "db1:80", "--advertise", "{ip}:80"]"#,
+    ] {
+        assert!(text.contains(command), "{text}");
+    }
+}
+
+#[test]
+fn no_text_of_the_file_becomes_syntax() {
+    let odd = r#"
+services:
+  db:
+    image: "x\"\n[node.ready]\nurl = '"
+    command: ["\e[31m", "'''", "\"\"\"", "a\nb\"\"\"", "\u009b1m", "{node}", "{settings.x}", "{role.db}", "\\", "\u202Ex"]
+    environment: { "A\nB": "\e]0;x\a", "C D": "{base64({node})}" }
+    user: "{settings.x}"
+  "\e[31m-exporter": { image: x }
+"#;
+    let (out, err) = convert(odd, &[]).unwrap();
+    let is_unsafe = |c: char| c != '\n' && history::text::is_hidden(c);
+    assert!(
+        !out.contains(is_unsafe) && !err.contains(is_unsafe),
+        "{out:?}{err:?}"
+    );
+    let table: toml::Table = out.parse().unwrap();
+    let node = &table["node"];
+    let words: Vec<&str> = node["command"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|word| word.as_str().unwrap())
+        .collect();
+    let expected = [
+        "\u{1b}[31m",
+        "'''",
+        "\"\"\"",
+        "a\nb\"\"\"",
+        "\u{9b}1m",
+        "{brace}node}",
+        "{brace}settings.x}",
+        "{brace}role.db}",
+        "\\",
+        "\u{202e}x",
+    ];
+    assert_eq!(words, expected);
+    assert_eq!(node["image"].as_str(), Some("x\"\n[node.ready]\nurl = '"));
+    assert_eq!(node["env"]["C D"].as_str(), Some("{brace}base64({brace}node})}"));
+    assert_eq!(node["user"].as_str(), Some("{settings.x}"));
+    assert!(node.get("ready").is_none(), "{out}");
+}

@@ -1,0 +1,71 @@
+//! The first start of all nodes, and the return to the state before it.
+
+use super::Cluster;
+use super::node::Membership;
+use crate::error::{Context, Error, failure};
+use crate::threads::run_blocking;
+use futures_util::future::try_join_all;
+use std::io;
+use std::path::Path;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+
+impl Cluster {
+    /// Starts all nodes in their order, waits until they are ready, and creates the tables of the descriptor.
+    ///
+    /// # Errors
+    /// Those of all nodes of the first group that does not become ready.
+    pub async fn start_all(&self) -> Result<(), Error> {
+        for nodes in self.start_groups() {
+            let starts = self.start_together(nodes).await.into_iter();
+            let errors: Vec<String> = starts
+                .filter_map(|(_, start)| Some(start.err()?.to_string()))
+                .collect();
+            if !errors.is_empty() {
+                return Err(failure!("{}", errors.join("\n")));
+            }
+        }
+        self.set_up_database().await
+    }
+
+    /// Kills all nodes, and deletes their files, their shared memory and their packets. No fault may be in force.
+    /// The next start is like the first one.
+    ///
+    /// # Errors
+    /// If the data of a node cannot be deleted.
+    pub async fn reset(&self) -> Result<(), Error> {
+        self.stop_all().await;
+        self.shared.network.flush();
+        let resets = (0..self.nodes().len()).map(|index| {
+            let shared = Arc::clone(&self.shared);
+            run_blocking(move || {
+                let node = &shared.nodes[index];
+                node.restore_data(&shared.spec, &shared.network, &Membership::all(&shared.layout))?;
+                let cleared = remove_program_files(&node.dir).and_then(|()| shared.lose_memory(index));
+                node.lock().has_been_ready = false;
+                cleared.context(format_args!("cannot reset {}", node.name))
+            })
+        });
+        try_join_all(resets).await?;
+        self.shared.is_set_up.store(false, Ordering::Release);
+        Ok(())
+    }
+}
+
+/// Removes the files that a program has written to the node's directory, its default working directory.
+fn remove_program_files(dir: &Path) -> io::Result<()> {
+    const OF_HARNESS: [&str; 5] = ["data", "removed", "command.txt", "ready.log", "primary.log"];
+    for entry in std::fs::read_dir(dir)? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        let is_log = name.ends_with("stdout.log") || name.ends_with("stderr.log");
+        if is_log || name.split('-').next() == Some("image") || OF_HARNESS.contains(&name.as_str()) {
+            continue;
+        }
+        match entry.file_type()?.is_dir() {
+            true => std::fs::remove_dir_all(entry.path())?,
+            false => std::fs::remove_file(entry.path())?,
+        }
+    }
+    Ok(())
+}

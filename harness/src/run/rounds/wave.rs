@@ -1,0 +1,196 @@
+//! The clients in a run of rounds: who proposes what, and how long the round waits for responses.
+
+use crate::plan::Plan;
+use crate::plan::workload::{Argument, PlannedOperation};
+use crate::run::client::{Client, DecreeResults};
+use descriptor::Values;
+use history::EventType;
+use nemesis::random::{log_uniform, stream};
+use rand::RngExt;
+use rand_chacha::ChaCha8Rng;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::Instant;
+
+/// Random stream of the waves. Workloads use those before it.
+const STREAM: u64 = 110;
+
+/// For each server, the probabilities of a proposal in a wave, of a second one, and of a read.
+const PROPOSAL: f64 = 0.75;
+const SECOND_PROPOSAL: f64 = 0.2;
+const READ: f64 = 0.3;
+
+/// The share of operations that begin after the others, and the range of their delays.
+const DELAYED: f64 = 0.4;
+const DELAY_MS: (f64, f64) = (1.0, 25.0);
+
+/// A wave waits this many times as long as a proposal takes without faults, and at least [`PATIENCE_MIN`].
+const PATIENCE_FACTOR: u32 = 3;
+const PATIENCE_MIN: Duration = Duration::from_millis(100);
+
+/// The pause before a proposal without faults is repeated.
+const RETRY_PAUSE: Duration = Duration::from_millis(50);
+
+pub struct Proposers<'a> {
+    plan: &'a Plan,
+    decrees: &'a DecreeResults,
+    rng: ChaCha8Rng,
+    idle: Vec<Client>,
+    /// Operations under way. Each returns its client, its batch, and whether it succeeded.
+    open: JoinSet<(Client, u64, bool)>,
+    /// The number of the operations that began together last.
+    batch: u64,
+    proposals: u64,
+    /// The recent time of a successful proposal without faults.
+    latency: Option<Duration>,
+}
+
+impl<'a> Proposers<'a> {
+    pub fn new(plan: &'a Plan, decrees: &'a DecreeResults, clients: Vec<Client>) -> Proposers<'a> {
+        Proposers {
+            plan,
+            decrees,
+            rng: stream(plan.seed, STREAM),
+            idle: clients,
+            open: JoinSet::new(),
+            batch: 0,
+            proposals: 0,
+            latency: None,
+        }
+    }
+
+    /// Releases competing proposals, and waits until they have ended or the system has had enough time.
+    pub async fn race(&mut self, round: u64) {
+        self.batch += 1;
+        let (plan, mut count) = (self.plan, 0);
+        let certain = self.rng.random_range(0..plan.servers.len());
+        for (index, server) in plan.servers.iter().enumerate() {
+            let first = if index == certain { 1.0 } else { PROPOSAL };
+            for (f, probability) in [("propose", first), ("propose", SECOND_PROPOSAL), ("read", READ)] {
+                let delay_ms =
+                    log_uniform(&mut self.rng, DELAY_MS) * u64::from(self.rng.random_bool(DELAYED));
+                if self.rng.random_bool(probability) {
+                    count += usize::from(self.begin(round, server, f, Duration::from_millis(delay_ms)));
+                }
+            }
+        }
+        let deadline = Instant::now() + self.patience();
+        self.collect(count, deadline, deadline).await;
+    }
+
+    /// Without faults: proposes through every server until one proposal succeeds, then reads through every server.
+    pub async fn confirm(&mut self, round: u64) {
+        let failover = self
+            .plan
+            .system
+            .failover
+            .map_or(Duration::ZERO, |failover| failover.0);
+        let deadline = Instant::now() + self.plan.config.client_timeout + failover;
+        let mut pause = RETRY_PAUSE;
+        while Instant::now() < deadline && self.decrees.survivor().is_none() {
+            if let Some(latency) = self.through_all(round, "propose", deadline).await {
+                self.latency = Some(
+                    self.latency
+                        .map_or(latency, |earlier| (earlier * 3 + latency) / 4),
+                );
+                break;
+            }
+            tokio::time::sleep_until(deadline.min(Instant::now() + pause)).await;
+            pause *= 2;
+        }
+        self.through_all(round, "read", Instant::now() + self.patience())
+            .await;
+    }
+
+    /// Ends the operations that are still open. None of them reaches the nodes of the next round.
+    pub async fn end_round(&mut self) {
+        while !self.open.is_empty() {
+            // Repeated, for operations that had not begun the first time.
+            self.decrees.end_round();
+            let deadline = Instant::now() + Duration::from_millis(5);
+            self.collect(usize::MAX, deadline, deadline).await;
+        }
+    }
+
+    /// The clients in their order, after the end of the last round.
+    pub fn into_clients(mut self) -> Vec<Client> {
+        self.idle.sort_by_key(Client::number);
+        self.idle
+    }
+
+    /// Calls a function through every server. Returns the time until the first success.
+    async fn through_all(&mut self, round: u64, f: &'static str, deadline: Instant) -> Option<Duration> {
+        self.batch += 1;
+        let (plan, start) = (self.plan, Instant::now());
+        let count = plan
+            .servers
+            .iter()
+            .filter(|server| self.begin(round, server, f, Duration::ZERO))
+            .count();
+        let first_success = self.collect(count, start + self.patience(), deadline).await?;
+        Some(first_success - start)
+    }
+
+    /// Begins an operation after a delay. Returns false if the system lacks the function, or all clients of the server
+    /// are busy.
+    fn begin(&mut self, round: u64, server: &str, f: &'static str, delay: Duration) -> bool {
+        let idle = self.idle.iter().position(|client| client.node() == server);
+        let Some(index) = idle.filter(|_| self.plan.operations.has(f)) else {
+            return false;
+        };
+        let argument = match f {
+            "propose" => Argument::Fixed(self.next_value(round)),
+            _ => Argument::NONE,
+        };
+        let (mut client, batch) = (self.idle.swap_remove(index), self.batch);
+        self.open.spawn(async move {
+            if !delay.is_zero() {
+                tokio::time::sleep(delay).await;
+            }
+            let outcome = client.perform(&PlannedOperation::new(round, f, argument)).await;
+            (client, batch, outcome == EventType::Ok)
+        });
+        true
+    }
+
+    fn next_value(&mut self, round: u64) -> serde_json::Value {
+        self.proposals += 1;
+        let value = match self.decrees.values {
+            // With one value each, the second round shows whether a node remembers the first.
+            Values::List(_) if round <= 2 => self.decrees.values.nth(round),
+            _ => self.decrees.values.nth(self.proposals),
+        };
+        self.decrees.will_propose(&value);
+        value
+    }
+
+    /// Waits for the `count` operations of the last batch: until `soon` once one has succeeded, else until `latest`.
+    /// Returns the time of the first success.
+    async fn collect(&mut self, mut count: usize, soon: Instant, latest: Instant) -> Option<Instant> {
+        let mut first_success = None;
+        while count > 0 {
+            let deadline = if first_success.is_some() {
+                soon.min(latest)
+            } else {
+                latest
+            };
+            let Ok(Some(ended)) = tokio::time::timeout_at(deadline, self.open.join_next()).await else {
+                break;
+            };
+            let (client, batch, has_succeeded) = ended.expect("a client neither panics nor is aborted");
+            self.idle.push(client);
+            if batch == self.batch {
+                count -= 1;
+                first_success = first_success.or(has_succeeded.then(Instant::now));
+            }
+        }
+        first_success
+    }
+
+    fn patience(&self) -> Duration {
+        let timeout = self.plan.config.client_timeout;
+        self.latency.map_or(timeout, |latency| {
+            (latency * PATIENCE_FACTOR).max(PATIENCE_MIN).min(timeout)
+        })
+    }
+}

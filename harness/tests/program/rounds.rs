@@ -1,0 +1,142 @@
+//! Runs of rounds, for systems that decide one value in their lifetime.
+
+use crate::place::{CERTAIN_BUG, Place, ROOT, loners, nothing_is_wrong, out};
+use history::{History, Outcome};
+use std::collections::{BTreeMap, BTreeSet};
+use test_support::{NAMESPACES, PYTHON};
+
+/// Three nodes of the built-in Paxos, used for a single decree. Each prints a line on stdout when it starts.
+fn one_decree(place: &Place, node_keys: &str) -> String {
+    let text = loners("decrees")
+        .replace("{key}", "1")
+        .replace("[node]", &format!("nodes = 3\n[node]\n{node_keys}"))
+        .replace(
+            "\"{node}={ip}:7001\"]",
+            "\"{peers}\"]\npeers.each = '{node}={ip}:7001'",
+        )
+        .replace(
+            "command = [",
+            r#"command = ["sh", "-c", 'echo "hello from stdout"; exec "$@"', "sh", "#,
+        );
+    place.write("system.toml", &text)
+}
+
+/// The decided values of each round.
+fn decisions(history: &History) -> BTreeMap<u32, BTreeSet<String>> {
+    let mut decisions: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
+    for operation in &history.operations {
+        if operation.outcome == Outcome::Ok && !operation.output.is_null() {
+            decisions
+                .entry(operation.key)
+                .or_default()
+                .insert(format!("{:?}", operation.output));
+        }
+    }
+    decisions
+}
+
+#[test]
+fn each_round_decides_a_new_value_on_an_empty_cluster() {
+    let place = Place::new();
+    let path = one_decree(&place, "");
+    let options = "--nemesis partition,kill --op-limit 90 --time-limit 3m --client-timeout 20s --seed 1";
+    let (_, results) = place.tested(&[&["test", &path][..], &Vec::from_iter(options.split(' '))].concat());
+    nothing_is_wrong(&results, &["propose", "read"]);
+    let history = place.history();
+    let decisions = decisions(&history);
+    assert!(history.setup.rounds && decisions.len() >= 3, "{decisions:?}");
+    assert_eq!(
+        decisions.values().flatten().collect::<BTreeSet<_>>().len(),
+        decisions.len(),
+        "{decisions:?}"
+    );
+    assert!(place.read("history.jsonl").contains(r#""process":"nemesis""#));
+}
+
+#[test]
+fn a_violation_in_a_round_is_reported_with_stdout_and_replayed() {
+    let place = Place::new();
+    let path = one_decree(&place, &format!("args = ['--bug', '{CERTAIN_BUG}']"));
+    place.expect(
+        1,
+        &format!("test {path} --nemesis none --op-limit 20 --client-timeout 20s --seed 1"),
+    );
+    assert!(place.read("report.html").contains("hello from stdout"));
+    place.expect(1, "replay latest");
+    assert!(place.history().setup.rounds);
+}
+
+#[test]
+fn without_rounds_the_run_has_one_decree() {
+    let place = Place::new();
+    let path = one_decree(&place, "");
+    let (_, results) = place.tested(&[
+        "test",
+        &path,
+        "--no-rounds",
+        "--nemesis",
+        "none",
+        "--op-limit",
+        "60",
+    ]);
+    assert_eq!(results["checks"][0]["verdict"], "valid");
+    let history = place.history();
+    assert!(!history.setup.rounds && history.keys.len() == 1);
+}
+
+#[test]
+fn state_that_survives_the_reset_is_an_error_and_not_a_violation() {
+    let place = Place::new();
+    let path = place.write(
+        "system.toml",
+        r#"name = "leak"
+        description = "keeps its decision beside the descriptor"
+        nodes = 1
+        [node]
+        command = ["sh", "-c", "echo ready; exec sleep 600"]
+        ready.log = "ready"
+        [workload.decree.propose]
+        command = ["sh", "-c", "ln -s {value} decision; readlink decision"]
+        answers = [{ exit = 0, match = '(\d+)', outcome = "ok" }]"#,
+    );
+    let text = place.expect(255, &format!("test {path} --nemesis none --client-timeout 20s"));
+    assert!(text.contains("keeps state outside {data}"), "{text}");
+}
+
+#[test]
+fn rounds_without_decisions_are_not_valid() {
+    let place = Place::new();
+    let header = r#"{"schema":"harness.history/v1","model":"decree","nodes":["n1"],"setup":{"rounds":true}}"#;
+    let proposal = |key: u32, outcome: &str| {
+        let event = |kind: &str| {
+            format!(r#"{{"process":1{key},"type":"{kind}","f":"propose","key":{key},"value":1}}"#)
+        };
+        format!("{}\n{}\n", event("invoke"), event(outcome))
+    };
+    for (undecided, passes) in [(1, true), (2, false)] {
+        let mut text = format!("{header}\n{}{}", proposal(0, "ok"), proposal(0, "ok"));
+        text.extend((1..=undecided).map(|key| proposal(key, "info")));
+        let output = place.run(&["check", &place.write("history.jsonl", &text), "--format", "json"]);
+        let results: serde_json::Value = serde_json::from_str(&out(&output)).unwrap();
+        let rules = results["checks"].as_array().unwrap();
+        let rule = rules
+            .iter()
+            .find(|rule| rule["name"] == "rounds decided")
+            .unwrap();
+        assert_eq!(rule["verdict"] == "valid", passes, "{rule}");
+    }
+}
+
+#[test]
+#[ignore = "needs namespaces, Python"]
+fn the_example_of_the_tutorial_is_correct_unless_a_bug_is_planted() {
+    test_support::require(&[NAMESPACES, PYTHON]);
+    let (place, path) = (Place::new(), format!("{ROOT}/docs/examples/paxos.toml"));
+    let (_, results) = place.tested(&["test", &path, "--op-limit", "150", "--seed", "1"]);
+    nothing_is_wrong(&results, &["propose", "read"]);
+    let text = place.expect(
+        1,
+        &format!("test {path} --set bug=minority --fail-fast --time-limit 3m"),
+    );
+    assert!(text.contains("was decided twice"), "{text}");
+}

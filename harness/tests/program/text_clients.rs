@@ -1,0 +1,77 @@
+//! Operations without a client program: a text over TCP, a command, and a line on the node's stdin.
+
+use crate::place::{CERTAIN_BUG, Place, nothing_is_wrong};
+
+const OPTIONS: &str = "--nemesis none --op-limit 20 --concurrency 3 --client-timeout 20s --seed 1";
+
+/// Tests a system with one node, whose `{settings.bug}` is `correct` at first and then `wrong`.
+fn finds_only_the_bug(tables: &str, correct: &str, wrong: &str) {
+    let place = Place::new();
+    let text = format!("name = 'text'\ndescription = 'text'\nnodes = 1\nsettings.bug = ''\n{tables}");
+    let path = place.write("system.toml", &text);
+    let test = |bug: &str| {
+        let setting = format!("bug={bug}");
+        place.tested(
+            &[
+                &["test", &path, "--set", &setting][..],
+                &Vec::from_iter(OPTIONS.split(' ')),
+            ]
+            .concat(),
+        )
+    };
+    nothing_is_wrong(&test(correct).1, &["propose"]);
+    let (code, results) = test(wrong);
+    assert_eq!(
+        (code, &results["checks"][0]["verdict"]),
+        (Some(1), &"invalid".into()),
+        "{results}"
+    );
+}
+
+#[test]
+fn a_text_over_tcp_is_an_operation() {
+    let tables = r#"
+        [node]
+        command = ["sh", "-c", 'exec "$@" {settings.bug}', "sh",
+            "{harness}", "paxos-node", "--id", "n1", "--listen", "{ip}:{port}", "--data", "{data}", "--peers", "n1={ip}:7001"]
+        ports = ["700{index0}", 7001]
+        [workload.decree]
+        values = [1, 2, 3]
+        [workload.decree.propose]
+        send = "POST /decrees/1/propose HTTP/1.1\r\nhost: a\r\ncontent-type: application/json\r\ncontent-length: 11\r\n\r\n{\"value\":{value}}"
+        answers = [{ match = '"value":(\d+)[,}]', outcome = "ok" }]"#;
+    finds_only_the_bug(tables, "", &format!("--bug {CERTAIN_BUG}"));
+}
+
+#[test]
+fn a_command_is_an_operation() {
+    let tables = r#"
+        [node]
+        command = ["sh", "-c", "echo ready; exec sleep 600"]
+        ready.log = "ready"
+        [workload.decree]
+        values = "strings"
+        [workload.decree.propose]
+        command = ["sh", "-c", 'read value; ln -s "$value" decree{key}; echo "chosen: {settings.bug}"']
+        stdin = "{value}\n"
+        answers = [{ exit = 0, match = 'chosen: (\w+)', outcome = "ok" }]"#;
+    let tables = tables.replace(
+        "chosen: {settings.bug}",
+        "chosen: $({settings.bug} decree{key} | head -n 1)",
+    );
+    finds_only_the_bug(&tables, "readlink", "echo $value; :");
+}
+
+#[test]
+fn a_line_on_the_stdin_of_a_node_is_an_operation() {
+    let tables = r#"
+        [node]
+        command = ["sh", "-c", 'echo ready; while read value; do : ${first:=$value}; echo "elected ${settings.bug}"; done']
+        ready.log = "ready"
+        [workload.decree]
+        values = ["M1", "M2", "M3"]
+        [workload.decree.propose]
+        stdin = "{value}\n"
+        answers = [{ match = 'elected (\w+)', outcome = "ok" }]"#;
+    finds_only_the_bug(tables, "first", "value");
+}
