@@ -24,7 +24,7 @@ fn main() {
     // error, not one of many from code that needs Linux.
     if std::env::var("CARGO_CFG_TARGET_OS").as_deref() != Ok("linux") {
         println!(
-            "cargo::error=harness needs Linux; on other systems, run it in a container: docs/installing.md"
+            "cargo::error=harness needs Linux; on other systems, run it in a container: docs/how-to/installing.md"
         );
         return;
     }

@@ -3,7 +3,7 @@
 //! Examples: `partition,kill`, `partition:halves+bridge`, `kill:one`, `packet:delay+hold`, `all`,
 //! `none`.
 //!
-//! `docs/contributing.md` lists the places that a new kind or form touches.
+//! `docs/internals/contributing.md` lists the places that a new kind or form touches.
 
 pub mod client;
 pub mod clock;

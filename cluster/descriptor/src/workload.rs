@@ -2,7 +2,7 @@
 //! HTTP request, a RESP command, SQL statements, a text or a command, or a client program executes all of them.
 //!
 //! Read next: `http_operation`, `resp_operation`, `sql_operation`, `text_operation`, and
-//! `docs/client-programs.md` for the protocol of client programs.
+//! `docs/how-to/client-programs.md` for the protocol of client programs.
 
 pub(crate) mod answer;
 pub(crate) mod condition;

@@ -3,7 +3,7 @@
 //! They measure how well a test harness finds violations. `--bug NAME` plants one bug when a node
 //! starts; there is no other way. Without it, each check costs one comparison.
 //!
-//! `docs/paxos.md` lists the questions Q1 to Q11, L (learning), R (reads) and C (responses to
+//! `docs/internals/paxos.md` lists the questions Q1 to Q11, L (learning), R (reads) and C (responses to
 //! clients), and the rules.
 
 /// The bug planted in a node, if any.
@@ -45,12 +45,12 @@ macro_rules! define_bugs {
             }
 
             /// The question about Paxos that the bug answers wrongly, as numbered in
-            /// `docs/paxos.md`.
+            /// `docs/internals/paxos.md`.
             pub fn question(self) -> &'static str {
                 match self { $(Bug::$bug => $question,)* }
             }
 
-            /// The broken rule, as named in `docs/paxos.md`.
+            /// The broken rule, as named in `docs/internals/paxos.md`.
             pub fn rule(self) -> &'static str {
                 match self { $(Bug::$bug => $rule,)* }
             }

@@ -1,6 +1,6 @@
 """Client program for locks with a lease: those of redis-py, of kazoo, and etcd's own.
 
-docs/client-programs.md describes the protocol between the harness and this program. Its argument
+docs/how-to/client-programs.md describes the protocol between the harness and this program. Its argument
 names the class. For another library, copy this file, and replace the classes with one of your own.
 
 A client that stands still for longer than its lease loses the lock and does not notice. Fencing

@@ -1,6 +1,6 @@
 """Client program for Mosquitto: queues as topics of MQTT 3.1.1.
 
-docs/client-programs.md describes the protocol between the harness and this program. Its argument is
+docs/how-to/client-programs.md describes the protocol between the harness and this program. Its argument is
 the QoS, 1 or 2.
 
 An enqueue publishes at the client's own broker and is never repeated. One persistent session at the

@@ -1,6 +1,6 @@
 """Client program for NATS: a bucket of JetStream's key-value store, over NATS's text protocol.
 
-docs/client-programs.md describes the protocol between the harness and this program.
+docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
 A bucket is a stream, KV_harness, that keeps the last message of each subject $KV.harness.<key>.
 A put publishes a message, which the stream's leader acknowledges with its sequence number. A put

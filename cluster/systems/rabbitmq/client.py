@@ -1,6 +1,6 @@
 """Client program for RabbitMQ: durable queues, with publisher confirms, through pika.
 
-docs/client-programs.md describes the protocol between the harness and this program. Its argument is
+docs/how-to/client-programs.md describes the protocol between the harness and this program. Its argument is
 the type of the queues: quorum or classic.
 
 The broker confirms a message when the queue has it safely. A consumer that has received a message

@@ -1,6 +1,6 @@
 """Client program for the changes in a Redis stream, over Redis's protocol.
 
-docs/client-programs.md describes the protocol between the harness and this program.
+docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
 A script writes a value to the hash `state` and, at the same moment, an entry with it to the stream
 `changes`. A subscriber reads the stream with XREAD, through any node. The id of an entry, such as

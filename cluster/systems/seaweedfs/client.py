@@ -1,6 +1,6 @@
 """Client program for SeaweedFS: conditional writes through the S3 gateway, without credentials.
 
-docs/client-programs.md describes the protocol between the harness and this program. Each key is an
+docs/how-to/client-programs.md describes the protocol between the harness and this program. Each key is an
 object that contains JSON. The variant `versioned` of a workload uses a bucket that keeps old versions,
 `multipart` uploads each object as one part and sends the condition with the completion, and `empty`
 puts the JSON into the metadata of an empty object.

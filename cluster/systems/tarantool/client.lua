@@ -1,5 +1,5 @@
 -- Client program for Tarantool: calls the function `execute` of server.lua at the master.
--- docs/client-programs.md describes the protocol between the harness and this program.
+-- docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
 local fiber = require('fiber')
 local json = require('json')

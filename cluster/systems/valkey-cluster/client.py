@@ -1,6 +1,6 @@
 """Client program for Valkey Cluster.
 
-docs/client-programs.md describes the protocol between the harness and this program.
+docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
 Each command goes to the client's own node first. A node that answers MOVED has not executed the
 command, so following the redirection does not repeat an operation.

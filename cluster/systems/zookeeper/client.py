@@ -1,6 +1,6 @@
 """Client program for ZooKeeper: znodes of one server, over ZooKeeper's own protocol.
 
-docs/client-programs.md describes the protocol between the harness and this program.
+docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
 Requests and answers are records of Jute: big-endian fields, with the length of the record in front.
 Every client has a session with its node. A write goes to the leader and is answered when a majority

@@ -1,6 +1,6 @@
 #![doc = include_str!("../README.md")]
 //!
-//! This crate only implements the protocol (`docs/client-programs.md`).
+//! This crate only implements the protocol (`docs/how-to/client-programs.md`).
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

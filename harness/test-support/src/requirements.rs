@@ -2,7 +2,7 @@
 //!
 //! A test that needs more than Linux and Rust has `#[ignore = "needs etcd"]` and starts with
 //! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing. No test
-//! skips itself. `docs/contributing.md` describes both tiers of tests.
+//! skips itself. `docs/internals/contributing.md` describes both tiers of tests.
 
 use std::fs::File;
 use std::path::Path;

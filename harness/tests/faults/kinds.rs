@@ -56,7 +56,7 @@ fn heals(run: &Run) {
 
 #[test]
 fn every_form_is_in_the_documentation() {
-    let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/faults.md");
+    let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/faults.md");
     let docs = std::fs::read_to_string(docs).unwrap();
     let listed = Command::new(HARNESS).args(["list", "nemeses"]).output().unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();

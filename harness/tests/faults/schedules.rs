@@ -105,7 +105,7 @@ fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
 #[ignore = "needs namespaces"]
 fn the_example_of_the_documentation_does_what_is_said_of_it() {
     require(&[NAMESPACES]);
-    let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/schedules.md");
+    let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/schedules.md");
     let docs = std::fs::read_to_string(docs).unwrap();
     let example = docs
         .split("```json\n")

@@ -1,7 +1,7 @@
 //! A node's memory does not grow with the number of decided decrees: what is decided leaves it for the table.
 //!
 //! `PAXOS_DECREES=1000000 cargo test -p harness --test paxos long_run -- --ignored --nocapture` measures a node with the usual
-//! settings; docs/paxos.md has the figures.
+//! settings; docs/internals/paxos.md has the figures.
 
 use crate::nodes::{Cluster, Connection, Node, proposal};
 use std::time::Instant;

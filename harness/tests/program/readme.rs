@@ -9,7 +9,7 @@ use test_support::{NAMESPACES, require};
 #[ignore = "needs namespaces, luck"]
 fn every_command_of_the_first_pages_works() {
     require(&[NAMESPACES]);
-    let [readme, first_run, command_line] = ["README.md", "docs/first-run.md", "docs/command-line.md"]
+    let [readme, first_run, command_line] = ["README.md", "docs/tutorials/first-run.md", "docs/reference/command-line.md"]
         .map(|page| fs::read_to_string(Path::new(ROOT).join(page)).unwrap());
     let lines = readme.lines().chain(first_run.lines()).map(str::trim);
     // `cargo install` builds the same program as `cargo run`.

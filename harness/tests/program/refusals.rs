@@ -162,7 +162,7 @@ fn doctor_checks_the_command_line_of_a_test_without_running_it() {
     assert!(!place.store().exists(), "nothing was run");
 }
 
-/// The example of docs/command-line.md.
+/// The example of docs/reference/command-line.md.
 #[test]
 #[ignore = "needs namespaces, Redis, faketime"]
 fn doctor_accepts_clock_faults_for_redis() {

@@ -250,7 +250,7 @@ fn a_document_is_printed_by_its_name() {
         listed.lines().any(|line| line.starts_with("systems/etcd ")),
         "{listed}"
     );
-    let printed = out(&place.run(&["docs", "docs/client-programs.md"]));
+    let printed = out(&place.run(&["docs", "docs/how-to/client-programs.md"]));
     assert!(printed.starts_with("# "), "{printed}");
     let unknown = place.run(&["docs", "client-program"]);
     assert_eq!(unknown.status.code(), Some(254));

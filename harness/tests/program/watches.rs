@@ -177,7 +177,7 @@ fn notifications_of_postgres_come_in_the_order_of_the_commits() {
     assert!(writes > 50 && deletes > 10, "{writes}, {deletes}: {results}");
 }
 
-/// As in `docs/watches.md`, but some changes are not published.
+/// As in `docs/reference/watches.md`, but some changes are not published.
 const PUBLISHED: &str = r#"
 name = "published"
 description = "Redis that publishes its changes"

@@ -2,7 +2,7 @@
 
 use super::log;
 
-/// The format of a history file. `docs/history-format.md` has examples of each.
+/// The format of a history file. `docs/reference/history-format.md` has examples of each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Format {
     /// One event per line in JSON, with or without a header, or an array of events. Runs of this

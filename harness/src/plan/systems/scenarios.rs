@@ -13,7 +13,7 @@ pub struct Scenario {
     /// The system whose messages it matches.
     pub system: &'static str,
     /// The name, unique among all systems. Those of Paxos start with the number of a question in
-    /// `docs/paxos.md`.
+    /// `docs/internals/paxos.md`.
     pub name: &'static str,
     /// The planted bugs that it reveals; none for other systems than Paxos.
     pub bugs: &'static [&'static str],

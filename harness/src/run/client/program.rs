@@ -1,6 +1,6 @@
 //! Client connection through a program of the user, with JSON lines on its stdin and stdout.
 //!
-//! `docs/client-programs.md` describes the protocol, and the crate `harness-client` implements the
+//! `docs/how-to/client-programs.md` describes the protocol, and the crate `harness-client` implements the
 //! other side. The program is not trusted: after anything but a valid answer in time (malformed
 //! JSON, a wrong id, a line that is too long, an exit) the outcome is unknown. The program is then
 //! killed, and started again before the next operation.

@@ -1,4 +1,4 @@
-//! The glossary at the end of the page: the terms of the manual's `docs/glossary.md` that the page uses.
+//! The glossary at the end of the page: the terms of the manual's `docs/reference/glossary.md` that the page uses.
 
 use crate::document::Results;
 use crate::text;
@@ -10,7 +10,7 @@ use history::{Fault, History};
 /// A term and its meaning.
 pub type Entry = (String, String);
 
-const MANUAL: &str = include_str!("../../../../docs/glossary.md");
+const MANUAL: &str = include_str!("../../../../docs/reference/glossary.md");
 
 /// The meaning of a term in the manual.
 fn meaning(term: &str) -> &'static str {
@@ -21,7 +21,7 @@ fn meaning(term: &str) -> &'static str {
     MANUAL
         .lines()
         .find_map(row)
-        .unwrap_or_else(|| panic!("docs/glossary.md lacks `{term}`"))
+        .unwrap_or_else(|| panic!("docs/reference/glossary.md lacks `{term}`"))
 }
 
 /// The terms of the manual that a page may use, and whether this one does.
