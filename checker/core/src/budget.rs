@@ -1,18 +1,18 @@
 //! Hard limits on time, memory and steps, enforced inside the search.
 //!
-//! [`Limits`] are what a user sets. A [`Budget`] is shared by the searches of all keys; each search
-//! reports to it through an [`Account`].
+//! The user sets [`Limits`]. A [`Budget`] is shared by the searches of all keys; each search reports to the
+//! budget through an [`Account`].
 //!
 //! Only the user's limits use the clock. Optional work, such as a first attempt or a better explanation, is
-//! limited in steps ([`Budget::at_most_steps`]), so that its result does not depend on the speed or the load of
-//! the machine. A step is roughly 100 ns of work in an optimised build.
+//! limited in steps ([`Budget::at_most_steps`]), so that its result does not depend on the speed or the load
+//! of the machine. A step is roughly 100 ns of work in an optimised build.
 
 use crate::profile::{Sample, SearchProfile};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::{Duration, Instant};
 
-/// Limits on a check. By default there are none, and it runs until it has a verdict.
+/// Limits on a check. By default there are no limits, and the check runs until it has a verdict.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Limits {
     /// Wall-clock time for the whole history.
@@ -43,18 +43,18 @@ pub enum ShrinkBudget {
     Limits,
     /// At most this long for all violations of a history together, instead of the fixed number of steps.
     Time(Duration),
-    /// None: counterexamples stay as the algorithm found them.
+    /// No shrinking: counterexamples stay as the algorithm found them.
     Nothing,
 }
 
-/// A [`ShrinkBudget`] whose clock is running.
+/// A [`ShrinkBudget`] after its clock has started.
 #[derive(Clone, Copy, Debug)]
 pub enum ShrinkDeadline {
-    /// The limits of the check.
+    /// Shrinking is bounded only by its step limits and the limits of the check.
     Limits,
-    /// This time, if the limits of the check allow it.
+    /// Shrinking stops at this instant, or earlier if the check reaches a limit.
     At(Instant),
-    /// No time at all.
+    /// Shrinking is disabled.
     Nothing,
 }
 
@@ -81,14 +81,14 @@ pub struct Budget {
     memory_max: usize,
     /// Bytes that the searches of this budget hold.
     used: AtomicUsize,
-    /// Bytes that they hold together with the searches of other objects.
+    /// Bytes held by all searches that share the memory limit, including the searches of other objects.
     used_by_all: Option<Arc<AtomicUsize>>,
     was_crowded: AtomicBool,
     peak: AtomicUsize,
     states: AtomicUsize,
 }
 
-/// A limit on steps. They also count towards all outer limits.
+/// A limit on steps. Each step also counts towards all outer limits.
 #[derive(Debug)]
 struct StepLimit {
     taken: AtomicU64,
@@ -130,7 +130,8 @@ impl Budget {
         self.with_deadline(None).with_step_limit(steps)
     }
 
-    /// The same budget with at most `steps` left. Unlike [`Budget::at_most_steps`], it keeps sharing its memory.
+    /// The same budget with at most `steps` left. Unlike [`Budget::at_most_steps`], the result still shares
+    /// its memory counter with the budgets of other objects.
     pub fn with_step_limit(mut self, steps: u64) -> Budget {
         self.steps = Some(Arc::new(StepLimit {
             taken: AtomicU64::new(0),
@@ -148,8 +149,8 @@ impl Budget {
         }
     }
 
-    /// A budget for one of several objects that are searched in parallel. They share the memory limit, and
-    /// each has separate statistics.
+    /// A budget for one of several objects that are searched in parallel. The objects share the memory limit,
+    /// but have separate statistics.
     pub fn for_object(&self) -> Budget {
         Budget {
             used_by_all: self.used_by_all.clone(),
@@ -157,7 +158,7 @@ impl Budget {
         }
     }
 
-    /// Whether a search reached the memory limit only because those of other objects held memory too.
+    /// Whether a search reached the memory limit only because the searches of other objects also held memory.
     pub fn was_crowded(&self) -> bool {
         self.was_crowded.load(Relaxed)
     }
@@ -198,7 +199,7 @@ impl Budget {
         }
     }
 
-    /// Whether shrinking has a time limit of its own, which replaces its step limits.
+    /// Whether shrinking has a separate time limit, which replaces its step limits.
     pub fn has_shrink_deadline(&self) -> bool {
         matches!(self.shrink, ShrinkDeadline::At(_))
     }
@@ -232,7 +233,7 @@ impl Budget {
         self.is_out_of_steps() || self.deadline.is_some_and(|deadline| Instant::now() >= deadline)
     }
 
-    /// Time until the time limit; `None` if there is none.
+    /// Remaining time; `None` without a time limit.
     pub fn time_left(&self) -> Option<Duration> {
         self.deadline
             .map(|deadline| deadline.saturating_duration_since(Instant::now()))
@@ -280,7 +281,7 @@ impl Account<'_> {
         self.states += states;
     }
 
-    /// Counts work towards the step limits. [`Account::set_held_bytes`] checks them.
+    /// Counts work towards the step limits, which [`Account::set_held_bytes`] checks.
     #[inline]
     pub fn add_steps(&mut self, steps: usize) {
         self.budget.add_steps(steps);
@@ -325,7 +326,8 @@ impl Account<'_> {
         reached
     }
 
-    /// Updates the counters of memory. Returns the bytes in use by this budget, and by all that share its limit.
+    /// Updates the memory counters. Returns the bytes in use by this budget, and by all budgets that share
+    /// its limit.
     fn hold(&mut self, bytes: usize) -> (usize, usize) {
         // Atomic additions wrap around, so this also subtracts.
         let more = bytes.wrapping_sub(std::mem::replace(&mut self.used, bytes));
@@ -347,7 +349,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_is_shared_and_given_back() {
+    fn memory_is_shared_and_released_on_drop() {
         let budget = Budget::new(&Limits {
             time: None,
             memory_bytes: Some(100),
@@ -426,7 +428,7 @@ mod tests {
     }
 
     #[test]
-    fn shrinking_has_its_own_time_limit_within_the_rest() {
+    fn shrink_time_limit_is_capped_by_the_check_time_limit() {
         let budget = |shrink: ShrinkBudget, time| {
             let limits = Limits {
                 time,

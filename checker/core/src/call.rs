@@ -1,6 +1,6 @@
-//! Operations as the search sees them: input, output, and the events between which they ran.
+//! Operations as the search sees them: input, output, and the events of their invocation and completion.
 //!
-//! [`Calls`] records a history of one object by hand, for [`check_calls`].
+//! Use [`Calls`] to record the history of one object by hand, and [`check_calls`] to check it.
 
 use crate::{Budget, Limits, SearchResult, SequentialSpec};
 
@@ -23,7 +23,7 @@ pub struct Call<I, O> {
     pub number: u32,
 }
 
-/// Call of an operation of a specification.
+/// A [`Call`] with the input and output types of a specification.
 pub type CallOf<O> = Call<<O as SequentialSpec>::Input, <O as SequentialSpec>::Output>;
 
 impl<I, O> Call<I, O> {
@@ -32,13 +32,14 @@ impl<I, O> Call<I, O> {
         self.complete < other.invoke
     }
 
-    /// Whether it certainly took effect. Any other call may do so at any later time, or never.
+    /// Whether the call certainly took effect. A call that is not required may take effect at any time after
+    /// its invocation, or never.
     pub fn is_required(&self) -> bool {
         self.complete != NEVER
     }
 
-    /// The same call with unknown outcome and invoked before all others: it may take effect at any
-    /// time or never. Relaxing a call can only make a history more legal.
+    /// The same call, but with an unknown outcome and invoked before all others: it may take effect at any
+    /// time or never. Relaxing a call never makes a legal history illegal.
     #[must_use]
     pub fn relaxed(self) -> Self {
         Call {

@@ -1,4 +1,4 @@
-//! The kind of violation that a few calls show, as a specification names it.
+//! A specification's description of the violation that a counterexample shows.
 
 /// The kind of violation that a counterexample shows.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -21,7 +21,7 @@ impl Explanation {
         }
     }
 
-    /// An explanation that fits any object.
+    /// A generic explanation, for objects that have no specific one.
     pub fn general(name: &str, operations: usize) -> Explanation {
         let sentence = match operations {
             1 => format!("One operation on {name} returned a response that no order explains."),

@@ -1,7 +1,9 @@
-//! Leaves out items as long as the rest is enough (delta debugging: Zeller and Hildebrandt, 2002).
+//! Delta debugging (Zeller and Hildebrandt, 2002): removes items while a predicate still holds.
 
-/// Removes items: all at once, then ever smaller parts. `is_enough` holds for all items, and for what is
-/// returned. It returns `None` to stop early.
+/// Removes chunks of items, starting with the whole list and halving the chunk size after each pass.
+///
+/// `is_enough` must hold for the initial list, and holds for the returned list. It can return `None` to stop
+/// early.
 pub fn minimise(mut items: Vec<u32>, mut is_enough: impl FnMut(&[u32]) -> Option<bool>) -> Vec<u32> {
     let mut size = items.len();
     while size > 0 {

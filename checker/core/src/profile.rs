@@ -1,16 +1,16 @@
 //! A profile of a search that reached a limit: memory, configurations and progress over time.
 //!
-//! The number of samples is bounded. When there are too many, every second one is dropped, and
-//! later samples are taken at twice the interval. So a search that runs for hours keeps as many as
-//! one that runs for a second.
+//! The number of samples is bounded. When the buffer is full, every second sample is dropped and the sampling
+//! interval doubles, so a search that runs for hours keeps as many samples as a search that runs for a
+//! second.
 
 use std::time::Duration;
 
 /// Maximum number of samples.
 pub const SAMPLES_MAX: usize = 200;
-/// Interval between the first samples.
+/// Initial sampling interval.
 const INTERVAL: Duration = Duration::from_micros(100);
-/// Searches that check their budget less often are too short for a profile.
+/// A search that checks its budget fewer times than this is too short for a profile.
 const CHECKS_MIN: u32 = 4;
 
 /// State of a search at one time.
@@ -21,7 +21,7 @@ pub struct Sample {
     pub at: Duration,
     /// Number of calls that the search had placed.
     pub placed: usize,
-    /// Number of configurations that it had visited.
+    /// Number of configurations that the search had visited.
     pub states: usize,
     /// Memory of the searches of this object, in bytes.
     pub held_bytes: usize,
@@ -67,7 +67,7 @@ impl SearchProfile {
         self.samples.push(sample);
     }
 
-    /// Returns the samples, the earliest first, and starts anew.
+    /// Returns the samples in chronological order, and clears the buffer.
     pub(crate) fn take(&mut self) -> Vec<Sample> {
         std::mem::take(&mut self.samples)
     }

@@ -1,5 +1,4 @@
-//! Old names of public items. They still work, with a deprecation note; the crates themselves do not
-//! use them.
+//! Deprecated aliases of renamed public items, for external callers.
 
 use crate::budget::Account;
 use crate::{Budget, Call, Limit, Limits, Sample};

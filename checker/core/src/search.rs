@@ -1,7 +1,7 @@
 //! The general search for a legal order, for any specification.
 //!
-//! It first tries to find one order depth first. If that makes no progress, it tracks all
-//! configurations at once. Read next: `depth` for the former, [`frontier`] for the latter.
+//! A depth-first search first tries to find a single order. If it makes no progress, the frontier search
+//! takes over and tracks all configurations at once. Read next: `depth` and [`frontier`].
 
 mod configuration;
 mod depth;
@@ -17,7 +17,7 @@ const FEW_CALLS: usize = 32;
 /// Copying, hashing or comparing this many bytes of a state counts as one step of a [`Budget`].
 const BYTES_PER_STEP: usize = 128;
 
-/// The steps of a [`Budget`] that it takes to try a call `tries` times on states of this size.
+/// Cost in [`Budget`] steps of trying a call `tries` times on states of the given size.
 pub fn steps_of(tries: usize, state_bytes: usize) -> usize {
     tries.saturating_mul(1 + state_bytes / BYTES_PER_STEP)
 }
@@ -27,7 +27,7 @@ pub fn search<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>], budget:
     decide(spec, calls, budget).1
 }
 
-/// Like [`search()`], and returns the name of the algorithm that decided.
+/// Like [`search()`], but also returns the name of the algorithm that produced the result.
 pub fn decide<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -46,13 +46,13 @@ pub fn decide<S: SequentialSpec + ?Sized>(
 pub enum SearchResult {
     /// There is a legal order.
     Legal {
-        /// Indices of the calls, first to last, without those that had no effect.
+        /// Indices of the calls in linearization order. Calls that had no effect are omitted.
         order: Vec<u32>,
     },
     /// There is no legal order.
     Illegal {
-        /// Indices of calls that have no legal order whatever the others do. The algorithm returns
-        /// as few as it can find cheaply.
+        /// Indices of calls that have no legal order, regardless of the other calls. The algorithm returns as
+        /// few as it can find cheaply.
         suspects: Vec<u32>,
     },
     /// A limit was reached.
@@ -79,7 +79,7 @@ impl SearchResult {
 /// Progress of a search that reached a limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Inconclusive {
-    /// The limit.
+    /// The limit that was reached.
     pub limit: Limit,
     /// Number of completed calls that were placed.
     pub placed: usize,
@@ -89,10 +89,10 @@ pub struct Inconclusive {
     pub event: u32,
     /// Number of configurations at that event.
     pub width: usize,
-    /// Indices of the calls that were open at that event and multiplied the configurations; those
-    /// with unknown outcome come first.
+    /// Indices of the calls that were open at that event and multiplied the configurations. Calls with an
+    /// unknown outcome come first.
     pub open: Vec<u32>,
-    /// Samples of the search. The last was taken at the limit.
+    /// The profile of the search. The last sample was taken when the limit was reached.
     pub course: Vec<Sample>,
 }
 

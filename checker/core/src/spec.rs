@@ -1,8 +1,7 @@
 //! The sequential specification of an object, against which its histories are checked.
 //!
-//! [`SequentialSpec::initial`] and [`SequentialSpec::step`] are the specification. All other
-//! methods have defaults. They make checks faster or explanations better, and must not change a
-//! verdict.
+//! [`SequentialSpec::initial`] and [`SequentialSpec::step`] are the specification. All other methods have
+//! defaults; they make checks faster or explanations better, and must not change a verdict.
 //!
 //! Read next: [`crate::search`] for the general search.
 
@@ -25,12 +24,11 @@ pub trait SequentialSpec: Sync {
     /// State before the first operation.
     fn initial(&self) -> Self::State;
 
-    /// State after `input` is executed in `state`; `None` if the object cannot return `output`
-    /// there.
+    /// State after `input` is executed in `state`; `None` if the object cannot return `output` in that state.
     ///
-    /// `output` is `None` if the response is unknown. Such an operation is legal in every state in
-    /// which it can be executed at all. Objects that choose between responses with different effects
-    /// cannot be described for unknown responses.
+    /// `output` is `None` if the response is unknown. Such an operation is legal in every state in which it
+    /// can be executed at all. If an object chooses between responses with different effects, this method
+    /// cannot model an unknown response.
     fn step(
         &self,
         state: &Self::State,
@@ -71,33 +69,33 @@ pub trait SequentialSpec: Sync {
         size_of::<Self::State>()
     }
 
-    /// Searches for a legal order of calls that are given in the order of their invocations.
-    /// Implement it where a faster algorithm than the general search is known.
+    /// Searches for a legal order of the calls, which are given in invocation order. Override this if the
+    /// object has a faster algorithm than the general search.
     fn search(&self, calls: &[CallOf<Self>], budget: &Budget) -> SearchResult {
         search::search(self, calls, budget)
     }
 
-    /// Indices of the calls in `others` that have to stay if only `core` is kept; by default all.
+    /// Indices of the calls in `others` that must stay when a history is reduced to `core`; by default all.
     ///
-    /// The other calls are removed, not relaxed, so a legal history has to stay legal without them.
-    /// A queue, for example, can remove all calls of one element together.
+    /// The remaining calls are removed, not relaxed, so a legal history must stay legal without them. A
+    /// queue, for example, can remove all calls of one element together.
     fn project(&self, _core: &[&CallOf<Self>], others: &[&CallOf<Self>]) -> Vec<usize> {
         (0..others.len()).collect()
     }
 
-    /// Indices of the updates in `free` that can affect whether `core` has a legal order; by
-    /// default all. Each update in `free` may take effect at any time or never.
+    /// Indices of the updates in `free` that can affect whether `core` has a legal order; by default all.
+    /// Each update in `free` may take effect at any time or never.
     ///
-    /// Removing the others must not change the result, not even if more calls of the core become
-    /// free later.
+    /// Removing the other updates must not change the result, even if more calls of the core are relaxed
+    /// later.
     fn relevant(&self, _core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
         (0..free.len()).collect()
     }
 
-    /// The updates to combine with every order of `core`: by default the relevant ones of `free`.
+    /// The updates to combine with every order of `core`: by default the relevant updates in `free`.
     ///
-    /// An object may return other updates that lead to the same responses in the core, such as one
-    /// step instead of a thousand appends between two relevant ones.
+    /// An object may return other updates that lead to the same responses in the core, such as a single
+    /// update in place of a thousand appends between two relevant appends.
     fn around(&self, core: &[&CallOf<Self>], free: Vec<CallOf<Self>>) -> Vec<CallOf<Self>> {
         let views: Vec<&CallOf<Self>> = free.iter().collect();
         let relevant = self.relevant(core, &views);
@@ -114,13 +112,13 @@ pub trait SequentialSpec: Sync {
         format!("{output:?}")
     }
 
-    /// Short text for a response that stands beside another one, such as the right one. By default it
-    /// is the same as alone. Implement it where long responses are cut, to show where they differ.
+    /// Short text for a response that is shown next to `other`, such as the expected response. Defaults to
+    /// `show_output`. Override this if long responses are truncated, to show the part where the two differ.
     fn show_output_beside(&self, output: &Self::Output, _other: &Self::Output) -> String {
         self.show_output(output)
     }
 
-    /// Short text for a state, to follow an order step by step; `None` if there is none.
+    /// Short text for a state, shown after each step of an order. `None` omits the state.
     fn show_state(&self, _state: &Self::State) -> Option<String> {
         None
     }

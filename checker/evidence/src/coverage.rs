@@ -1,11 +1,10 @@
 //! Measurements of what a run exercised, derived from its history alone.
 //!
-//! They tell how operations fared during each kind of fault, when there was no quorum, how soon the
-//! system recovered, and how much operations overlapped. The rules that judge them are in the crate
-//! root.
+//! The measurements cover the outcomes of operations during each kind of fault, the intervals without a
+//! quorum, recovery times, and the overlap of operations. The rules that evaluate them are in the crate root.
 //!
-//! Read next: `attempts` for the operations that show whether the system serves, `progress` for stalls,
-//! `recovery` for times after faults, `quorum`.
+//! Read next: `attempts` for the operations that show whether the system is available, `progress` for stalls,
+//! `recovery` for recovery times, and `quorum`.
 
 mod after_failover;
 mod attempts;
@@ -56,26 +55,26 @@ impl Tally {
 pub struct KindCoverage {
     /// Name of the kind.
     pub kind: String,
-    /// Number of faults that were in force at some time.
+    /// Number of faults that were installed.
     pub installed: usize,
     /// Number of faults with an observable effect.
     pub confirmed: usize,
-    /// Time with at least one such fault in force.
+    /// Time with at least one fault of this kind active.
     pub active_ns: u64,
     /// Operations that began during that time.
     pub begun: Tally,
-    /// The same by function, but only while there was a quorum: without one, no operation can be
-    /// expected to succeed. Those that succeed anyway are counted. A failure by the condition of an
-    /// operation counts as *ok*.
+    /// The operations of `begun` by function. An operation that began without a quorum counts only if it
+    /// succeeded, because no success can be expected then. A conditional operation whose condition failed
+    /// counts as *ok*.
     pub by_function: BTreeMap<String, Tally>,
-    /// Time with at least one such fault in force and a quorum.
+    /// Time with a quorum and at least one fault of this kind active.
     pub active_with_quorum_ns: u64,
-    /// Part of that time in which the system must have failed over: no fault began or ended for
-    /// longer than a failover may take. `None` if the system declares no such time.
+    /// The part of that time in which a failover must have completed, because no fault began or ended for
+    /// longer than the failover time. `None` if the system declares no failover time.
     pub active_beyond_failover_ns: Option<u64>,
 }
 
-/// What a run exercised. Intervals are pairs of start and end in nanoseconds.
+/// The coverage measurements of a run. Intervals are pairs of start and end in nanoseconds.
 #[derive(Clone, Debug, Default)]
 pub struct Coverage {
     /// All operations.
@@ -88,15 +87,15 @@ pub struct Coverage {
     pub functions: BTreeSet<String>,
     /// Coverage of each kind of fault that was requested or injected.
     pub kinds: Vec<KindCoverage>,
-    /// Operations that began while no fault was in force.
+    /// Operations that began while no fault was active.
     pub calm: Tally,
-    /// Time of the main phase without a fault in force.
+    /// Time of the main phase without an active fault.
     pub calm_ns: u64,
     /// Whether the history names the nodes. Otherwise nothing is known about quorums.
     pub knows_nodes: bool,
-    /// Intervals in which no majority of nodes was running and connected.
+    /// Intervals without a running, connected majority of nodes.
     pub no_quorum: Vec<(u64, u64)>,
-    /// Intervals in which a flapping fault interrupted the quorum again and again.
+    /// Intervals with an intermittent quorum, caused by a flapping fault.
     pub quorum_on_and_off: Vec<(u64, u64)>,
     /// Operations that began during `no_quorum`.
     pub no_quorum_begun: Tally,
@@ -109,7 +108,7 @@ pub struct Coverage {
     pub node_recovery: Recovery,
     /// Share of main-phase operations that overlapped another one on the same object.
     pub overlap_share: f64,
-    /// Number of these operations.
+    /// Number of main-phase operations that overlapped another one on the same object.
     pub overlapping: usize,
     /// Share of main-phase operations with an unknown outcome.
     pub unknown_share: f64,
@@ -132,7 +131,7 @@ impl Coverage {
         let faults = faults(history);
         let main_ns = main_phase(history);
         let Outages { lost, on_and_off } = quorum::outages(history, &faults, end_ns);
-        // Half a quorum is not enough to expect success.
+        // An intermittent quorum is not enough to expect success.
         let not_steady = merged(lost.iter().chain(&on_and_off).copied().collect());
         let mut coverage = Coverage {
             kinds: kinds(history, &faults, &not_steady, end_ns),
@@ -258,7 +257,7 @@ impl Coverage {
         lasted_ns(&self.quorum_on_and_off)
     }
 
-    /// Number of faults with an observable effect, and number of faults that were in force.
+    /// Number of faults with an observable effect, and number of installed faults.
     pub fn confirmed(&self) -> (usize, usize) {
         let confirmed = self.faults.iter().filter(|span| span.confirmed());
         let installed = self.faults.iter().filter(|span| span.installed_ns.is_some());
@@ -266,10 +265,10 @@ impl Coverage {
     }
 }
 
-/// Interval of the main phase. It has no end if the history stops in it.
+/// Interval of the main phase. The interval is unbounded if the history stops during the main phase.
 ///
-/// A history without phases was not written by this harness, and is all main phase. Its clock may
-/// have started long before, even in 1970.
+/// A history without phases comes from another tool, and counts entirely as the main phase. Its clock may
+/// have started long before the first operation, for example at the Unix epoch.
 fn main_phase(history: &History) -> (u64, u64) {
     let phases = phases(history);
     let Some(index) = phases.iter().position(|(phase, ..)| *phase == Phase::Run) else {
@@ -283,20 +282,20 @@ fn main_phase(history: &History) -> (u64, u64) {
     }
 }
 
-/// Intervals in which at least one fault of a kind was in force.
+/// Intervals with at least one active fault of a kind.
 fn active(faults: &[FaultSpan], kind: &str, end_ns: u64) -> Vec<(u64, u64)> {
     let of_kind = faults.iter().filter(|span| span.fault.kind() == kind);
     merged(of_kind.filter_map(|span| span.active_ns(end_ns)).collect())
 }
 
-/// Time within an interval in which no fault was in force.
+/// Fault-free time within an interval.
 fn calm_ns(faults: &[FaultSpan], within: (u64, u64), end_ns: u64) -> u64 {
     let active = merged(faults.iter().filter_map(|span| span.active_ns(end_ns)).collect());
     let length_ns = within.1.saturating_sub(within.0);
     length_ns.saturating_sub(shared_ns(&active, &[within]))
 }
 
-/// Coverage of each kind of fault, without its operations.
+/// Coverage of each kind of fault, without the operation counts.
 fn kinds(
     history: &History,
     faults: &[FaultSpan],

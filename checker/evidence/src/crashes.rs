@@ -1,8 +1,7 @@
-//! Nodes that exited by themselves: neither a fault nor the end of the run had stopped them.
+//! Nodes that exited unexpectedly, without being stopped by a fault or by the end of the run.
 //!
-//! A program that dies of an invalid access to memory or an invalid instruction has a bug, whatever
-//! happened before. One that stops on purpose may be right to do so: some systems exit when they are cut
-//! off.
+//! A program that dies of an invalid memory access or an invalid instruction has a bug, whatever happened
+//! before. A deliberate exit may be correct: some systems exit when they are partitioned.
 //!
 //! Read next: `faults` for the rule of evidence.
 
@@ -14,10 +13,10 @@ use history::{Fault, History};
 
 /// Code of a crash that makes a run invalid.
 pub const CODE: &str = "crash";
-/// Name of the rule that no node exited by itself.
+/// Name of the rule that no node exited unexpectedly.
 pub const RULE: &str = "no-unexpected-exit";
 
-/// Signals that the processor or the kernel sends to a program that did something impossible.
+/// Signals for invalid instructions, memory accesses and arithmetic, which always indicate a bug.
 const BUG_SIGNALS: [(i32, &str); 4] = [(4, "SIGILL"), (7, "SIGBUS"), (8, "SIGFPE"), (11, "SIGSEGV")];
 
 const SIGNAL_MEANINGS: [(&str, &str); 10] = [
@@ -33,8 +32,8 @@ const SIGNAL_MEANINGS: [(&str, &str); 10] = [
     ("SIGTERM", "request to end"),
 ];
 
-/// The name of the signal that killed the program. A shell returns 128 more than the number of the
-/// signal that killed its child.
+/// The name of the signal that killed the program. A shell whose child was killed exits with 128 plus the
+/// signal number.
 fn signal_name(ending: &Ending) -> Option<&str> {
     match ending {
         Ending::Signal { name, .. } => Some(name),
@@ -46,13 +45,13 @@ fn signal_name(ending: &Ending) -> Option<&str> {
     }
 }
 
-/// Whether only a bug of the program explains its end.
+/// Whether the exit can only be explained by a bug in the program.
 fn is_bug(ending: &Ending) -> bool {
     let signal = signal_name(ending);
     BUG_SIGNALS.iter().any(|(_, name)| signal == Some(name))
 }
 
-/// `exit status 1`, `killed by signal 11, segmentation fault`
+/// Describes an exit: `exit status 1`, or `killed by signal 11, segmentation fault`.
 pub fn describe(ending: &Ending) -> String {
     let meaning = |name: &str| {
         let mut meanings = SIGNAL_MEANINGS.iter();
@@ -78,18 +77,19 @@ pub fn describe(ending: &Ending) -> String {
     }
 }
 
-/// A node that exited by itself, once or repeatedly in the same way.
+/// A node that exited unexpectedly, once or repeatedly in the same way.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Crash {
     /// Name of the node.
     pub node: String,
-    /// Program beside the node that ended first and took the node with it. `None` for the node's own.
+    /// The companion program that exited first and so stopped the node. `None` if the node's main program
+    /// exited.
     pub program: Option<String>,
     /// How the program ended.
     pub ending: Ending,
-    /// When it ended, in nanoseconds on the run's clock; never empty.
+    /// Times of the exits, in nanoseconds on the run's clock; never empty.
     pub at_ns: Vec<u64>,
-    /// Whether only a bug of the program explains it. The run is invalid then.
+    /// Whether the exit can only be explained by a bug in the program, which makes the run invalid.
     pub is_bug: bool,
 }
 
@@ -108,7 +108,7 @@ impl Crash {
         format!("{} {verb} {when}: {}", visible(&self.node, 40), self.cause())
     }
 
-    /// `exit status 1`; with the name of a program beside the node, `sentinel, exit status 1`.
+    /// `exit status 1`, or for a companion program `sentinel, exit status 1`.
     pub fn cause(&self) -> String {
         let ending = describe(&self.ending);
         match &self.program {
@@ -118,7 +118,7 @@ impl Crash {
     }
 }
 
-/// Lists the nodes that exited by themselves, except during a disk fault. Bugs come first.
+/// Lists the nodes that exited unexpectedly, except during a disk fault. Crashes that show a bug come first.
 pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
     let mut crashes: Vec<Crash> = Vec::new();
     for (at_ns, node, status) in exits(history) {
@@ -145,13 +145,14 @@ pub fn crashes(history: &History, faults: &[FaultSpan]) -> Vec<Crash> {
     crashes
 }
 
-/// Whether a fault of the disk may be why a node exited by itself: it was in force, or had left damaged
-/// data. Such a node is started again.
+/// Whether a disk fault may explain a node's unexpected exit: the fault was active, or had left damaged data.
+/// Such a node is restarted.
 pub fn is_due_to_disk(faults: &[FaultSpan], node: &str, at_ns: u64) -> bool {
     explain_exit(faults, node, at_ns).is_some() || has_damaged_disk(faults, node, at_ns)
 }
 
-/// Whether requests of this node had failed or returned wrong data, which can damage it for good.
+/// Whether disk requests of this node had failed or returned wrong data, which can damage its data
+/// permanently.
 fn has_damaged_disk(faults: &[FaultSpan], node: &str, at_ns: u64) -> bool {
     faults.iter().any(|span| match &span.fault {
         Fault::Disk { nodes, effect } => {
@@ -207,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn only_signals_for_impossible_acts_show_a_bug() {
+    fn only_sigsegv_sigbus_sigill_and_sigfpe_show_a_bug() {
         for (status, words, is_bug) in [
             ("exit status 1", "exit status 1", false),
             ("exit status 134", "exit status 134", false),
@@ -255,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn repeated_crashes_of_a_node_are_one_and_those_that_show_a_bug_come_first() {
+    fn repeated_crashes_are_grouped_and_bugs_come_first() {
         let exits = [
             (1, "n0", "exit status 1"),
             (2, "n0", "exit status 1"),
@@ -279,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_that_has_failed_may_explain_what_follows() {
+    fn a_disk_fault_may_explain_a_later_crash() {
         let fault = |effect: DiskEffect, felt: Option<bool>| FaultSpan {
             id: 1,
             fault: Fault::Disk {

@@ -1,8 +1,8 @@
 //! The rule that every confirmed message came out of its queue.
 //!
-//! A dequeue of unknown outcome may have taken a message that is missing, so the history can be
-//! legal. But the message may as well be lost, and nobody can tell. Only a queue that delivers at most
-//! once may lose a message with the answer of its dequeue.
+//! A dequeue with an unknown outcome may have taken a missing message, so the history can be legal. But the
+//! queue may equally have lost the message, and the history cannot distinguish the two cases. Only an
+//! at-most-once queue may lose a message together with the response to its dequeue.
 
 use crate::{Rule, finished};
 use checker::{Analysis, Model};
@@ -11,7 +11,8 @@ use history::text::counted;
 
 pub(crate) const NAME: &str = "elements-accounted-for";
 
-/// Nouns for an element of a model, and for what takes one out. `None` for other models.
+/// Nouns for an element of a model, and for the operation that removes one. `None` for models without
+/// removal.
 fn nouns(model: Model) -> Option<(&'static str, &'static str)> {
     match model {
         Model::Queue | Model::TotalQueue => Some(("message", "dequeue")),
@@ -20,7 +21,7 @@ fn nouns(model: Model) -> Option<(&'static str, &'static str)> {
     }
 }
 
-/// Checks that no element is missing. `None` for objects from which elements are not taken.
+/// Checks that no element is missing. `None` for models without removal.
 pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Rule> {
     let (message, _) = nouns(analysis.model)?;
     let summary = analysis.census.as_ref()?;
@@ -29,12 +30,12 @@ pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Ru
     if let (Some(missing), false) = (&missing, may_lose) {
         return Some(Rule::new(NAME, false, missing.clone()));
     }
-    // A run drains its queues at the end. Other histories may stop before.
+    // A run drains its queues at the end. Other histories may stop with elements still queued.
     let was_drained = finished::final_ops_ns(history).is_some();
     match summary.never_read.count {
         unread if unread > 0 && was_drained => {
             let confirmed = counted(unread, &format!("confirmed {message}"));
-            let value = format!("{confirmed} never came out of queues that were not found empty");
+            let value = format!("{confirmed} never came out, and their queues were never seen to be empty");
             Some(Rule::new(NAME, false, value))
         }
         _ => Some(Rule::new(
@@ -45,9 +46,9 @@ pub(crate) fn accounted_for(history: &History, analysis: &Analysis) -> Option<Ru
     }
 }
 
-/// Counts the elements that are missing, and the operations that may have taken some of them:
-/// `3 confirmed messages never came out; 2 dequeues of unknown outcome may have taken two of them`.
-/// `None` if none is missing.
+/// Describes the missing elements, and the operations that may have taken some of them: `3 confirmed messages
+/// never came out; 2 dequeues of unknown outcome may have taken two of them`. `None` if no element is
+/// missing.
 pub fn missing(analysis: &Analysis) -> Option<String> {
     let (message, dequeue) = nouns(analysis.model)?;
     let summary = analysis.census.as_ref()?;
@@ -69,7 +70,7 @@ pub fn missing(analysis: &Analysis) -> Option<String> {
     ))
 }
 
-/// Small numbers as words, so that they are not confused with messages.
+/// Spells out small numbers, so that readers do not mistake a count for the value of a message.
 fn number_word(number: usize) -> String {
     const WORDS: [&str; 10] = [
         "none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine",
@@ -82,7 +83,7 @@ fn number_word(number: usize) -> String {
 mod tests {
     use super::*;
 
-    /// Checks a queue: operations `f value type`, one after another.
+    /// Checks a sequential queue history, given as one `f value type` line per operation.
     fn analysis(script: &str) -> (History, Analysis) {
         let history = history(script);
         let analysis = checker::check(&history, Model::Queue).unwrap();
@@ -130,8 +131,8 @@ mod tests {
         assert!(accounted_for(&history, &rest).unwrap().ok);
     }
 
-    /// Whether a queue without any other fault than lost answers can have responded like this: tries
-    /// everything that the dequeues of unknown outcome can have taken, at any time.
+    /// Whether a queue whose only fault is lost responses could have produced this script. Tries every
+    /// element that the dequeues with an unknown outcome could have taken, at any time.
     fn is_possible(script: &[String], queue: &[u64], unknown: usize, is_fifo: bool) -> bool {
         if unknown > 0 {
             let candidates = if is_fifo { queue.len().min(1) } else { queue.len() };
@@ -161,8 +162,8 @@ mod tests {
         is_possible(later, &rest, unknown, is_fifo)
     }
 
-    /// The operations of a queue that loses answers, and with `drops` also messages that nobody asked
-    /// for. At the end it is drained.
+    /// The operations of a queue that loses responses, and with `drops` also loses messages that were never
+    /// dequeued. The queue is drained at the end.
     fn random_script(random: &mut impl FnMut(u64) -> u64, drops: bool) -> Vec<String> {
         let (mut queue, mut script) = (Vec::new(), Vec::new());
         for value in 1..=7 {
@@ -171,7 +172,7 @@ mod tests {
                     queue.push(value);
                     script.push(format!("enqueue {value} ok"));
                 }
-                // The request or the answer was lost.
+                // The request or the response was lost.
                 4 => script.push("dequeue null info".to_owned()),
                 5 if !queue.is_empty() => {
                     queue.remove(0);
@@ -188,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_that_delivers_at_most_once_may_lose_what_it_was_asked_for_and_nothing_else() {
+    fn an_at_most_once_queue_may_lose_only_dequeued_messages() {
         let mut state = 7u64;
         let mut random = |bound: u64| {
             // Knuth's linear congruential generator.

@@ -1,6 +1,6 @@
 //! Rules about faults: whether they took effect, and whether the system worked despite them.
 //!
-//! Read next: `progress` for times in which the system stopped working; [`crate::coverage`] for the
+//! Read next: `progress` for periods in which the system stopped working; [`crate::coverage`] for the
 //! measurements.
 
 use crate::coverage::{Coverage, KindCoverage, Recovery, exposure};
@@ -10,11 +10,10 @@ use history::History;
 use history::text::{count, names, seconds, visible};
 use history::timeline::FaultSpan;
 
-/// Why rules about network faults do not apply to a run whose nodes exchange no messages, or none
-/// over the links that the faults hit.
+/// The reason why rules about network faults do not apply if the nodes sent nothing over the affected links.
 const NO_MESSAGES: &str =
     "nothing was sent over the links that network faults hit, so they could have no effect";
-const NO_FAULT: &str = "no fault was in force";
+const NO_FAULT: &str = "no fault was active";
 
 /// Each requested kind of fault had an observable effect at least once.
 pub fn took_effect(requested: &[String], coverage: &Coverage) -> Rule {
@@ -23,26 +22,26 @@ pub fn took_effect(requested: &[String], coverage: &Coverage) -> Rule {
         let mut kinds = coverage.kinds.iter();
         kinds.any(|it| it.kind == kind && it.confirmed > 0)
     };
-    let is_out_of_reach = |kind: &str| {
+    let is_kind_unobservable = |kind: &str| {
         let is_installed = |span: &&FaultSpan| span.fault.kind() == kind && span.installed_ns.is_some();
         let mut faults = coverage.faults.iter().filter(is_installed);
         faults.clone().next().is_some() && faults.all(FaultSpan::is_unobservable)
     };
     let unconfirmed = requested.iter().filter(|kind| !is_confirmed(kind));
-    let (out_of_reach, missing): (Vec<&String>, Vec<&String>) =
-        unconfirmed.partition(|kind| is_out_of_reach(kind));
+    let (unobservable, missing): (Vec<&String>, Vec<&String>) =
+        unconfirmed.partition(|kind| is_kind_unobservable(kind));
     match missing.as_slice() {
-        [] if !out_of_reach.is_empty() => Rule::not_applicable(NAME, NO_MESSAGES.to_owned()),
+        [] if !unobservable.is_empty() => Rule::not_applicable(NAME, NO_MESSAGES.to_owned()),
         [] => Rule::new(NAME, true, format!("{} took effect", list(requested))),
         missing => {
-            let reasons = missing.iter().map(|kind| why_not(kind, coverage));
+            let reasons = missing.iter().map(|kind| explain_no_effect(kind, coverage));
             Rule::new(NAME, false, reasons.collect::<Vec<String>>().join("; "))
         }
     }
 }
 
-/// Says that no fault of this kind had an observable effect, and why.
-fn why_not(kind: &str, coverage: &Coverage) -> String {
+/// Explains why no fault of this kind had an observable effect.
+fn explain_no_effect(kind: &str, coverage: &Coverage) -> String {
     let spans = || coverage.faults.iter().filter(|span| span.fault.kind() == kind);
     let installed = spans().filter(|span| span.installed_ns.is_some()).count();
     let reason = match (installed, spans().find_map(|span| span.trouble.as_deref())) {
@@ -51,13 +50,13 @@ fn why_not(kind: &str, coverage: &Coverage) -> String {
             "because none was due in time: use a longer --time-limit or a shorter --nemesis-interval"
                 .to_owned()
         }
-        (1, _) => "although one was in force".to_owned(),
-        _ => format!("although {} were in force", count(installed)),
+        (1, _) => "although one was active".to_owned(),
+        _ => format!("although {} were active", count(installed)),
     };
     format!("no {} took effect, {reason}", noun(kind))
 }
 
-/// Makes a reason printable on one line. It may quote a node, with line breaks.
+/// Makes a reason printable on one line. The reason may quote a node's output, including line breaks.
 fn one_line(reason: &str, chars_max: usize) -> String {
     let words: Vec<&str> = reason.split_ascii_whitespace().collect();
     visible(&words.join(" "), chars_max)
@@ -72,20 +71,20 @@ fn noun(kind: &str) -> String {
 /// Enough faults had an observable effect, and all of them were healed.
 pub fn confirmed(coverage: &Coverage) -> Rule {
     const NAME: &str = "faults-confirmed";
-    let out_of_reach = coverage
+    let unobservable = coverage
         .faults
         .iter()
         .filter(|span| span.is_unobservable())
         .count();
     let (confirmed, installed) = coverage.confirmed();
-    let installed = installed - out_of_reach;
+    let installed = installed - unobservable;
     if installed == 0 {
-        let reason = if out_of_reach > 0 { NO_MESSAGES } else { NO_FAULT };
+        let reason = if unobservable > 0 { NO_MESSAGES } else { NO_FAULT };
         return Rule::not_applicable(NAME, reason.to_owned());
     }
     let mut faults = coverage.faults.iter();
     let could_not_heal = |span: &&FaultSpan| {
-        // Upgrades have a rule of their own.
+        // Upgrades have a separate rule.
         span.trouble.is_some() && span.installed_ns.is_some() && span.fault.kind() != "upgrade"
     };
     if let Some(span) = faults.find(could_not_heal) {
@@ -106,13 +105,15 @@ pub fn confirmed(coverage: &Coverage) -> Rule {
     }
 }
 
-/// Any working system notices a fault that a running node is exposed to for this long.
+/// A working system is assumed to notice a fault if a running node is exposed to it for this long.
 const NOTICED_WITHIN_NS: u64 = 1_000_000_000;
 
-/// Returns a fault without effect that has no excuse. `missed` is the number of all without effect.
+/// Returns a fault whose lack of effect is unexplained. `missed` is the total number of faults without an
+/// effect.
 ///
-/// Short and random faults may miss, because no node uses what they break. Three in four have to
-/// take effect, give or take one: chance alone lets two of a handful miss now and then.
+/// Short and random faults may have no effect, because no node happens to use the broken resource. Three in
+/// four faults must take effect, with one extra miss allowed, because two of a handful of faults sometimes
+/// miss by chance.
 fn unexplained_miss(coverage: &Coverage, missed: usize, installed: usize) -> Option<&FaultSpan> {
     let mut without_effect = coverage
         .faults
@@ -131,8 +132,8 @@ fn unexplained_miss(coverage: &Coverage, missed: usize, installed: usize) -> Opt
 
 /// Each kind of operation succeeded during each kind of fault.
 ///
-/// Kinds of fault that never left a quorum, or never long enough for a failover, do not count.
-/// Neither do faults of clients: while they stand still, they ask nothing.
+/// A kind of fault is exempt if it never left a quorum, or never for long enough for a failover. Client
+/// faults are exempt too, because stopped clients send no requests.
 pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
     const NAME: &str = "worked-under-faults";
     let kinds: Vec<&KindCoverage> = coverage
@@ -164,29 +165,29 @@ pub fn worked_under_faults(requested: &[String], coverage: &Coverage) -> Rule {
             return Rule::new(NAME, false, value);
         }
     }
-    let mut excuses = Vec::new();
+    let mut exemptions = Vec::new();
     if !without_quorum.is_empty() {
         let kinds = without_quorum.join(" or a ");
-        excuses.push(format!("there was never a quorum during a {kinds}"));
+        exemptions.push(format!("there was never a quorum during a {kinds}"));
     }
     if let (false, Some(failover)) = (too_short.is_empty(), &coverage.progress.failover) {
         let (kinds, failover_time) = (too_short.join(" or "), failover_time(failover));
-        excuses.push(format!(
+        exemptions.push(format!(
             "no {kinds} lasted long enough beyond the {failover_time}"
         ));
     }
-    let excuses = excuses.join("; ");
+    let exemptions = exemptions.join("; ");
     match without_quorum.len() + too_short.len() {
         0 => {
             let value = "every kind of operation succeeded under every kind of fault";
             Rule::new(NAME, true, value.to_owned())
         }
-        excused if excused == kinds.len() => Rule::not_applicable(NAME, excuses),
-        _ => Rule::new(NAME, true, excuses),
+        exempt if exempt == kinds.len() => Rule::not_applicable(NAME, exemptions),
+        _ => Rule::new(NAME, true, exemptions),
     }
 }
 
-/// Each node answered again during recovery, or the primary if it alone serves clients.
+/// Each node responded again during recovery. If only the primary serves clients, one node is enough.
 ///
 /// `None` if the run had no recovery phase.
 pub fn recovered(recovery: &Recovery) -> Option<Rule> {
@@ -220,7 +221,7 @@ pub fn recovered(recovery: &Recovery) -> Option<Rule> {
     Some(Rule::new("recovered", ok, value))
 }
 
-/// No node exited by itself, except during a disk fault.
+/// No node exited unexpectedly, except during a disk fault.
 pub fn no_unexpected_exit(history: &History, faults: &[FaultSpan]) -> Rule {
     let crashes = crashes::crashes(history, faults);
     let value = crashes::sentence(&crashes).unwrap_or_else(|| "no node exited by itself".to_owned());

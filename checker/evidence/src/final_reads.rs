@@ -1,4 +1,4 @@
-//! Rules about final reads, for objects whose promise can only be checked at the end of a run.
+//! Rules about final reads, for models that can only be checked at the end of a run.
 
 use crate::{Rule, list};
 use history::History;
@@ -6,7 +6,7 @@ use history::text::counted;
 
 const NAME: &str = "final-reads";
 
-/// Each node answered a final read of an eventually consistent object.
+/// Each node served a final read of an eventually consistent object.
 pub fn every_node_read(history: &History) -> Rule {
     let reads = checker::eventual::final_reads(history);
     if reads.is_empty() {

@@ -1,10 +1,10 @@
-//! The rule that a run finished: faults healed, nodes recovered, final reads answered.
+//! The rule that a run finished: faults were healed, nodes recovered, and final reads got responses.
 //!
-//! The history of a run that was killed, or is still in progress, stops in the middle. Its
-//! operations can be checked, but a problem that only shows after the faults, such as a lost write,
-//! may have gone unnoticed. The same is true if the system answered no final read.
+//! The history of a run that was killed, or is still in progress, stops in the middle. Its operations can be
+//! checked, but a problem that only shows after the faults, such as a lost write, may have gone unnoticed.
+//! The same is true if no final read got a response.
 
-use crate::final_answers::FinalAnswers;
+use crate::final_responses::FinalResponses;
 use crate::{Coverage, Rule, operations, standstill};
 use checker::Analysis;
 use history::text::{counted, seconds};
@@ -22,7 +22,7 @@ pub enum Writer {
     Writing,
 }
 
-/// What `options.json` knows about a run, beyond its history.
+/// Facts about a run that come from `options.json` rather than from the history.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct RunFacts {
     /// Planned length of the main phase.
@@ -34,8 +34,8 @@ pub struct RunFacts {
 }
 
 impl RunFacts {
-    /// Adds the last phase to the history of a run that finished and left its nodes running. Earlier
-    /// versions did not record it, and without it the run looks as if it had been cut off.
+    /// Adds the tear-down phase to the history of a run that finished and left its nodes running. Earlier
+    /// versions did not record that phase, so the run would look as if it had been cut off.
     pub fn add_last_phase(&self, history: &mut History) {
         let was_left = self.leaves_nodes_running && self.is_complete;
         if was_left && last_phase(history) == Some(Phase::Final) {
@@ -58,8 +58,8 @@ pub(crate) fn run_finished(
     let last = last_phase(history)?;
     let was_left_running = last == Phase::Final && run.is_none() && final_reads_completed(history);
     if last == Phase::TearDown || was_left_running {
-        return Some(match FinalAnswers::new(history) {
-            Some(answers) => answered(history, analysis, &answers),
+        return Some(match FinalResponses::new(history) {
+            Some(responses) => answered(history, analysis, &responses),
             None => without_final_ops(history, analysis, coverage),
         });
     }
@@ -87,25 +87,25 @@ pub(crate) fn run_finished(
 }
 
 /// Checks the final operations of a run that performed them.
-fn answered(history: &History, analysis: &Analysis, answers: &FinalAnswers) -> Rule {
-    if answers.operations == 0 {
+fn answered(history: &History, analysis: &Analysis, responses: &FinalResponses) -> Rule {
+    if responses.operations == 0 {
         return Rule::new(NAME, true, "the run finished; it had nothing to read".to_owned());
     }
-    if answers.answered == 0 {
-        let none = match answers.operations {
-            1 => format!("the only {} was not answered", answers.noun),
-            operations => format!("none of the {} was answered", counted(operations, answers.noun)),
+    if responses.answered == 0 {
+        let none = match responses.operations {
+            1 => format!("the only {} was not answered", responses.noun),
+            operations => format!("none of the {} was answered", counted(operations, responses.noun)),
         };
         let answered = history.operations.iter();
         let answered = answered.filter(|operation| operations::is_answered(history, operation));
         let last_ns = answered.map(|operation| operation.end_ns).max();
         let last = last_ns.map_or(String::new(), |last_ns| {
-            format!("; the last answer came at {:.1} s", seconds(last_ns))
+            format!("; the last response came at {:.1} s", seconds(last_ns))
         });
         return Rule::new(NAME, false, format!("{none}{last}"));
     }
-    let Some((first, others)) = answers.silent_objects.split_first() else {
-        return Rule::new(NAME, true, answers.summary());
+    let Some((first, others)) = responses.silent_objects.split_first() else {
+        return Rule::new(NAME, true, responses.summary());
     };
     let others = match others.len() {
         0 => String::new(),
@@ -115,7 +115,7 @@ fn answered(history: &History, analysis: &Analysis, answers: &FinalAnswers) -> R
     Rule::new(
         NAME,
         false,
-        format!("no {} of {object} was answered{others}", answers.noun),
+        format!("no {} of {object} was answered{others}", responses.noun),
     )
 }
 
@@ -144,7 +144,7 @@ pub(crate) fn last_phase(history: &History) -> Option<Phase> {
     }
 }
 
-/// Start of the final operations of a run that completed them. `None` for other histories.
+/// Start of the final operations of a run that reached them. `None` for other histories.
 pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
     if !matches!(last_phase(history), Some(Phase::Final | Phase::TearDown)) {
         return None;
@@ -152,9 +152,9 @@ pub(crate) fn final_ops_ns(history: &History) -> Option<u64> {
     timeline::phase_start_ns(history, Phase::Final)
 }
 
-/// Whether none of the final reads is still open. Earlier versions wrote no last phase for runs that
-/// left their nodes running, and without `options.json` nothing else tells them from runs that were cut
-/// off; see [`RunFacts::add_last_phase`].
+/// Whether none of the final reads is still open. Earlier versions wrote no tear-down phase for runs that
+/// left their nodes running. Without `options.json`, this is the only way to distinguish such runs from runs
+/// that were cut off; see [`RunFacts::add_last_phase`].
 fn final_reads_completed(history: &History) -> bool {
     let phases = timeline::phases(history);
     let from_ns = phases.last().map_or(0, |(_, start_ns, _)| *start_ns);

@@ -1,21 +1,21 @@
 //! Evidence that a run exercised the system enough for its verdict to count.
 //!
-//! A run without violations is *valid* only if it passes the rules of evidence. Otherwise it is
-//! *unknown*: a run in which no operation succeeded, or no fault took effect, shows nothing about
-//! the system. A violation needs no evidence.
+//! A run without violations is *valid* only if it passes the rules of evidence. Otherwise it is *unknown*: a
+//! run in which no operation succeeded, or no fault took effect, shows nothing about the system. A violation
+//! needs no evidence.
 //!
-//! [`Coverage`] measures what a history exercised, and [`rules`] compares that with the minimum.
-//! The crate `results` derives the verdict.
+//! [`Coverage`] measures what a history exercised, and [`rules`] compares the measurements with the required
+//! minimums. The crate `results` derives the verdict.
 //!
 //! Read next: [`coverage`] for the measurements, `operations`, `faults`, `progress`, `standstill` and
-//! `elements` for the rules, [`mod@crashes`] for nodes that exited by themselves.
+//! `elements` for the rules, [`mod@crashes`] for nodes that exited unexpectedly.
 
 pub mod coverage;
 pub mod crashes;
 mod elements;
 mod faults;
-mod final_answers;
 mod final_reads;
+mod final_responses;
 mod finished;
 mod locks;
 mod operations;

@@ -1,6 +1,7 @@
-//! The rule that locks are free at the end of a run, after all clients have released theirs.
+//! The rule that locks are free at the end of a run, after all clients have released their locks.
 //!
-//! An acquire of unknown outcome may hold a lock for ever. It is counted, but no fault.
+//! An acquire with an unknown outcome may hold a lock forever. Such a lock is reported, but does not fail the
+//! rule.
 
 use crate::{Rule, finished};
 use checker::Model;
@@ -11,15 +12,15 @@ const NAME: &str = "locks-free";
 
 #[derive(Clone, Copy, Default)]
 struct Lock {
-    /// Acquires of the final phase that succeeded, and that were refused.
+    /// Numbers of successful and of refused acquires in the final phase.
     acquired: usize,
     refused: usize,
-    /// Holds that no known release ended, or that may exist.
+    /// Successful or possibly successful acquires, minus successful releases.
     unreleased: i64,
 }
 
-/// Checks that every lock could be acquired at the end, unless somebody may hold it. `None` if all
-/// could, and for other objects.
+/// Checks that every lock could be acquired at the end, unless a client may still hold it. `None` if every
+/// lock could be acquired, and for other models.
 pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
     let is_lock = matches!(
         model,
@@ -49,7 +50,7 @@ pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
     let (ok, locks, reason) = match (stuck.len(), held.len()) {
         (0, 0) => return None,
         (0, held) => (true, held, "; operations of unknown outcome may hold"),
-        (stuck, _) => (false, stuck, ", although nobody can have held"),
+        (stuck, _) => (false, stuck, ", although no client can have held"),
     };
     let them = if locks == 1 { "it" } else { "them" };
     let locks = counted(locks, "lock");
@@ -57,8 +58,8 @@ pub(crate) fn are_free(history: &History, model: Model) -> Option<Rule> {
     Some(Rule::new(NAME, ok, value))
 }
 
-/// Whether the objects are numbers to which jobs add under a lock. They are in the memory of the
-/// harness, so only the lock can break a promise.
+/// Whether the objects are counters that jobs increment under a lock. The counters are in the harness's
+/// memory, so only the lock can cause a violation.
 pub fn counts_jobs(history: &History) -> bool {
     let header = history.header.as_ref();
     let workload = header.and_then(|header| header.workload.split('/').next());

@@ -9,7 +9,7 @@ const OVERLAP_SHARE_MIN: f64 = 0.05;
 /// The share of operations with an unknown outcome has to be below this.
 const UNKNOWN_SHARE_MAX: f64 = 0.30;
 
-/// Functions that fail if the object is in the wrong state. Their failure is an answer too.
+/// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
 const CONDITIONAL: [&str; 3] = ["cas", "acquire", "release"];
 
 /// Each function of the workload succeeded in the main phase.
@@ -29,7 +29,7 @@ pub fn every_function_worked(coverage: &Coverage) -> Rule {
     Rule::new(NAME, missing.is_empty(), value)
 }
 
-/// Fails if the system answered no operation, since then any verdict would be empty.
+/// Fails if no operation got a valid response, because any verdict would then be vacuous.
 pub fn nothing_answered(history: &History) -> Option<Rule> {
     if history
         .operations
@@ -53,9 +53,10 @@ pub(crate) fn is_answered(history: &History, operation: &Operation) -> bool {
     }
 }
 
-/// Enough operations overlapped. Sequential operations cannot violate real-time order.
+/// Enough operations overlapped. A run of sequential operations does not test concurrency.
 ///
-/// The rule does not apply to models without real-time order, which any operations can violate.
+/// The rule does not apply to models that can be checked without overlap: eventually consistent objects,
+/// models that are checked for anomalies, and unique IDs.
 pub fn overlap(model: Model, coverage: &Coverage) -> Rule {
     const NAME: &str = "operations-overlap";
     if model.is_eventual() || model.has_anomalies() || model == Model::UniqueIds {

@@ -8,13 +8,13 @@ use history::text::{count, names, seconds, times, visible};
 
 const NAME: &str = "progress";
 
-/// Describes the longest time without a success although a majority was up and connected.
+/// Describes the longest period without a success while a majority was up and connected.
 pub fn stall(progress: &Progress) -> Option<String> {
     let stall = progress.stalls.first()?;
     Some(sentence(stall, progress))
 }
 
-/// The same, but only if the system seems to have stopped for good.
+/// Like `stall`, but only for a stall that seems permanent.
 pub fn final_stall(progress: &Progress) -> Option<String> {
     let stall = progress.stalls.iter().find(|stall| stall.is_final)?;
     Some(sentence(stall, progress))
@@ -44,7 +44,7 @@ fn sentence(stall: &Stall, progress: &Progress) -> String {
         };
         format!(", {relation} the {}", failover_time(failover))
     });
-    // Nodes outside of the majority may have served, which shows no progress.
+    // Nodes outside the majority may have served operations, but these do not count as progress.
     let through = match stall.nodes.len() == progress.nodes {
         true => "",
         false => " through the majority",
@@ -65,7 +65,7 @@ pub(crate) fn failover_time(failover: &Failover) -> String {
     )
 }
 
-/// Operations kept succeeding while a majority was up and connected, and did under faults.
+/// Operations kept succeeding while a majority was up and connected, including under faults.
 pub fn under_faults(progress: &Progress) -> Rule {
     if let Some(stall) = stall(progress) {
         return Rule::new(NAME, false, stall);
@@ -89,7 +89,7 @@ pub fn under_faults(progress: &Progress) -> Rule {
     Rule::new(NAME, true, value)
 }
 
-/// Operations kept succeeding in a run without faults. `None` if it was too short to tell.
+/// Operations kept succeeding in a run without faults. `None` if the run was too short to judge.
 pub fn without_faults(progress: &Progress) -> Option<Rule> {
     match stall(progress) {
         Some(stall) => Some(Rule::new(NAME, false, stall)),

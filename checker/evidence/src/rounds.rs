@@ -1,11 +1,11 @@
-//! The rule that the rounds of a run reached decisions. It replaces the rules about progress and recovery, because
-//! no cluster lives long enough for those.
+//! The rule that the rounds of a run reached decisions. It replaces the rules about progress and recovery,
+//! because the cluster of a round is too short-lived for those rules.
 
 use crate::Rule;
 use history::text::{count, counted};
 use history::{History, Outcome};
 
-/// In at least half of the rounds, two operations returned a decided value. Only then could they disagree.
+/// In at least half of the rounds, two operations returned a decided value. A disagreement needs two values.
 pub fn decided(history: &History) -> Rule {
     let mut results = vec![0; history.keys.len()];
     for operation in &history.operations {

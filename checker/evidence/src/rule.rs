@@ -49,7 +49,7 @@ impl Rule {
         }
     }
 
-    /// Name for readers: `faults took effect`.
+    /// Display name: `faults took effect`.
     pub fn name(&self) -> String {
         self.rule.replace('-', " ")
     }

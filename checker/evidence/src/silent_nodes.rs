@@ -1,18 +1,18 @@
-//! The rule that no node stops answering by itself, for runs without faults. Those with faults check
-//! whether every node recovered.
+//! The rule that no node stops responding in a run without faults. Runs with faults instead check that every
+//! node recovered.
 
 use crate::{Rule, finished};
 use history::text::{names, seconds};
 use history::timeline::phase_start_ns;
 use history::{History, Outcome, Phase};
 
-/// A node is silent if at least so many operations timed out since its last answer.
+/// A node is silent if at least this many operations timed out since its last success.
 const TIMEOUTS_MIN: usize = 3;
 
 /// The operations through a node since its last success.
 #[derive(Clone, Copy, Default)]
 struct Silence {
-    /// End of that success; `None` if the node never served.
+    /// End of the last success; `None` if the node never served an operation.
     since_ns: Option<u64>,
     timed_out: usize,
     refused: usize,
@@ -20,10 +20,10 @@ struct Silence {
     is_final: bool,
 }
 
-/// Finds nodes that served at first, and left all operations unanswered from some time in the main
-/// phase to the end. `None` if there is none, or if only the primary serves.
+/// Finds nodes that served operations at first, but stopped responding during the main phase and never
+/// responded again. `None` if there is no such node, or if only the primary serves clients.
 ///
-/// A node that refuses operations is not silent: it may have lost the role of the primary.
+/// A node that refuses operations is not silent: it may no longer be the primary.
 pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
     let served_by_primary = history.header.as_ref()?.served_by_primary;
     let final_ns = finished::final_ops_ns(history).filter(|_| !served_by_primary)?;
@@ -41,7 +41,7 @@ pub(crate) fn stopped_answering(history: &History) -> Option<Rule> {
                 }
             }
             Outcome::Fail => node.refused += 1,
-            // The time for all final operations was over before the client gave up.
+            // The final phase reached its deadline before the client timed out.
             Outcome::Info if operation.end_ns == u64::MAX => {}
             Outcome::Info => {
                 node.timed_out += 1;
@@ -69,8 +69,8 @@ mod tests {
     use super::*;
     use crate::tests::Run;
 
-    /// A run of three nodes, in which n3 has this outcome from 5 s on.
-    fn told(outcome: &'static str) -> Option<String> {
+    /// The rule's message for a run of three nodes, where n3 has this outcome from 5 s on.
+    fn rule_message(outcome: &'static str) -> Option<String> {
         let outcome = |ms, node, _: &str| if node == 3 && ms >= 5_000 { outcome } else { "ok" };
         let rule = stopped_answering(&Run::new(3).history(outcome))?;
         assert!(!rule.ok);
@@ -78,10 +78,10 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_dies_for_good_is_named() {
-        let value = told("info").unwrap();
+    fn a_node_that_stops_responding_is_reported() {
+        let value = rule_message("info").unwrap();
         assert_eq!(value, "no operation through n3 succeeded after 5.0 s");
-        assert_eq!(told("ok"), None);
-        assert_eq!(told("fail"), None, "it may have lost the role of the primary");
+        assert_eq!(rule_message("ok"), None);
+        assert_eq!(rule_message("fail"), None, "it may have lost the role of the primary");
     }
 }

@@ -1,7 +1,8 @@
-//! The rule that every object answers at the end, with the longest time in which one did not.
+//! The rule that every object responds at the end of a run. Also reports the longest period in which an
+//! object did not respond.
 //!
-//! A single queue whose leader is gone can stand still while all others work. Its operations then
-//! have unknown outcomes, which make any history legal.
+//! A single queue whose leader is gone can stall while all other queues work. Its operations then have
+//! unknown outcomes, which make any history legal.
 
 use crate::{Rule, finished, operations};
 use checker::Model;
@@ -11,30 +12,31 @@ use std::collections::BTreeSet;
 
 pub(crate) const NAME: &str = "objects-answered";
 
-/// An object stands still at the end if it left at least so many operations in a row unanswered.
+/// An object is stalled at the end if at least this many consecutive operations got no valid response.
 const UNANSWERED_MIN: usize = 3;
-/// The same if all of them timed out, and one of them was a final operation.
+/// The lower threshold that applies if all these operations timed out, and one was a final operation.
 const TIMEOUTS_MIN: usize = 2;
-/// A shorter standstill is not worth a remark.
-const TOLD_NS_MIN: u64 = 1_000_000_000;
-/// If clients do not use an object for longer than this, nothing is known about it in between.
+/// Shorter standstills are not reported.
+const REPORTED_NS_MIN: u64 = 1_000_000_000;
+/// If clients do not use an object for longer than this, the object counts as idle: its availability during
+/// that time is unknown.
 const IDLE_NS_MAX: u64 = 3_000_000_000;
 
-/// Consecutive operations on an object, none of which succeeded.
+/// A series of consecutive unsuccessful operations on an object.
 #[derive(Clone, Debug, Default)]
 struct Standstill {
     /// Index of the object in `History::keys`.
     key: usize,
-    /// Start of the first operation without an answer since the object was last idle.
+    /// Start of the first unsuccessful operation since the object was last idle.
     from_ns: u64,
     /// Whether the object was idle between two of the operations.
     was_idle: bool,
-    /// End of the next operation with one, or of the last without.
+    /// End of the next successful operation, or else of the last unsuccessful operation.
     until_ns: u64,
     unanswered: usize,
     timed_out: usize,
     is_final: bool,
-    /// Indices of the nodes that these went through.
+    /// Indices of the nodes that the operations went through.
     nodes: BTreeSet<u16>,
 }
 
@@ -47,7 +49,7 @@ impl Standstill {
         operation.start_ns.saturating_sub(self.until_ns) > IDLE_NS_MAX
     }
 
-    /// Whether the operations show that the object does not answer, rather than bad luck.
+    /// Whether enough operations failed to rule out bad luck.
     fn is_certain(&self) -> bool {
         let only_timeouts = self.timed_out == self.unanswered;
         self.unanswered >= UNANSWERED_MIN || self.is_final && only_timeouts && self.timed_out >= TIMEOUTS_MIN
@@ -77,18 +79,18 @@ pub(crate) fn object(history: &History, model: Model, key: u32) -> String {
     }
 }
 
-/// Checks that every object answers at the end. `None` if no object stood still for long.
+/// Checks that every object responds at the end. `None` if no object stalled for long.
 pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> {
     let end = End::new(history)?;
     let mut open: Vec<Standstill> = vec![Standstill::default(); history.keys.len()];
-    let mut has_final_answer = vec![false; history.keys.len()];
+    let mut has_final_response = vec![false; history.keys.len()];
     let mut longest = Standstill::default();
     for operation in &history.operations {
         let key = operation.key as usize;
         let standstill = &mut open[key];
         let is_final = operation.start_ns >= end.from_ns;
         if operations::is_answered(history, operation) {
-            has_final_answer[key] |= is_final;
+            has_final_response[key] |= is_final;
             if standstill.unanswered > 0 {
                 if !standstill.is_idle_before(operation) {
                     standstill.until_ns = operation.known_end_ns();
@@ -100,7 +102,7 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
             *standstill = Standstill::default();
             continue;
         }
-        // The time for all final operations was over before the client gave up.
+        // The final phase reached its deadline before the client timed out.
         if is_final && operation.end_ns == u64::MAX && history.header.is_some() {
             continue;
         }
@@ -119,7 +121,7 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         standstill.nodes.insert(operation.node);
     }
     let is_still = |standstill: &&Standstill| {
-        standstill.is_certain() && !has_final_answer[standstill.key] && end.is_reached_by(standstill)
+        standstill.is_certain() && !has_final_response[standstill.key] && end.is_reached_by(standstill)
     };
     let mut still: Vec<&Standstill> = open.iter().filter(is_still).collect();
     still.sort_by_key(|standstill| std::cmp::Reverse(standstill.lasted_ns()));
@@ -139,12 +141,13 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
         );
         return Some(Rule::new(NAME, false, value));
     }
-    // If only the primary serves, refusals by other nodes say nothing about the object in the meantime.
+    // If only the primary serves clients, a series of refusals by other nodes does not show that the object
+    // stalled.
     let is_primary_only = history
         .header
         .as_ref()
         .is_some_and(|header| header.served_by_primary);
-    (longest.lasted_ns() >= TOLD_NS_MIN && !is_primary_only).then(|| {
+    (longest.lasted_ns() >= REPORTED_NS_MIN && !is_primary_only).then(|| {
         let place = longest.place(history, model);
         let lasted_s = seconds(longest.lasted_ns());
         let value =
@@ -153,16 +156,16 @@ pub(crate) fn objects_answered(history: &History, model: Model) -> Option<Rule> 
     })
 }
 
-/// The end of a history, at which objects have to answer.
+/// The last part of a history. Objects must respond during this time.
 struct End {
-    /// Its start: that of the final operations, or the middle of a history without any.
+    /// Start of the final operations, or the midpoint of a history from another tool.
     from_ns: u64,
-    /// Objects that were not used after this time need not answer.
+    /// Objects that were not used after this time need not respond.
     used_ns: u64,
 }
 
 impl End {
-    /// `None` if the history has no end: it lacks times, or the run was cut off.
+    /// `None` if the history lacks timestamps, or the run was cut off.
     fn new(history: &History) -> Option<End> {
         if history.header.is_some() {
             let from_ns = finished::final_ops_ns(history)?;
@@ -189,7 +192,7 @@ impl End {
 mod tests {
     use super::*;
 
-    /// Queue 1 answers all the time. Queue 2 answers at 0 s, then not until `answers_s`.
+    /// Queue 1 always responds. Queue 2 responds at 0 s, then not until `answers_s`.
     fn history(answers_s: u64) -> History {
         let mut lines = Vec::new();
         for second in 0..10 {
@@ -223,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn the_longest_standstill_is_told_even_if_it_ended() {
+    fn the_longest_standstill_is_reported_even_if_it_ended() {
         let rule = objects_answered(&history(8), Model::Queue).unwrap();
         assert!(rule.ok);
         assert!(

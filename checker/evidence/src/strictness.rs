@@ -10,7 +10,7 @@ pub enum Strictness {
     Strict,
     /// The run and the check finished, and each kind of operation succeeded.
     Relaxed,
-    /// The check finished, and the system answered at least one operation.
+    /// The check finished, and at least one operation got a valid response.
     Off,
 }
 
@@ -42,8 +42,8 @@ impl Strictness {
                     | standstill::NAME
                     | elements::NAME
             ),
-            // Objects that only promise a final state are checked by their final reads alone. For
-            // all other objects, any prefix of a run can be checked.
+            // Objects that only guarantee a final state are checked by their final reads alone. For all other
+            // objects, any prefix of a run can be checked.
             Strictness::Off => matches!(
                 rule,
                 "checker-finished" | "something-judged" | "final-reads" | standstill::NAME | elements::NAME
@@ -51,7 +51,7 @@ impl Strictness {
         }
     }
 
-    /// Lists the failed rules that this level ignores. `None` if there are none.
+    /// Lists the failed rules that this level ignores, if any.
     pub fn remark(self, rules: &[Rule]) -> Option<String> {
         let ignored: Vec<&str> = rules
             .iter()

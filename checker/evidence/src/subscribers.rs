@@ -1,4 +1,4 @@
-//! The rule that subscribers received something. Without events, no promise about them can be broken.
+//! The rule that subscribers received events. Without events, no guarantee about events can be violated.
 
 use crate::Rule;
 use checker::Model;
@@ -6,7 +6,7 @@ use history::History;
 use history::text::{count, counted};
 
 const NAME: &str = "events-received";
-/// Smallest number of events: one is no stream.
+/// Minimum number of events. Fewer events are too few to test a stream.
 const EVENTS_MIN: usize = 10;
 
 /// Counts the events of subscriptions; `None` for other models.
@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_without_events_shows_nothing_about_them() {
+    fn a_run_with_too_few_events_fails_the_rule() {
         let history = |events: usize| {
             let mut lines = vec![r#"{"process":0,"type":"invoke","f":"watch","value":null}"#.to_owned()];
             lines.extend((0..events).map(|revision| {

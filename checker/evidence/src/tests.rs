@@ -1,4 +1,4 @@
-//! Runs for tests, and the first sentence that the rules give about them.
+//! A builder for synthetic runs, and tests of the rules' messages about them.
 
 use crate::{Coverage, Rule, Writer};
 use checker::Model;
@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 const KEYS: u64 = 8;
-/// The phases: start in milliseconds.
+/// The phases, with their start times in milliseconds.
 const PHASES: [(u64, &str); 6] = [
     (0, "set-up"),
     (0, "run"),
@@ -17,8 +17,8 @@ const PHASES: [(u64, &str); 6] = [
     (30_000, "tear-down"),
 ];
 
-/// A run with a main phase of 20 s, recovery until 24 s, and then final reads. A client of each node
-/// writes and reads registers. The test decides about the outcomes.
+/// A run with a main phase of 20 s, recovery until 24 s, and then final reads. One client per node writes and
+/// reads registers. The test chooses the outcomes.
 pub struct Run {
     nodes: u64,
     header: Value,
@@ -76,8 +76,8 @@ impl Run {
         self
     }
 
-    /// The history. `outcome` gets the time in milliseconds, the node and the function of an operation,
-    /// and returns the type of its completion, or nothing if no client tries it.
+    /// Builds the history. `outcome` takes the time in milliseconds, the node and the function of an
+    /// operation. It returns the type of the completion, or an empty string to skip the operation.
     pub fn history(&self, outcome: impl Fn(u64, u64, &str) -> &'static str) -> History {
         let phase = |(ms, phase): (u64, &str)| {
             let line = json!({"process": "harness", "type": "info", "f": "phase", "value": phase});
@@ -103,7 +103,7 @@ impl Run {
                 "read" if kind == "ok" => registers.get(&key).cloned().unwrap_or_default(),
                 _ => argument,
             };
-            // Without an answer, a client gives up after a second.
+            // Without a response, a client times out after a second.
             let took_ms = if kind == "info" { 1_000 } else { 20 };
             lines.push((ms + took_ms, event(kind, &result)));
         };
@@ -141,7 +141,7 @@ impl Run {
     }
 }
 
-/// Whether one of these sentences begins like this.
+/// Whether one of the messages starts with `beginning`.
 fn begins(failed: &[String], beginning: &str) -> bool {
     failed.iter().any(|sentence| sentence.starts_with(beginning))
 }
@@ -159,11 +159,11 @@ fn a_system_that_works_passes_all_rules() {
 }
 
 #[test]
-fn a_system_that_serves_nobody_to_the_end_fails_and_says_since_when() {
+fn a_permanent_outage_is_reported_with_its_start_time() {
     for (outcome, nodes) in [("fail", 3), ("info", 3), ("info", 1)] {
         let failed = Run::new(nodes).failed(|ms, _, _| if ms < 13_000 { "ok" } else { outcome });
         let none = format!(
-            "run-finished: none of the {} final reads was answered; the last answer came at 13.0 s",
+            "run-finished: none of the {} final reads was answered; the last response came at 13.0 s",
             8 * nodes
         );
         assert!(begins(&failed, &none), "{failed:?}");
@@ -192,14 +192,14 @@ fn a_system_that_only_reads_at_the_end_fails() {
 }
 
 #[test]
-fn a_single_timeout_at_the_end_is_no_problem() {
+fn a_single_final_timeout_passes_all_rules() {
     let failed = Run::new(1).failed(|ms, _, _| if ms == 24_202 { "info" } else { "ok" });
     assert_eq!(failed, [""; 0]);
 }
 
 #[test]
 fn an_object_whose_last_operations_and_final_reads_time_out_is_named() {
-    // The last operation on register 7 before the final reads, and those.
+    // The times select the last operation on register 7 before the final phase, and its final reads.
     let failed = |nodes: u64, times: &[u64]| {
         Run::new(nodes).failed(|ms, _, _| if times.contains(&ms) { "info" } else { "ok" })
     };
@@ -241,10 +241,10 @@ fn a_run_that_was_stopped_early_needs_a_reason() {
 }
 
 #[test]
-fn a_run_with_a_dead_node_tells_that_it_answered_no_final_read() {
+fn a_dead_node_is_named_in_the_summary_of_final_reads() {
     let outcome = |ms, node, _: &str| if node == 3 && ms >= 5_000 { "info" } else { "ok" };
     let history = Run::new(3).history(outcome);
-    let summary = crate::final_answers::FinalAnswers::new(&history)
+    let summary = crate::final_responses::FinalResponses::new(&history)
         .unwrap()
         .summary();
     assert_eq!(summary, "16 of 24 final reads were answered, none through n3");
@@ -277,7 +277,7 @@ fn a_primary_that_reaches_a_majority_makes_progress_for_all_overlapping_majoriti
 }
 
 #[test]
-fn an_object_is_not_said_to_have_failed_while_no_client_used_it() {
+fn idle_time_is_not_reported_as_a_standstill() {
     let failed = Run::new(3).every(200).failed(|ms, _, _| match ms {
         0..2_000 => "ok",
         2_000..4_000 | 24_000.. => "fail",
@@ -308,7 +308,7 @@ fn too_few_operations_are_not_blamed_on_the_majority() {
 }
 
 #[test]
-fn refusals_by_followers_are_no_standstill() {
+fn refusals_by_followers_are_not_a_standstill() {
     let remark = |run: Run| {
         let history = run.every(200).history(|ms, node, _| match (ms, node) {
             (5_000..15_000, 1) => "",

@@ -1,4 +1,4 @@
-//! The rule that nodes start with the versions to which upgrades lead them.
+//! The rule that upgraded nodes start with their new version.
 
 use crate::Rule;
 use history::text::visible;

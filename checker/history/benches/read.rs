@@ -1,8 +1,8 @@
 //! Measures the speed of reading history files, compared with finding newlines and with serde_json.
 //!
-//! The benchmark reads a million events of a register. `HISTORY_BENCH_EVENTS=10000000` sets another
-//! number; above a million, it only prints the fastest of three passes, in processor time. All data
-//! is in memory.
+//! The benchmark reads a million events of a register. `HISTORY_BENCH_EVENTS=10000000` sets another number;
+//! above a million, the benchmark only prints the CPU time of the fastest of three passes. All data is in
+//! memory.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
@@ -165,8 +165,7 @@ fn deserialize(text: &str) -> usize {
     lines.count()
 }
 
-/// Processor time of this thread in seconds. Unlike elapsed time, it ignores the load of the
-/// machine.
+/// CPU time of this thread in seconds. Unlike elapsed time, it does not depend on the load of the machine.
 fn processor_s() -> f64 {
     let text = std::fs::read_to_string("/proc/thread-self/schedstat").unwrap();
     text.split(' ').next().unwrap().parse::<f64>().unwrap() / 1e9

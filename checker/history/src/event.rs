@@ -1,18 +1,18 @@
 //! The lines of a history file that record client operations: the header and the events.
 //!
-//! The fields are Jepsen's, so its users can read a file without a manual. The writer uses a fixed
-//! field order, for which the reader has a fast path; the reader accepts any order.
-//! Lines that record faults, phases and exits are in [`crate::note`].
+//! The fields are the same as in Jepsen, so Jepsen users can read a file without a manual. The writer uses a
+//! fixed field order, for which the reader has a fast path; the reader accepts any order. Lines that record
+//! faults, phases and exits are in [`crate::note`].
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Name and version of the format, as in the header line. A version only ever gains fields.
+/// Name and version of the format, as in the header line. Within a version, fields are only added.
 pub const SCHEMA: &str = "harness.history/v1";
 
-/// The first line of a history file that a run wrote. A file without one is a plain list of events.
-// A new field would break programs that create a header. The promises on the same line are therefore
-// in `History::promises`.
+/// The first line of a history file that a run wrote. A file without a header is a plain list of events.
+// A new field would break programs that construct a `Header`. The promises, which are on the same line, are
+// therefore in `History::promises`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Header {
     /// Always [`SCHEMA`] for files of this version.
@@ -34,7 +34,7 @@ pub struct Header {
     pub clients: u64,
     /// Requested kinds of fault (`partition`, `kill`, ...); empty for none.
     pub nemesis: Vec<String>,
-    /// Nanoseconds after which a client gave up on an operation.
+    /// Client timeout for one operation, in nanoseconds.
     pub client_timeout_ns: u64,
     /// Nanoseconds that a connected majority may need after a fault before it serves again; absent
     /// if the system declares no failover time.
@@ -47,7 +47,7 @@ pub struct Header {
     pub started_at: String,
 }
 
-/// An event of a subscription: what a client was told, on a line of its own.
+/// An event that a subscription delivered to a client. Each event is a separate line.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WatchLine {
     /// Number of the line among all events of the file, from 0.
@@ -60,8 +60,9 @@ pub struct WatchLine {
     #[serde(rename = "type")]
     #[schemars(extend("const" = "event"))]
     pub kind: String,
-    /// `write` or `delete` for a change of a key, `progress` for a note that all changes up to the
-    /// revision have come, and `subscribed` once the subscription covers all changes after the revision.
+    /// `write` or `delete` for a change of a key, `progress` for a notification that all changes up to the
+    /// revision have been delivered, and `subscribed` once the subscription covers all changes after the
+    /// revision.
     pub f: String,
     /// The changed key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -72,10 +73,10 @@ pub struct WatchLine {
     /// The revision, offset or sequence number of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
-    /// The value before the change, if the system names one.
+    /// The value before the change, if the system reports it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous: Option<serde_json::Value>,
-    /// Whether the next event of the subscription came in the same message.
+    /// Whether the next event of the subscription arrived in the same message.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub more: bool,
 }
@@ -95,7 +96,7 @@ pub enum EventType {
 }
 
 impl EventType {
-    /// The type with this name in files.
+    /// Parses the name that history files use for an event type.
     pub(crate) fn from_name(name: &str) -> Option<EventType> {
         match name {
             "invoke" => Some(EventType::Invoke),
@@ -121,7 +122,7 @@ pub struct Event {
     pub kind: EventType,
     /// Function of the operation: `propose`, `read`, ...
     pub f: String,
-    /// Object that the operation is on, for models with several (a register, a consensus instance).
+    /// The target object of the operation, for models with several objects (registers, consensus instances).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<serde_json::Value>,
     /// Argument of an invocation, or result of an `ok`.

@@ -1,22 +1,22 @@
-//! How a node ended, and the text of that in the `status` of an exit note.
+//! How a node exited, and the text format for this in the `status` of an exit note.
 //!
-//! The text is part of the history format: `exit status 101`, `signal 6 (SIGABRT)`,
-//! `sentinel ended: signal 9 (SIGKILL) for lack of memory`. This file is the only one that writes or reads it.
+//! The text is part of the history format: `exit status 101`, `signal 6 (SIGABRT)`, `sentinel ended: signal 9
+//! (SIGKILL) for lack of memory`. Only this module writes or parses the text.
 
 use std::fmt;
 
 /// How a program ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Ending {
-    /// It exited with this status.
+    /// The program exited with this status.
     Status(i32),
-    /// A signal killed it.
+    /// A signal killed the program.
     Signal {
         /// Number of the signal.
         number: i32,
-        /// Its name, such as `SIGSEGV`. Empty if it has none.
+        /// Name of the signal, such as `SIGSEGV`. Empty if the signal has no name.
         name: String,
-        /// What else is known, such as `for lack of memory`. May be empty.
+        /// Further details, such as `for lack of memory` for an OOM kill. May be empty.
         circumstance: String,
     },
     /// Any other description.
@@ -26,7 +26,8 @@ pub enum Ending {
 /// The exit that ended a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NodeExit {
-    /// The companion that ended first and took the node with it. `None` for the node's own program.
+    /// The companion program that exited first and so stopped the node. `None` if the node's main program
+    /// exited.
     pub program: Option<String>,
     /// How that program ended.
     pub ending: Ending,

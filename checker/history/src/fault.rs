@@ -1,9 +1,9 @@
-//! Faults as data, for schedules and histories: what is broken, and for which nodes and links.
+//! Faults as data, for schedules and histories: the kind of failure, and the affected nodes and links.
 //!
-//! This module only describes faults; the crate `nemesis` carries them out. All quantities are
-//! integers (percent, milliseconds), so that faults can be compared and schedules written by hand.
+//! This module only describes faults; the crate `nemesis` injects them. All quantities are integers (percent,
+//! milliseconds), so that faults can be compared and schedules written by hand.
 //!
-//! Read next: `effect` for what happens to packets, disks and clocks.
+//! Read next: `effect` for the effects on packets, disks and clocks.
 
 mod effect;
 
@@ -27,7 +27,7 @@ pub enum Fault {
         sides: Vec<Vec<String>>,
         /// The cut links, as (from, to).
         cut: Vec<Link>,
-        /// Cuts and restores the links in turn while the fault is in force.
+        /// Alternately cuts and restores the links while the fault is active.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         flap: Option<Flap>,
     },
@@ -38,10 +38,10 @@ pub enum Fault {
         /// Whether their disks lose unsynced data, as in a power failure.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         power: bool,
-        /// Kills and restarts the nodes in turn while the fault is in force.
+        /// Alternately kills and restarts the nodes while the fault is active.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         flap: Option<Flap>,
-        /// Pauses the nodes in the middle of their last start.
+        /// Pauses the nodes during their last restart.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         slow_start: Option<SlowStart>,
     },
@@ -65,16 +65,15 @@ pub enum Fault {
     Upgrade {
         /// The affected nodes.
         nodes: Vec<String>,
-        /// The version that they ran before, as the run recorded it.
+        /// The version before the upgrade, as the run recorded it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<String>,
-        /// The version that they run after it.
+        /// The version after the upgrade.
         to: String,
-        /// Whether they return as new members with empty disks.
+        /// Whether the nodes rejoin as new members with empty disks.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         replace: bool,
-        /// Kills the nodes this long after the beginning of their first start with the new version, and
-        /// starts them again, in milliseconds.
+        /// Kills and restarts the nodes this many milliseconds into their first start with the new version.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         killed_after_ms: Option<u64>,
     },
@@ -82,7 +81,7 @@ pub enum Fault {
     Packet {
         /// The affected links.
         links: Vec<Link>,
-        /// What happens to the packets.
+        /// The effect on the packets.
         effect: PacketEffect,
         /// Selects the affected packets; all by default.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -102,13 +101,13 @@ pub enum Fault {
         /// How the clocks are wrong.
         effect: ClockEffect,
     },
-    /// Clients stand still, and go on when the fault is healed.
+    /// Clients are paused, and resumed when the fault is healed.
     ClientPause {
         /// The affected clients.
         #[serde(default)]
         clients: ClientSet,
     },
-    /// Clients are killed, and start again with nothing when the fault is healed.
+    /// Clients are killed, and restarted without their state when the fault is healed.
     ClientKill {
         /// The affected clients.
         #[serde(default)]
@@ -116,23 +115,22 @@ pub enum Fault {
     },
 }
 
-/// The clients that a fault hits.
+/// The clients that a fault affects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum ClientSet {
-    /// One that holds a lock when the fault begins, or any one if none does.
+    /// A client that holds a lock when the fault begins, or any client if none holds a lock.
     #[default]
     Holder,
-    /// One.
+    /// One client.
     One,
-    /// Half of them.
+    /// Half of the clients.
     Half,
-    /// Those with these numbers, counted from 0.
+    /// The clients with these numbers, counted from 0.
     Numbers(Vec<u64>),
 }
 
-/// Periods of a fault that switches on and off: links are cut and restored, or nodes are down and
-/// up, in turn.
+/// Periods of a flapping fault, which alternately cuts and restores links, or kills and restarts nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Flap {
@@ -158,8 +156,8 @@ fn is_zero(milliseconds: &u64) -> bool {
     *milliseconds == 0
 }
 
-/// Every kind of fault, in the order of the documentation. New ones come last: the schedules of existing seeds
-/// depend on the positions.
+/// Every kind of fault, in the order of the documentation. Append new kinds at the end: the schedules of
+/// existing seeds depend on the positions.
 pub const KINDS: [&str; 11] = [
     "partition",
     "kill",
@@ -192,8 +190,8 @@ impl Fault {
         }
     }
 
-    /// Every affected host. For faults on the links of clients, this includes the clients' host;
-    /// for faults of clients themselves there is none.
+    /// Every affected endpoint. For faults on the links of clients, this includes the clients' endpoint.
+    /// Empty for faults that pause or kill clients.
     pub fn nodes(&self) -> Vec<&str> {
         match self {
             Fault::Kill { nodes, .. }
@@ -233,12 +231,13 @@ impl Fault {
         }
     }
 
-    /// Whether it hits clients. The system itself then has no excuse, and nothing to prove.
+    /// Whether the fault pauses or kills clients. Such a fault does not excuse failures of the system, and
+    /// does not test the system's availability either.
     pub fn is_of_clients(&self) -> bool {
         matches!(self, Fault::ClientPause { .. } | Fault::ClientKill { .. })
     }
 
-    /// The nodes that are dead or paused while the fault is in force.
+    /// The nodes that are dead or paused while the fault is active.
     pub fn stopped(&self) -> &[String] {
         match self {
             Fault::Kill { nodes, .. }
@@ -250,7 +249,7 @@ impl Fault {
         }
     }
 
-    /// The periods of a fault that switches on and off; `None` for a constant fault.
+    /// The periods of a flapping fault; `None` for a constant fault.
     pub fn flap(&self) -> Option<Flap> {
         match self {
             Fault::Partition { flap, .. } | Fault::Kill { flap, .. } => *flap,
@@ -258,7 +257,7 @@ impl Fault {
         }
     }
 
-    /// The links that deliver nothing while the fault is in force.
+    /// The links that deliver nothing while the fault is active.
     pub fn cut(&self) -> &[Link] {
         match self {
             Fault::Partition { cut, .. } => cut,
@@ -271,7 +270,7 @@ impl Fault {
         }
     }
 
-    /// The links that deliver packets so badly that the system need not make progress over them.
+    /// The links that are degraded enough that the system need not make progress over them.
     pub fn degraded_links(&self) -> &[Link] {
         match self {
             Fault::Packet { links, .. } => links,
@@ -279,7 +278,7 @@ impl Fault {
         }
     }
 
-    /// The nodes that run, but so badly that the system need not make progress on them.
+    /// The nodes that keep running, but are degraded enough that the system need not make progress on them.
     pub fn degraded_nodes(&self) -> &[String] {
         match self {
             Fault::Disk { nodes, .. } => nodes,
@@ -287,8 +286,8 @@ impl Fault {
         }
     }
 
-    /// Whether every use of the broken nodes or links notices the fault. Random faults, and those
-    /// that depend on the amount of use (a bandwidth limit, a full disk), may go unnoticed.
+    /// Whether the fault affects every use of its nodes or links. Random faults, and faults that depend on
+    /// the amount of use (a bandwidth limit, a full disk), may go unnoticed.
     pub fn is_certain(&self) -> bool {
         match self {
             Fault::Packet {
@@ -305,8 +304,8 @@ impl Fault {
         }
     }
 
-    /// Whether the fault stays in force until a node answers again. A cut link, in contrast, works
-    /// as soon as its rule is removed.
+    /// Whether the fault stays active until a node responds again. A cut link, in contrast, works as soon as
+    /// its rule is removed.
     pub fn lasts_until_healed(&self) -> bool {
         matches!(
             self,
@@ -324,14 +323,14 @@ impl Fault {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum DirectorySync {
-    /// Only a sync of its directory, as POSIX says.
+    /// Only a sync of the file's directory, as POSIX specifies.
     #[default]
     Posix,
-    /// A sync of any file or directory whose own inode changed since its last sync. It makes every
+    /// A sync of any file or directory whose inode changed since its last sync. Such a sync makes every
     /// earlier change of every directory durable.
     ///
-    /// This models ext4, XFS and others, which have a single, ordered journal. Some programs were
-    /// only ever tested there and rely on it. An `fdatasync` of a file that was overwritten in
+    /// This models ext4, XFS and other file systems with a single, ordered journal. Some programs were only
+    /// ever tested on those and rely on this behaviour. An `fdatasync` of a file that was overwritten in
     /// place has no inode to write, so it commits no earlier rename.
     Journaled,
 }
@@ -345,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn the_clients_of_a_fault_are_a_holder_by_default() {
+    fn client_faults_target_a_lock_holder_by_default() {
         let fault = |json: &str| serde_json::from_str::<Fault>(json).unwrap();
         let holder = Fault::ClientPause {
             clients: ClientSet::Holder,

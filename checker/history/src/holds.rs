@@ -1,36 +1,38 @@
-//! Holds of locks as clients saw them: from the answer to an `acquire` to the start of `release`.
+//! Holds: the intervals in which clients believed that they held a lock, from the response to an `acquire` to
+//! the start of the `release`.
 //!
-//! They show who used a lock at a time. Who was entitled to it depends on the model and on
-//! [leases](crate::Promises). [`crate::timeline`] has the time spans of faults and phases.
+//! Holds show which client used a lock at a given time. Which client was entitled to the lock depends on the
+//! model and on [leases](crate::Promises). [`crate::timeline`] has the time spans of faults and phases.
 
 use crate::{History, Note, Operation, Outcome, Value};
 use rustc_hash::FxHashMap;
 
-/// A time in which a client used a lock, in nanoseconds on the run's clock.
+/// One client's use of a lock, as an interval in nanoseconds on the run's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hold {
-    /// Number of the `acquire` that began it.
+    /// Operation number of the `acquire` that began the hold.
     pub acquire: u32,
-    /// When that was answered.
+    /// When the `acquire` completed.
     pub start_ns: u64,
     /// When the hold ended.
     pub end_ns: u64,
-    /// How it ended.
+    /// How the hold ended.
     pub end: HoldEnd,
 }
 
 /// How a hold ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum HoldEnd {
-    /// With the start of this operation, a `release`, whatever its outcome.
+    /// The `release` with this operation number was invoked; its outcome does not matter.
     Release(u32),
     /// The client ended.
     ClientEnd,
-    /// It lasted until the end of the history.
+    /// The hold lasted until the end of the history.
     Never,
 }
 
-/// Whoever can release a lock: the process that acquired it, or the owner that both arguments name.
+/// An identity that can release a lock: the process that acquired it, or the owner named in the arguments of
+/// both `acquire` and `release`.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum Holder {
     Process(u32),
@@ -45,7 +47,7 @@ impl Holder {
     }
 }
 
-/// The holds of one lock, or of all without a `key`, in the order of their acquires.
+/// The holds of one lock, or of all locks if `key` is `None`, in the order of their acquires.
 pub fn holds(history: &History, key: Option<u32>) -> Vec<Hold> {
     let mut holds: Vec<Hold> = Vec::new();
     let Some(acquire) = history.function("acquire") else {
@@ -54,7 +56,7 @@ pub fn holds(history: &History, key: Option<u32>) -> Vec<Hold> {
     let (release, end_ns) = (history.function("release"), history.end_ns());
     // The arguments of a semaphore are numbers of permits.
     let has_owners = history.function("permits").is_none();
-    // By lock and holder, the holds that may go on. Reentrant locks can have several.
+    // The possibly open holds, by lock and holder. A reentrant lock can have several.
     let mut open: FxHashMap<(u32, Holder), Vec<usize>> = FxHashMap::default();
     for (number, operation) in (0u32..).zip(&history.operations) {
         if key.is_some_and(|key| operation.key != key) {
@@ -74,7 +76,8 @@ pub fn holds(history: &History, key: Option<u32>) -> Vec<Hold> {
             // A process may have several locks under different names.
             let released = Holder::all(operation, has_owners).next().and_then(|holder| {
                 let indices = open.get_mut(&(operation.key, holder))?;
-                // The other holder may have released it.
+                // A hold is listed under both its process and its owner, and may have been released under the
+                // other one.
                 std::iter::from_fn(|| indices.pop()).find(|index| holds[*index].end == HoldEnd::Never)
             });
             if let Some(index) = released {
@@ -110,7 +113,8 @@ fn end_with_clients(history: &History, holds: &mut [Hold]) {
 mod tests {
     use super::*;
 
-    /// Events `process type f value`, ten nanoseconds apart. `process end` is the end of a client.
+    /// Builds a history from lines `process type f value`, ten nanoseconds apart. The line `process end` ends
+    /// a client.
     fn history(script: &str) -> History {
         let event = |(line, time): (&str, u64)| {
             let words: Vec<&str> = line.split_whitespace().collect();

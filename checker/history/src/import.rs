@@ -1,8 +1,8 @@
-//! Reads histories of other programs: with other names, types of values or orders of events.
+//! Imports histories from other programs, which may use other names, value types or event orders.
 //!
-//! Nothing is guessed: a file that can be read in two ways, with possibly different verdicts, is
-//! refused with the option that decides. Files that a run of this project wrote need none of this
-//! and are read unchanged. [`crate::read`] has the file formats.
+//! The importer does not guess: if a file has two readings that could give different verdicts, the error
+//! names the option that selects one. Files that this project wrote are read unchanged. [`crate::read`] has
+//! the file formats.
 
 mod keys;
 mod order;
@@ -38,7 +38,7 @@ pub struct Import {
     pub mapping: Mapping,
     /// Whether a string such as `"7"` equals the number.
     pub types: Types,
-    /// Which order of events counts if lines and times disagree.
+    /// Which order of events to use if line order and timestamps disagree.
     pub order: Order,
 }
 
@@ -48,7 +48,7 @@ pub struct Import {
 pub struct Imported {
     /// The history.
     pub history: History,
-    /// Adjustments that the user should know about, in whole sentences.
+    /// Adjustments to report to the user, as complete sentences.
     pub remarks: Vec<String>,
 }
 
@@ -74,7 +74,7 @@ impl Import {
     }
 }
 
-/// Renames functions, and merges those that get the same name.
+/// Renames functions, and merges functions that get the same name.
 fn rename_functions(history: &mut History, mapping: &Mapping) {
     if mapping.is_empty() {
         return;

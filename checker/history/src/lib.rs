@@ -1,15 +1,14 @@
 #![doc = include_str!("../README.md")]
 //!
-//! # Where to go on
+//! # Modules
 //!
-//! - [`read_file`] reads a file, [`Import`] one whose names or order of events need adjusting, and
-//!   [`follow_file`] one that is larger than memory.
-//! - [`operation`] describes what a checker works on: a [`History`] with one row per operation.
-//! - [`subscription`] describes clients that are told of changes.
+//! - [`read_file`] reads a file, [`Import`] reads a file whose names or event order need adjusting, and
+//!   [`follow_file`] streams a file that is larger than memory.
+//! - [`operation`] defines the input of a checker: a [`History`] with one row per operation.
+//! - [`subscription`] describes clients that subscribe to changes.
 //! - [`event`], [`note`] and [`fault`] describe the lines of a file; [`Writer`] appends them, and
-//!   [`mod@schema`] has their JSON Schema. [`promises`] has what a system promises about its queues
-//!   and locks.
-//! - [`timeline`] derives the time spans of faults and phases, [`holds`] those of locks.
+//!   [`mod@schema`] has their JSON Schema. [`promises`] has a system's guarantees for its queues and locks.
+//! - [`timeline`] derives the time spans of faults and phases, and [`holds`] the time spans of locks.
 
 pub mod event;
 pub mod exit;

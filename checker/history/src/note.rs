@@ -1,8 +1,8 @@
-//! The lines of a history that are not operations: faults, phases of the run, changes of the primary,
+//! Notes, the lines of a history that are not operations: faults, phases of the run, changes of the primary,
 //! unexpected exits.
 //!
-//! They share the clock and the numbering of operations' events. In place of a process number, they
-//! have a name: `nemesis`, `harness` or `cluster`. [`crate::timeline`] turns them into time spans.
+//! Notes share the clock and the event numbering with operations. In place of a process number, they have a
+//! name: `nemesis`, `harness` or `cluster`. [`crate::timeline`] turns them into time spans.
 
 pub(crate) mod values;
 
@@ -10,13 +10,13 @@ use crate::Fault;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A part of a run. Operations belong to the phase in which they were invoked.
+/// A part of a run. An operation belongs to the phase of its invocation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Phase {
     /// The sandbox, the network and the nodes start, until all nodes are ready. No operations.
     SetUp,
-    /// The main phase: the workload runs, and faults come and go.
+    /// The main phase: the workload runs while faults are injected and healed.
     Run,
     /// The workload has stopped, and the remaining faults are healed.
     Heal,
@@ -42,18 +42,18 @@ impl Phase {
     }
 }
 
-/// A step in the life of a fault: `requested`, `installed`, `healing`, `healed`. It can end early
-/// as `skipped` (a precondition was not met) or `failed` (the nemesis could not carry it out).
+/// A step in the lifecycle of a fault: `requested`, `installed`, `healing`, `healed`. A fault can end early
+/// as `skipped` (a precondition was not met) or `failed` (the nemesis could not install or heal it).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum FaultStep {
     /// The nemesis starts to install the fault.
     Requested,
-    /// The fault is confirmed to be in force: the rules are in the switch, the process is gone.
+    /// The fault is verified to be active: the rules are in the switch, or the process is gone.
     Installed,
     /// The nemesis starts to heal the fault.
     Healing,
-    /// The fault is confirmed to be healed: the rules are removed, the node answers again.
+    /// The fault is verified to be healed: the rules are removed, or the node responds again.
     Healed,
     /// The fault was not installed, because a precondition was not met.
     Skipped,
@@ -107,43 +107,43 @@ pub enum Note {
         /// Exit status in words: "exit status 101", "signal 6 (SIGABRT)".
         status: String,
     },
-    /// A node wrote something to stdout that is no message of Maelstrom's protocol.
+    /// A node wrote something to stdout that is not a message of Maelstrom's protocol.
     InvalidOutput {
         /// Name of the node.
         node: String,
-        /// The first problem in a sentence, with the output.
+        /// A description of the first problem, quoting the output.
         problem: String,
     },
-    /// Other nodes than before claim to be the primary. The first one is recorded when the harness
-    /// begins to ask the nodes.
+    /// The set of nodes that claim to be the primary changed. The first such note is recorded when the
+    /// harness begins to poll the nodes.
     Primary {
         /// The nodes that claim the role now. There are several while an old primary has not noticed
         /// its successor, and none during an election.
         nodes: Vec<String>,
-        /// The node that took over last. It may be down, or cut off. `None` if no node has claimed the
-        /// role yet, and in histories of earlier versions.
+        /// The node that most recently became primary. It may be down or partitioned. `None` if no node has
+        /// claimed the role yet, and in histories of earlier versions.
         primary: Option<String>,
     },
-    /// A node printed a line about a change of the primary, as `log` in the descriptor's
-    /// `[node.primary]` defines it.
+    /// A node logged a change of the primary: a line matched `log` in the descriptor's `[node.primary]`.
     PrimaryLog {
         /// Name of the node.
         node: String,
-        /// The line, printable and without its time.
+        /// The log line, made printable and without its timestamp.
         line: String,
     },
-    /// A client ended while it may have held a lock. It held none from its last answer on.
+    /// A client ended while it may have held a lock. The client counts as holding no lock after its last
+    /// response.
     ClientEnd {
-        /// Its logical process.
+        /// Logical process of the client.
         process: u64,
     },
-    /// A client had one answer more than it had sent requests, or may have had one. So those that arrived
-    /// since a time may belong to earlier requests, and the outcomes of its operations until this note are
-    /// unknown.
+    /// A client received, or may have received, one more response than it had sent requests. The responses
+    /// since `since_ns` may belong to earlier requests, so the client's operations that completed between
+    /// then and this note have unknown outcomes.
     ExtraAnswer {
         /// Number of the client.
         client: u64,
-        /// The time, in nanoseconds on the run's clock.
+        /// Start of the unreliable responses, in nanoseconds on the run's clock.
         since_ns: u64,
     },
 }

@@ -9,16 +9,16 @@ use rustc_hash::{FxHashMap, FxHashSet};
 #[doc(hidden)]
 pub use crate::renamed::operation::*;
 
-/// Event number that stands for a completion that never came.
+/// Event number that stands for a missing completion.
 pub const NEVER: u32 = u32::MAX;
 
 /// How an operation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[repr(u8)]
 pub enum Outcome {
-    /// It took effect exactly once, between its two events.
+    /// The operation took effect exactly once, between its invocation and its completion.
     Ok,
-    /// It had no effect and never will.
+    /// The operation had no effect and never will.
     Fail,
     /// Unknown. An invocation without a completion counts as this too.
     Info,
@@ -62,7 +62,7 @@ pub struct Operation {
     pub node: u16,
     /// The function, as an index into [`History::functions`].
     pub f: u8,
-    /// How it ended.
+    /// How the operation ended.
     pub outcome: Outcome,
 }
 
@@ -82,12 +82,12 @@ impl Operation {
     }
 }
 
-/// A truncated last line, as a killed run leaves it. Readers accept it and report it here.
+/// A truncated last line, as a killed run leaves behind. Readers accept the file and report the line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TornTail {
     /// Line number in the file, from 1.
     pub line: usize,
-    /// Length of the remaining part in bytes.
+    /// Length of the truncated line in bytes.
     pub bytes: usize,
 }
 
@@ -107,7 +107,7 @@ pub struct OutOfOrderEvent {
 pub struct History {
     /// The header line, if the file has one.
     pub header: Option<Header>,
-    /// Promises of the system where they differ from those of the model, from the header line.
+    /// The system's guarantees where they differ from the model's, from the header line.
     pub promises: Promises,
     /// The roles and rounds of the run.
     pub setup: crate::Setup,
@@ -125,7 +125,7 @@ pub struct History {
     pub nodes: Vec<String>,
     /// Error texts of `fail` and `info` completions, by operation number.
     pub errors: FxHashMap<u32, Box<str>>,
-    /// Numbers of the operations whose message was announced as delivered before (`redelivered`).
+    /// Numbers of the operations marked as `redelivered`.
     pub redelivered: FxHashSet<u32>,
     /// The revision that an operation created or saw, by operation number, where the file has one.
     pub revisions: FxHashMap<u32, u64>,
@@ -137,11 +137,11 @@ pub struct History {
     pub events: usize,
     /// The truncated last line, if there was one.
     pub torn: Option<TornTail>,
-    /// Events whose timestamps contradict the order of lines; the first ten thousand.
+    /// The first ten thousand events with an out-of-order timestamp.
     pub backwards: Vec<OutOfOrderEvent>,
-    /// Whether operations `drain` were expanded into dequeues.
+    /// Whether `drain` operations were expanded into dequeues.
     pub has_drains: bool,
-    /// Assumptions of the reader that the user should know about, in whole sentences.
+    /// Assumptions of the reader to report to the user, as complete sentences.
     pub remarks: Vec<String>,
 }
 
@@ -161,8 +161,7 @@ impl History {
         self.nodes.get(operation.node as usize).map(String::as_str)
     }
 
-    /// The client behind an operation: its process, modulo the number of clients where that is
-    /// known.
+    /// The client that ran an operation: its process number, modulo the number of clients if that is known.
     pub fn client(&self, operation: &Operation) -> u64 {
         self.client_of(operation.process)
     }
@@ -180,9 +179,9 @@ impl History {
         self.values.json(self.keys[key as usize]).into_owned()
     }
 
-    /// Makes the outcome of an operation unknown, for this reason.
+    /// Makes the outcome of an operation unknown, and records `reason` as its error.
     ///
-    /// Its process may go on nevertheless, which other tools do not accept.
+    /// The operation's process may still have later operations, which other tools do not accept.
     pub fn set_unknown(&mut self, number: u32, reason: &str) {
         let operation = &mut self.operations[number as usize];
         operation.outcome = Outcome::Info;
@@ -192,11 +191,10 @@ impl History {
         self.revisions.remove(&number);
     }
 
-    /// Removes the operations on all other objects. `name` is JSON text, or a string without its
-    /// quotes.
+    /// Keeps only the operations on the named object. `name` is JSON text, or a string without its quotes.
     ///
-    /// Notes stay, and operations are renumbered. Returns false, and changes nothing, if there is
-    /// no such object.
+    /// Notes are kept, and operations are renumbered. Returns false, and changes nothing, if there is no such
+    /// object.
     pub fn keep_object(&mut self, name: &str) -> bool {
         let quoted = serde_json::Value::from(name).to_string();
         let find = |name: &str| (0..self.keys.len() as u32).find(|key| self.key_name(*key) == name);
@@ -227,7 +225,7 @@ impl History {
         true
     }
 
-    /// Whether the events have times. Some histories of other tools only have their order.
+    /// Whether the events have timestamps. Some histories of other tools only record the order.
     pub fn has_times(&self) -> bool {
         // Usually the first operation decides.
         self.operations

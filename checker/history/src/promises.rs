@@ -1,51 +1,51 @@
-//! Promises of a system about its queues, locks, accounts, subscriptions and primary, where they differ from those of
-//! the model.
+//! Promises: a system's guarantees for its queues, locks, accounts, subscriptions and primary, where they
+//! differ from the model's.
 //!
-//! Brokers deliver a message again that no consumer has acknowledged, a lock with a lease is lost
-//! when its owner takes too long, and some banks allow no debts. A run stores the promises of its
-//! system in the [header line](crate::Header).
+//! For example, brokers redeliver unacknowledged messages, a lock with a lease expires when its owner takes
+//! too long, and some banks allow no overdraft. A run stores the promises of its system in the [header
+//! line](crate::Header).
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The promises of a system. What is absent is as the model says.
+/// The guarantees of a system. An absent field means the model's default.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Promises {
     /// Whether a queue may deliver a message more than once.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub redelivery: Option<Redelivery>,
-    /// The order in which a queue delivers its messages.
+    /// The delivery order of a queue.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order: Option<DeliveryOrder>,
-    /// Whether a queue may lose a message together with the answer of the dequeue that took it. Such a
-    /// message is not delivered again. Without a promise, its loss leaves the verdict open.
+    /// Whether a queue may lose a message together with the response to the dequeue that took it. Such a
+    /// message is not delivered again. If this field is absent, the loss makes the verdict unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_most_once: Option<bool>,
-    /// Nanoseconds after which another client may acquire a lock that was not released. 0 promises
-    /// nothing about who holds it.
+    /// Lease time in nanoseconds: after this time, another client may acquire a lock that was not released.
+    /// With 0, the lock guarantees no mutual exclusion.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lease_ns: Option<u64>,
-    /// Whether accounts may have negative balances. Without a promise they may.
+    /// Whether accounts may have negative balances; allowed by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub overdraft: Option<bool>,
-    /// What subscriptions promise about their events.
+    /// The guarantees of subscriptions about their events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub events: Option<Vec<EventPromise>>,
     /// Isolation level that transactions satisfy, by Elle's name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolation: Option<String>,
-    /// Whether the first node is the primary for good, so that the system cannot serve without it.
+    /// Whether the first node is permanently the primary, so that the system is unavailable without it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fixed_primary: bool,
 }
 
 impl Promises {
-    /// Whether all promises are those of the model.
+    /// Whether no promise differs from the model's default.
     pub fn is_default(&self) -> bool {
         *self == Promises::default()
     }
 
-    /// These promises, and those of `other` where these have none.
+    /// These promises, with absent fields filled in from `other`.
     #[must_use]
     pub fn or(self, other: Promises) -> Promises {
         Promises {
@@ -87,7 +87,7 @@ impl Redelivery {
     }
 }
 
-/// The order in which a queue delivers its messages.
+/// The delivery order of a queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DeliveryOrder {
@@ -118,23 +118,24 @@ impl DeliveryOrder {
     }
 }
 
-/// A promise about the events of subscriptions. Most are those of etcd, by their names there.
+/// A guarantee about the events of subscriptions. Most names come from etcd's watch guarantees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum EventPromise {
-    /// Events come in the order of their revisions.
+    /// Events arrive in the order of their revisions.
     Ordered,
-    /// The events of each key come in the order of their revisions, which are counted for each key.
+    /// The events of each key arrive in the order of their revisions, which are counted separately for each
+    /// key.
     OrderedByKey,
-    /// No event comes twice.
+    /// No event is delivered twice.
     Unique,
-    /// No event is missing between two that came.
+    /// No event is missing between two delivered events.
     Reliable,
-    /// The changes of one transaction come together, in one message.
+    /// The changes of one transaction arrive together, in one message.
     Atomic,
     /// A subscription from revision N begins with the first change since N.
     Resumable,
-    /// Before a progress note of revision N, all events up to N have come.
+    /// All events up to revision N arrive before a progress notification for N.
     Bookmarkable,
     /// Every acknowledged change arrives once the system has recovered.
     Delivered,
@@ -156,7 +157,7 @@ impl EventPromise {
         EventPromise::Linearizable,
     ];
 
-    /// The promises of a system that names none: those of etcd.
+    /// The default promises, which match etcd's.
     pub const USUAL: [EventPromise; 8] = [
         EventPromise::Ordered,
         EventPromise::Unique,
@@ -208,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_those_of_the_files() {
+    fn names_match_the_serialised_form() {
         for redelivery in Redelivery::ALL {
             assert_eq!(serde_json::json!(redelivery), redelivery.name());
         }
@@ -221,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_promise_that_is_given_replaces_only_itself() {
+    fn an_explicit_promise_overrides_only_its_field() {
         let given = Promises {
             redelivery: Some(Redelivery::Announced),
             ..Promises::default()

@@ -1,12 +1,12 @@
 //! Reads history files of all formats.
 //!
-//! [`Format`] is detected from the first bytes. Each format has a reader that gets the file chunk
-//! by chunk: `json_lines` (a long file in `parallel`) and `json_objects` for JSON, `edn` for
-//! Jepsen, Knossos and Porcupine, `log` for Jepsen's logs. `builder` pairs the events of all
-//! formats into operations, and refuses events that contradict each other.
+//! [`Format`] is detected from the first bytes. Each format has a reader that gets the file chunk by chunk:
+//! `json_lines` (or `parallel` for a long file) and `json_objects` for JSON, `edn` for Jepsen, Knossos and
+//! Porcupine, `log` for Jepsen's logs. `builder` pairs the events of all formats into operations, and rejects
+//! events that contradict each other.
 //!
-//! A run that was killed leaves a truncated last line, or zeros after a power failure. That is
-//! accepted and reported in [`History::torn`]. Garbage anywhere else is refused with its line.
+//! A killed run leaves a truncated last line, and a power failure may leave zeros. The reader accepts both
+//! and reports them in [`History::torn`]. Garbage anywhere else is an error that names the line.
 
 mod builder;
 mod chunks;
@@ -39,7 +39,7 @@ use crate::History;
 use chunks::Chunks;
 use std::path::Path;
 
-/// Why a history could not be read. The message names the line and the way out.
+/// Why a history could not be read. The message names the line and suggests a fix.
 #[derive(Debug, thiserror::Error)]
 pub enum ReadError {
     /// The file itself could not be read.
@@ -55,7 +55,7 @@ pub enum ReadError {
     Line {
         /// Line number, from 1.
         line: usize,
-        /// What is wrong with it, and how to fix it.
+        /// The problem, and how to fix it.
         problem: String,
     },
 }
@@ -92,7 +92,7 @@ pub fn read_file_as(path: &Path, options: ReadOptions) -> Result<History, ReadEr
     read_mapped(path, options, &Mapping::default()).map(|(history, _)| history)
 }
 
-/// Reads a history file whose names may need renaming. Also returns its format.
+/// Reads a history file and applies `mapping` to its names. Also returns the file's format.
 pub(crate) fn read_mapped(
     path: &Path,
     options: ReadOptions,
@@ -117,7 +117,7 @@ pub(crate) fn read_mapped(
     }
 }
 
-/// Reads a history from memory. Never panics, whatever the bytes are.
+/// Reads a history from memory. Never panics on any input.
 ///
 /// # Errors
 /// See [`ReadError`].
@@ -142,11 +142,11 @@ trait Reader {
     /// passes the rest again, together with the bytes that follow.
     fn feed(&mut self, bytes: &[u8]) -> Result<usize, ReadError>;
 
-    /// Reads the rest of the file, after which nothing follows.
+    /// Reads the remaining bytes at the end of the file.
     fn finish(self: Box<Self>, rest: &[u8]) -> Result<History, ReadError>;
 }
 
-/// The format from the options, or else of a file that begins with `head`.
+/// The format given in the options, or else the format detected from `head`, the start of the file.
 fn detect_format(options: ReadOptions, head: &[u8]) -> Result<Format, ReadError> {
     let detected = options.format.map_or_else(|| Format::detect(head), Ok);
     detected.map_err(|problem| ReadError::at(1, problem))
@@ -171,7 +171,7 @@ fn new_reader(
     }
 }
 
-/// What is wrong with a line.
+/// An error in a line, without the line number.
 struct Problem {
     /// Whether the line is malformed, as opposed to an event that contradicts others.
     is_syntax: bool,
@@ -208,8 +208,8 @@ impl Problem {
     }
 }
 
-/// A part of a line in backticks, without control characters: its beginning, unless that would not
-/// show the column.
+/// An excerpt of a line in backticks, without control characters. Shows the start of the line, or a later
+/// part if that is needed to show `column`.
 fn excerpt(line: &[u8], column: usize) -> String {
     const BYTES_MAX: usize = 60;
     const BYTES_AFTER_COLUMN: usize = 20;

@@ -1,5 +1,4 @@
-//! Old names of public items. They still work, with a deprecation note; the crate itself does not use
-//! them.
+//! Deprecated aliases of renamed public items, for external callers.
 
 use crate::fault::Link;
 use crate::timeline::FaultSpan;
@@ -50,7 +49,7 @@ pub mod import {
     /// Old name of [`sorted_by_time`](crate::import::sorted_by_time).
     ///
     /// # Errors
-    /// See there.
+    /// The same as for the new name.
     #[deprecated(note = "renamed to sorted_by_time")]
     pub fn in_order_of_time(history: &History) -> Result<History, ReadError> {
         crate::import::sorted_by_time(history)

@@ -1,8 +1,8 @@
 //! JSON Schema of one line of a history file.
 //!
-//! Lines that a run writes conform to it, and other recorders can validate theirs against it. It
-//! cannot express rules across lines (a completion needs an invocation); [`crate::read`] checks
-//! those.
+//! The lines that a run writes conform to the schema, and other recorders can validate their output against
+//! it. The schema cannot express rules across lines (a completion needs an invocation); [`crate::read`]
+//! checks those rules.
 
 #![expect(dead_code, reason = "of these types only the schema is used")]
 
@@ -35,15 +35,15 @@ enum Line {
     Fault(FaultLine),
     /// A node exited although no fault and no shutdown had stopped it.
     Exit(ExitLine),
-    /// A node wrote something to stdout that is no message of Maelstrom's protocol.
+    /// A node wrote something to stdout that is not a message of Maelstrom's protocol.
     InvalidOutput(InvalidOutputLine),
-    /// Other nodes than before claim to be the primary.
+    /// The set of nodes that claim to be the primary changed.
     Primary(PrimaryLine),
-    /// A node printed a line about a change of the primary.
+    /// A node logged a change of the primary.
     PrimaryLog(PrimaryLogLine),
     /// A client ended while it may have held a lock.
     ClientEnd(ClientEndLine),
-    /// A client had one answer more than it had sent requests, or may have had one.
+    /// A client received, or may have received, one more response than it had sent requests.
     ExtraAnswer(ExtraAnswerLine),
 }
 
@@ -52,10 +52,10 @@ enum Line {
 struct HeaderLine {
     #[serde(flatten)]
     header: Header,
-    /// Promises of the system where they differ from those of the model; absent if none do.
+    /// The system's guarantees where they differ from the model's; absent if none differ.
     #[serde(default)]
     promises: Promises,
-    /// The roles and rounds of the run; absent without any.
+    /// The roles and rounds of the run; absent if the run has neither.
     #[serde(default)]
     setup: crate::Setup,
 }
@@ -65,7 +65,7 @@ struct HeaderLine {
 struct OperationLine {
     #[serde(flatten)]
     event: Event,
-    /// Whether a broker announced that it had delivered the message of this `dequeue` before.
+    /// Whether the broker marked the message of this `dequeue` as redelivered.
     #[serde(default)]
     redelivered: bool,
     /// The revision that an `ok` operation created or saw.
@@ -123,28 +123,29 @@ struct FaultLine(NoteLine<FaultNote>);
 #[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "exit"))]
 struct ExitLine(NoteLine<Exit>);
 
-/// A node wrote something to stdout that is no message of Maelstrom's protocol.
+/// A node wrote something to stdout that is not a message of Maelstrom's protocol.
 #[derive(JsonSchema)]
 #[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "invalid-output"))]
 struct InvalidOutputLine(NoteLine<InvalidOutput>);
 
-/// Other nodes than before claim to be the primary.
+/// The set of nodes that claim to be the primary changed.
 #[derive(JsonSchema)]
 #[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "primary"))]
 struct PrimaryLine(NoteLine<Primary>);
 
-/// A node printed a line about a change of the primary.
+/// A node logged a change of the primary.
 #[derive(JsonSchema)]
 #[schemars(transform = fixed("process", "cluster"), transform = fixed("f", "primary-log"))]
 struct PrimaryLogLine(NoteLine<PrimaryLog>);
 
-/// A client ended while it may have held a lock. It held none from its last answer on.
+/// A client ended while it may have held a lock. The client counts as holding no lock after its last
+/// response.
 #[derive(JsonSchema)]
 #[schemars(transform = fixed("process", "harness"), transform = fixed("f", "client-end"))]
 struct ClientEndLine(NoteLine<ClientEnd>);
 
-/// A client had one answer more than it had sent requests, or may have had one. So the outcomes of its
-/// operations that completed since a time, until this line, are unknown.
+/// A client received, or may have received, one more response than it had sent requests. Its operations that
+/// completed between `since` and this line have unknown outcomes.
 #[derive(JsonSchema)]
 #[schemars(transform = fixed("process", "harness"), transform = fixed("f", "extra-answer"))]
 struct ExtraAnswerLine(NoteLine<ExtraAnswer>);

@@ -1,7 +1,7 @@
-//! How a run used its nodes, where that differs from identical nodes that run from start to end.
+//! The setup of a run whose nodes have different roles, or are restarted without data for each round.
 //!
-//! It never affects whether a history is legal, only which operations could be expected to succeed. A run stores it
-//! in the [header line](crate::Header).
+//! The setup never affects whether a history is legal, only which operations could be expected to succeed. A
+//! run stores its setup in the [header line](crate::Header).
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,10 +13,11 @@ pub struct Setup {
     /// The roles of the nodes. Empty if all nodes are alike.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub roles: Vec<Role>,
-    /// Whether each key is a round, for which all nodes started without data.
+    /// Whether each key is a round. All nodes start each round without data.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub rounds: bool,
-    /// Whether a read that failed may be that of a learner without a value, which is no sign of trouble.
+    /// Whether a read may fail because a learner has not learned the value yet. Such a failure does not
+    /// indicate unavailability.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reads_may_lag: bool,
 }
@@ -28,7 +29,7 @@ pub struct Setup {
 pub struct Role {
     /// Name of the role.
     pub name: String,
-    /// Names of its nodes.
+    /// Names of the nodes with this role.
     pub nodes: Vec<String>,
     /// Whether clients send requests to these nodes.
     pub serves_clients: bool,
@@ -37,7 +38,7 @@ pub struct Role {
 }
 
 impl Role {
-    /// The number of its nodes that the system needs.
+    /// The number of nodes with this role that a quorum needs.
     pub fn needed(&self) -> usize {
         if self.votes { self.nodes.len() / 2 + 1 } else { 1 }
     }
@@ -55,7 +56,7 @@ impl Setup {
         !silent.any(|role| role.nodes.iter().any(|name| name == node))
     }
 
-    /// The groups of `nodes`, each with the number of its nodes that a quorum contains.
+    /// The groups of `nodes`, each with the number of its nodes that a quorum needs.
     pub fn quorum<'a>(&'a self, nodes: &'a [String]) -> Vec<(&'a [String], usize)> {
         match self.roles.is_empty() {
             true => vec![(nodes, nodes.len() / 2 + 1)],

@@ -1,22 +1,22 @@
-//! Subscriptions: clients that are told of every change to a key, or to all keys.
+//! Subscriptions: clients that are notified of every change to a key, or to all keys.
 //!
-//! A subscription is no [`Operation`](crate::Operation): it lasts for many of them, and says nothing
-//! about how fast a system answers. Its events are in [`History::watch_events`](crate::History), in the
-//! order in which they arrived.
+//! A subscription is not an [`Operation`](crate::Operation): it spans many operations, and says nothing about
+//! a system's latency. Its events are in [`History::watch_events`](crate::History), in the order in which
+//! they arrived.
 
 use crate::{History, NEVER, Outcome, Value};
 
-/// The function of the invocation and the completion of a subscription.
+/// The function name in the invocation and the completion of a subscription.
 pub const WATCH: &str = "watch";
 
-/// A client that was told of changes. Its number is its index in [`History::subscriptions`].
+/// One subscription of a client. Its number is its index in [`History::subscriptions`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Subscription {
     /// The logical process.
     pub process: u32,
     /// The watched key; `None` for all keys.
     pub key: Option<Value>,
-    /// The first revision of which the client wants to hear; `None` for changes from now on.
+    /// The first revision that the client requested; `None` to start at the current revision.
     pub from: Option<u64>,
     /// The node, as an index into [`History::nodes`]; `u16::MAX` if unknown.
     pub node: u16,
@@ -28,13 +28,14 @@ pub struct Subscription {
     pub invoke: u32,
     /// Event number of the completion; [`NEVER`] if none was recorded.
     pub complete: u32,
-    /// *Ok* if the client ended it, *fail* if the system refused it, *info* if it broke.
+    /// *Ok* if the client ended the subscription, *fail* if the system refused it, *info* if it was
+    /// interrupted.
     pub outcome: Outcome,
-    /// Why it failed or broke.
+    /// Why the subscription was refused or interrupted.
     pub error: Option<Box<str>>,
 }
 
-/// What a client was told.
+/// The kind of event that a subscriber received.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum WatchEventKind {
     /// The subscription begins: it covers every change after this revision.
@@ -43,7 +44,7 @@ pub enum WatchEventKind {
     Write,
     /// A key was deleted.
     Delete,
-    /// A progress note: all changes up to this revision have been sent.
+    /// A progress notification: all changes up to this revision have been sent.
     Progress,
 }
 
@@ -56,7 +57,7 @@ impl WatchEventKind {
         WatchEventKind::Progress,
     ];
 
-    /// The name in files: that of the function whose effect the client hears of, if there is one.
+    /// The name in history files. A change has the name of the function that caused it.
     pub fn name(self) -> &'static str {
         match self {
             WatchEventKind::Subscribed => "subscribed",
@@ -71,7 +72,7 @@ impl WatchEventKind {
         WatchEventKind::ALL.into_iter().find(|kind| kind.name() == name)
     }
 
-    /// Whether it reports a change of a key.
+    /// Whether the event reports a change of a key.
     pub fn is_change(self) -> bool {
         matches!(self, WatchEventKind::Write | WatchEventKind::Delete)
     }
@@ -86,15 +87,15 @@ pub struct WatchEvent {
     pub event: u32,
     /// Time of arrival, in nanoseconds on the run's clock.
     pub time_ns: u64,
-    /// What happened.
+    /// The kind of event.
     pub kind: WatchEventKind,
     /// Whether the next event of the subscription arrived in the same message.
     pub has_more: bool,
-    /// The changed key; null for events that are about none.
+    /// The changed key; null for events that are not changes.
     pub key: Value,
     /// The new value; null for a deletion.
     pub value: Value,
-    /// The value before the change, if the system named one; else null.
+    /// The value before the change, if the system reported it; otherwise null.
     pub previous: Value,
     /// The revision, offset or sequence number of the change; 0 if a subscription was confirmed without one.
     pub revision: u64,

@@ -1,7 +1,8 @@
-//! Text for readers: numbers, durations, lists, commands, and printable versions of untrusted text.
+//! Formatting for reports and messages: numbers, durations, lists, commands, and printable versions of
+//! untrusted text.
 //!
-//! Text of a system under test may contain control characters and invisible characters. [`visible`]
-//! and [`line()`] escape them. Escaping for HTML or XML comes on top and is done elsewhere.
+//! Text from a system under test may contain control characters and invisible characters. [`visible`] and
+//! [`line()`] escape them. Callers must still escape the result for HTML or XML.
 //!
 //! Read next: [`mod@fault`] for descriptions of faults.
 
@@ -11,14 +12,15 @@ pub mod fault;
 pub use beside::{array_elements, beside};
 pub use fault::fault;
 
-/// Whether a character is invisible, or changes how others are displayed. This includes the code
-/// points that are not characters, which XML forbids.
+/// Whether a character is invisible, or changes how other characters are displayed. This includes the
+/// noncharacters U+FFFE and U+FFFF, which XML forbids.
 pub fn is_hidden(c: char) -> bool {
     c.is_control()
         || matches!(c, '\u{ad}' | '\u{61c}' | '\u{180e}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}' | '\u{fff9}'..='\u{fffb}' | '\u{fffe}'..='\u{ffff}' | '\u{e0000}'..='\u{e0fff}')
 }
 
-/// Whether XML forbids a character even as an escape, so that a document becomes unreadable.
+/// Whether XML forbids a character even as a character reference, so that it would make a document
+/// unparsable.
 pub fn is_forbidden(c: char) -> bool {
     matches!(c, '\0'..='\u{8}' | '\u{b}' | '\u{c}' | '\u{e}'..='\u{1f}' | '\u{fffe}' | '\u{ffff}')
 }
@@ -37,8 +39,8 @@ pub fn permitted(document: String) -> String {
     }
 }
 
-/// Makes untrusted text printable: on one line, with escapes for invisible characters, and cut
-/// after `chars_max` characters.
+/// Makes untrusted text printable: on one line, with escapes for invisible characters, and truncated after
+/// `chars_max` characters.
 pub fn visible(text: &str, chars_max: usize) -> String {
     let mut shown = String::new();
     for (count, c) in text.chars().enumerate() {
@@ -59,9 +61,9 @@ const LINE_CHARS_MAX: usize = 400;
 
 /// Makes a sentence with untrusted parts printable, on one line of bounded length.
 ///
-/// Applying it twice changes nothing more, so a sentence is the same to the byte in all documents.
+/// The function is idempotent, so a sentence is byte-identical in all documents.
 pub fn line(text: &str) -> String {
-    // Escapes are longer than the characters that they replace, so the result is cut again.
+    // Escapes are longer than the characters that they replace, so truncate again.
     visible(&visible(text, LINE_CHARS_MAX), LINE_CHARS_MAX)
 }
 
@@ -261,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_is_printed_the_same_twice() {
+    fn line_is_idempotent() {
         let long = format!("\u{202e}{}", "x".repeat(500));
         assert_eq!(line(&line(&long)), line(&long));
     }

@@ -12,26 +12,25 @@ pub struct FaultSpan {
     pub id: u32,
     /// The fault as it was installed, or as requested if it never was.
     pub fault: Fault,
-    /// When the nemesis started to install it.
+    /// When the nemesis started to install the fault.
     pub requested_ns: u64,
-    /// When it was confirmed to be in force; `None` if it never was.
+    /// When the fault was verified to be active; `None` if it never was.
     pub installed_ns: Option<u64>,
-    /// When the nemesis started to heal it.
+    /// When the nemesis started to heal the fault.
     pub healing_ns: Option<u64>,
-    /// When it was confirmed to be healed.
+    /// When the fault was verified to be healed.
     pub healed_ns: Option<u64>,
-    /// Whether it had an observable effect: packets were dropped, a process was gone. `None` if
+    /// Whether the fault had an observable effect: packets were dropped, a process was gone. `None` if
     /// unknown.
     pub felt: Option<bool>,
-    /// Why it was skipped or failed.
+    /// Why the fault was skipped or failed.
     pub trouble: Option<String>,
     /// Observations in words, in order.
     pub evidence: Vec<String>,
 }
 
 impl FaultSpan {
-    /// Whether the fault was in force and had an observable effect. Only such faults count as
-    /// evidence.
+    /// Whether the fault was installed and had an observable effect. Only such faults count as evidence.
     pub fn confirmed(&self) -> bool {
         self.installed_ns.is_some() && self.felt == Some(true)
     }
@@ -45,8 +44,7 @@ impl FaultSpan {
             && matches!(self.fault.kind(), "partition" | "packet")
     }
 
-    /// Start and end of the time in which the fault was in force. The end is `end_ns` if it was
-    /// never healed.
+    /// Start and end of the fault's active interval. The end is `end_ns` if the fault was never healed.
     pub fn active_ns(&self, end_ns: u64) -> Option<(u64, u64)> {
         let start = self.installed_ns?;
         let end = match self.fault.lasts_until_healed() {
@@ -56,10 +54,10 @@ impl FaultSpan {
         Some((start, end.unwrap_or(end_ns).max(start)))
     }
 
-    /// Start and end of the time in which an affected node did nothing.
+    /// Start and end of an affected node's downtime.
     ///
-    /// It ends with the first operation that the node answers while the fault is being healed,
-    /// because the fault itself only counts as healed once all of its nodes are back.
+    /// The downtime ends with the node's first successful operation during healing, because the fault itself
+    /// only counts as healed once all of its nodes are back.
     pub fn stopped_ns(&self, history: &History, node: &str, end_ns: u64) -> Option<(u64, u64)> {
         let (start, end) = self.active_ns(end_ns)?;
         let Some(healing_ns) = self.healing_ns else {
@@ -78,18 +76,18 @@ impl FaultSpan {
     }
 }
 
-/// The fault that explains why a node exited by itself: its disk was failing. Such a node may stop,
+/// The disk fault that explains a node's unexpected exit, if any. A node may exit while its disk is failing,
 /// and is restarted when the fault is healed.
 pub fn explain_exit<'a>(faults: &'a [FaultSpan], node: &str, at_ns: u64) -> Option<&'a FaultSpan> {
     faults.iter().find(|span| {
-        let in_force = span.requested_ns..=span.healed_ns.unwrap_or(u64::MAX);
+        let active_interval = span.requested_ns..=span.healed_ns.unwrap_or(u64::MAX);
         span.installed_ns.is_some()
-            && in_force.contains(&at_ns)
+            && active_interval.contains(&at_ns)
             && span.fault.degraded_nodes().iter().any(|name| name == node)
     })
 }
 
-/// The faults of a history, in the order in which they were requested.
+/// The faults of a history, in request order.
 pub fn faults(history: &History) -> Vec<FaultSpan> {
     let mut spans: Vec<FaultSpan> = Vec::new();
     for (time_ns, note) in &history.notes {
@@ -125,7 +123,7 @@ pub fn faults(history: &History) -> Vec<FaultSpan> {
                 span.trouble = Some(note.evidence.clone().unwrap_or_default())
             }
         }
-        // An observed effect stands, whatever later steps report.
+        // Once an effect was observed, later steps cannot override it.
         if span.felt != Some(true) && note.felt.is_some() {
             span.felt = note.felt;
         }
@@ -155,7 +153,7 @@ pub fn phase_start_ns(history: &History, phase: Phase) -> Option<u64> {
     start.map(|(start_ns, _)| *start_ns)
 }
 
-/// The nodes that exited by themselves, as (time in nanoseconds, node, status).
+/// The unexpected exits of nodes, as (time in nanoseconds, node, status).
 pub fn exits(history: &History) -> impl Iterator<Item = (u64, &str, &str)> {
     history.notes.iter().filter_map(|(at_ns, note)| match note {
         Note::Exit { node, status } => Some((*at_ns, node.as_str(), status.as_str())),
@@ -163,13 +161,14 @@ pub fn exits(history: &History) -> impl Iterator<Item = (u64, &str, &str)> {
     })
 }
 
-/// Time without updates after which all nodes are expected to agree, where reads may be stale before.
+/// Convergence time for systems that allow stale reads: after this long without updates, all nodes are
+/// expected to agree.
 pub const CATCH_UP_NS: u64 = 1_000_000_000;
 
-/// Time from which on reads show what is left in the end: the final phase has begun, if the history
-/// has phases, and the last of these updates ended `pause_ns` before, so that every node could catch up.
+/// The time from which reads must show the final state: the final phase has begun, if the history has phases,
+/// and the last of `updates` ended at least `pause_ns` ago, so that every node could catch up.
 ///
-/// `None` if the run was stopped before its end, or if the history has no times.
+/// `None` if the run was stopped before its final phase, or if the history has no timestamps.
 pub fn settled_ns<'a>(
     history: &History,
     updates: impl Iterator<Item = &'a Operation>,
@@ -187,7 +186,7 @@ pub fn settled_ns<'a>(
     Some(final_phase_ns.max(last_ns.saturating_add(pause_ns)))
 }
 
-/// A time in which a node claimed to be the primary, in nanoseconds on the run's clock.
+/// One node's claim to be the primary, as an interval in nanoseconds on the run's clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PrimaryClaim {
     /// Name of the node.
@@ -198,11 +197,11 @@ pub struct PrimaryClaim {
     pub end_ns: u64,
 }
 
-/// The claims to be the primary, in the order in which they began.
+/// The claims to be the primary, sorted by start time.
 pub fn primary_claims(history: &History) -> Vec<PrimaryClaim> {
     let end_ns = history.end_ns();
     let mut claims: Vec<PrimaryClaim> = Vec::new();
-    // Indices of the claims that go on.
+    // Indices of the claims that are still open.
     let mut open: Vec<usize> = Vec::new();
     for (time_ns, note) in &history.notes {
         let Note::Primary { nodes, .. } = note else {
@@ -210,11 +209,11 @@ pub fn primary_claims(history: &History) -> Vec<PrimaryClaim> {
         };
         open.retain(|index| {
             let claim = &mut claims[*index];
-            let goes_on = nodes.contains(&claim.node);
-            if !goes_on {
+            let is_ongoing = nodes.contains(&claim.node);
+            if !is_ongoing {
                 claim.end_ns = *time_ns;
             }
-            goes_on
+            is_ongoing
         });
         for node in nodes {
             if !open.iter().any(|index| claims[*index].node == *node) {
@@ -230,12 +229,12 @@ pub fn primary_claims(history: &History) -> Vec<PrimaryClaim> {
     claims
 }
 
-/// The number of times that the role of the primary passed to another node; `None` if nobody asked
-/// the nodes for it.
+/// The number of times that another node became the primary; `None` if the harness did not poll the nodes for
+/// their role.
 ///
-/// Each note names the node that took over last. In histories of earlier versions, which have only the
-/// claims, the role has passed once the new primary is the only one. In both, an old primary that wakes
-/// up and claims the role for a moment beside its successor changes nothing.
+/// Each note names the node that most recently took over. Histories of earlier versions have only the claims;
+/// there, a change counts once the new primary is the only claimant. In both cases, an old primary that wakes
+/// up and briefly claims the role next to its successor does not count as a change.
 pub fn primary_changes(history: &History) -> Option<usize> {
     let mut changes = None;
     let mut latest: Option<&String> = None;
@@ -261,8 +260,8 @@ pub fn primary_changes(history: &History) -> Option<usize> {
 mod tests {
     use super::*;
 
-    /// n1 and n2 are killed at 10 and restarted from 20 on. n1 answers an operation invoked at 30,
-    /// and n2 is back at 50.
+    /// n1 and n2 are killed at 10 and restarted from 20 on. n1 serves an operation invoked at 30, and n2 is
+    /// back at 50.
     const BOTH_DOWN: &str = r#"{"schema":"harness.history/v1","run":"r","system":"s","workload":"decree","model":"decree","seed":7,"nodes":["n1","n2"],"clients":2,"nemesis":["kill"],"client_timeout_ns":1000,"started_at":"2026-11-23T06:45:12Z"}
 {"index":0,"time":10,"process":"nemesis","type":"info","f":"kill","value":{"id":1,"step":"installed","fault":{"kind":"kill","nodes":["n1","n2"]},"felt":true}}
 {"index":1,"time":20,"process":"nemesis","type":"info","f":"kill","value":{"id":1,"step":"healing","fault":{"kind":"kill","nodes":["n1","n2"]}}}
@@ -276,7 +275,7 @@ mod tests {
 "#;
 
     #[test]
-    fn a_node_that_answers_is_up_although_others_are_still_down() {
+    fn a_responding_node_is_up_while_others_are_still_down() {
         let history = crate::read_bytes(BOTH_DOWN.as_bytes()).unwrap();
         let faults = faults(&history);
         assert_eq!(faults[0].active_ns(90), Some((10, 50)));
@@ -301,7 +300,7 @@ mod tests {
         assert_eq!(settled(&phase(80, "final")), Some(80));
     }
 
-    /// A history in which these nodes claim to be the primary, one list every ten nanoseconds.
+    /// A history with these lists of claimed primaries, one list every ten nanoseconds.
     fn with_claims(lists: &[&[&str]]) -> History {
         let lines = (1u64..).zip(lists).map(|(number, nodes)| {
             let (time, value) = (number * 10, serde_json::json!({ "nodes": nodes }));

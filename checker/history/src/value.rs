@@ -68,7 +68,7 @@ impl std::fmt::Debug for Value {
     }
 }
 
-/// The interned texts of a history's values: all that are neither null nor small integers.
+/// The interned texts of a history's values, other than null and small integers.
 #[derive(Clone, Debug, Default)]
 pub struct Values {
     texts: IndexSet<Box<str>, rustc_hash::FxBuildHasher>,
@@ -121,7 +121,8 @@ impl Values {
         }
     }
 
-    /// The value of a history that equals this one, if it has any.
+    /// Looks up a JSON value without interning it; `None` if it would need interning and the history does not
+    /// contain it.
     pub fn find(&self, json: &serde_json::Value) -> Option<Value> {
         if json.is_null() {
             return Some(Value::NULL);
@@ -143,10 +144,10 @@ impl Values {
         self.initial = Some(self.intern(json));
     }
 
-    /// A copy of this table in which `replace` has changed every text. A [`Value`] of this table is
-    /// valid in the copy and refers to the changed text.
+    /// A copy of this table with `replace` applied to every text. A [`Value`] of this table is valid in the
+    /// copy and refers to the changed text.
     ///
-    /// Trailing white space, which means nothing in JSON, keeps texts distinct that become equal.
+    /// Texts that would become equal are kept distinct with trailing white space, which JSON ignores.
     pub fn rewritten(&self, mut replace: impl FnMut(&serde_json::Value) -> serde_json::Value) -> Values {
         let mut texts = IndexSet::with_capacity_and_hasher(self.texts.len(), Default::default());
         for old in &self.texts {
@@ -184,18 +185,18 @@ impl Values {
         )
     }
 
-    /// All interned texts, in the order in which they were added.
+    /// All interned texts, in insertion order.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.texts.iter().map(AsRef::as_ref)
     }
 
-    /// The value for serde_json. A number that serde_json would round becomes a string.
+    /// Converts the value for serde_json. A number that serde_json would round becomes a string.
     pub fn to_json(&self, value: Value) -> serde_json::Value {
         exact_json(&self.json(value))
     }
 
-    /// The value as JSON text. It comes from the system under test: escape it before it reaches
-    /// HTML, a terminal or a path.
+    /// The value as JSON text. The text comes from the system under test: escape it before it reaches HTML, a
+    /// terminal or a path.
     pub fn json(&self, value: Value) -> Cow<'_, str> {
         if value.is_null() {
             return Cow::Borrowed("null");
@@ -243,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn integers_beyond_64_bits_differ_by_their_last_digit() {
+    fn integers_beyond_64_bits_stay_distinct() {
         let mut values = Values::default();
         let [a, b] = ["36893488147419103232", "36893488147419103233"].map(|json| values.parse(json).unwrap());
         assert_ne!(a, b);

@@ -1,7 +1,7 @@
 //! Appends to a history file, one event per line.
 //!
-//! Each line goes to the operating system as soon as it is recorded. A run that is killed therefore
-//! leaves every recorded event and at most one truncated line, which [`crate::read`] accepts.
+//! Each line is passed to the operating system as soon as it is recorded. A killed run therefore leaves every
+//! recorded event and at most one truncated line, which [`crate::read`] accepts.
 
 use crate::note::values::{ClientEnd, Exit, ExtraAnswer, InvalidOutput, Primary, PrimaryLog};
 use crate::{Event, EventType, Header, Note, Promises, Setup, WatchLine};
@@ -47,7 +47,7 @@ struct RedeliveryLine<'a> {
     redelivered: bool,
 }
 
-/// The completion of an operation whose revision is known.
+/// A completion with a known revision.
 #[derive(Serialize)]
 struct RevisionLine<'a> {
     #[serde(flatten)]
@@ -64,7 +64,7 @@ impl<W: Write> Writer<W> {
         Self::with_promises(out, header, Promises::default())
     }
 
-    /// Starts a history of a system that promises something else than the model.
+    /// Starts a history with guarantees that differ from the model's.
     ///
     /// # Errors
     /// When the line cannot be written.
@@ -99,7 +99,7 @@ impl<W: Write> Writer<W> {
         self.write_event(event)
     }
 
-    /// Appends the event of a `dequeue` whose message the broker announced as redelivered.
+    /// Appends the event of a `dequeue` that the broker marked as a redelivery.
     ///
     /// # Errors
     /// When the line cannot be written.
@@ -159,7 +159,7 @@ impl<W: Write> Writer<W> {
         }
     }
 
-    /// The file behind the writer.
+    /// The underlying writer.
     pub fn get_ref(&self) -> &W {
         &self.out
     }
@@ -175,7 +175,7 @@ impl<W: Write> Writer<W> {
         })
     }
 
-    /// Writes a line that has the next index.
+    /// Writes a line and advances the index.
     fn write_event(&mut self, line: &impl Serialize) -> io::Result<()> {
         self.write_line(line)?;
         self.next_index += 1;

@@ -153,7 +153,7 @@ fn porcupines_logs_are_registers_and_its_maps_are_keys_with_strings() {
 }
 
 #[test]
-fn maelstroms_workloads_are_jepsens() {
+fn maelstrom_histories_are_read_as_jepsen_histories() {
     assert_eq!(
         describe(&read("maelstrom/lin-kv.edn")),
         [

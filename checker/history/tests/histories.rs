@@ -1,8 +1,7 @@
 //! Reads every file of a corpus, and compares the number of operations with a plain text search.
 //!
-//! `HARNESS_HISTORIES` names the folder of the corpus, which needs a `verdicts.tsv` with file,
-//! model and verdict. The default is the small corpus next to this file. The checker's tests
-//! compare the verdicts.
+//! `HARNESS_HISTORIES` names the directory of the corpus, which needs a `verdicts.tsv` with file, model and
+//! verdict. The default is the small corpus next to this file. The checker's tests compare the verdicts.
 
 use history::{Outcome, read_file};
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Invalid files, by accident or on purpose: each gives a history or an error with a line, and
-//! error messages never contain control characters.
+//! Malformed and malicious files: each must give a history or an error with a line number, and error messages
+//! must never contain control characters.
 
 use history::{History, Outcome, ReadError, read_bytes};
 use proptest::prelude::*;
@@ -12,7 +12,7 @@ fn error(text: &str) -> String {
 }
 
 #[test]
-fn errors_of_edn_name_the_line_and_the_way_out() {
+fn edn_errors_name_the_line_and_the_problem() {
     let op = "{:process 0, :type :invoke, :f :read, :value nil}";
     for (text, expected) in [
         (
@@ -157,7 +157,7 @@ fn edn(value: &Json) -> String {
     }
 }
 
-/// Key, argument, result, and index of its outcome in [`OUTCOMES`] (none if larger).
+/// Key, argument, result, and the index of the outcome in [`OUTCOMES`]; a larger index means no completion.
 type Operation = (Json, Json, Json, usize);
 const OUTCOMES: [&str; 3] = ["ok", "fail", "info"];
 

@@ -55,7 +55,7 @@ fn edn(value: &Json) -> String {
     }
 }
 
-/// Argument, result, and index of its outcome in [`OUTCOMES`] (none if larger).
+/// Argument, result, and the index of the outcome in [`OUTCOMES`]; a larger index means no completion.
 type Operation = (Json, Json, usize);
 const OUTCOMES: [&str; 3] = ["ok", "fail", "info"];
 
@@ -113,7 +113,7 @@ fn check_error(result: &Result<History, ReadError>, text: &[u8]) -> Result<(), T
     Ok(())
 }
 
-/// A moment in one of the forms that recorders write, given in milliseconds since 1970.
+/// Formats a Unix time, given in milliseconds, in one of the forms that recorders write.
 fn timestamp(time_ms: u64, form: usize) -> String {
     match form {
         0 => (time_ms * 1_000_000).to_string(),
@@ -145,7 +145,7 @@ proptest! {
             Some(*time_ms)
         });
         let times_ms: Vec<u64> = std::iter::once(start_ms).chain(times_ms).collect();
-        // A decimal among the numbers shows their unit.
+        // At least one decimal is needed to reveal the unit.
         prop_assume!(form != 2 || times_ms.iter().any(|time_ms| time_ms % 1000 != 0));
         let (mut json, mut edn) = (String::new(), String::new());
         for (process, time_ms) in times_ms.iter().enumerate() {

@@ -36,7 +36,7 @@ fn a_revision_stays_with_its_write_when_events_are_sorted() {
 }
 
 #[test]
-fn a_subscription_has_its_events_and_is_no_operation() {
+fn a_subscription_has_events_and_is_not_an_operation() {
     let history = read_bytes(LINES.join("\n").as_bytes()).unwrap();
     assert_eq!((history.operations.len(), history.events), (1, 8));
     assert_eq!(history.revisions[&0], 57);
@@ -99,7 +99,7 @@ fn lines_that_would_be_misread_are_refused() {
         (with(1, "{\"from\":41}", "41"), "expected its first revision"),
         (
             with(6, "\"info\"", "\"ok\",\"value\":[9]"),
-            "record each of its events on a line of its own",
+            "record each of its events on a separate line",
         ),
     ] {
         assert!(error.contains(expected), "{error}");
@@ -135,7 +135,7 @@ fn other_names_can_be_mapped() {
 }
 
 #[test]
-fn numbers_in_events_equal_those_of_operations() {
+fn coercion_applies_to_subscription_events() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("calls.jsonl");
     let text = LINES
@@ -150,7 +150,7 @@ fn numbers_in_events_equal_those_of_operations() {
     assert_eq!(history.watch_events[0].value, history.operations[0].input);
 }
 
-/// Long files are read in sections, each on its own thread.
+/// Long files are read in parallel sections.
 #[test]
 fn a_long_file_is_read_like_a_short_one() {
     let header = Header {

@@ -1,7 +1,8 @@
-//! The reads and writes that relate committed transactions, in the form that graphs are built from.
+//! The reads and writes that create dependencies between committed transactions: the input for building
+//! graphs.
 //!
-//! Left out are reads of a key that the transaction has written itself, writes that it replaces, and
-//! keys without a reliable order.
+//! Omits reads of a key that the transaction has written itself, writes that the transaction overwrites, and
+//! keys without a reliable version order.
 
 use crate::direct::Direct;
 use crate::level::Base;
@@ -10,7 +11,7 @@ use crate::{DataType, Level};
 use history::{Operation, Outcome};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// A read of what other transactions wrote.
+/// An external read: a read of other transactions' writes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Read {
     pub key: u32,
@@ -20,11 +21,11 @@ pub(crate) struct Read {
     pub writer: u32,
 }
 
-/// A write that others may see.
+/// A write that other transactions may see.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Write {
     pub key: u32,
-    /// Index in the key's longest list; [`NONE`] for registers and for elements that nobody read.
+    /// Index in the key's longest list; [`NONE`] for registers and for elements that were never read.
     pub place: u32,
 }
 
@@ -32,9 +33,10 @@ pub(crate) struct Accesses<'h> {
     operations: &'h [Operation],
     reads: Vec<Read>,
     writes: Vec<Write>,
-    /// For each transaction, the indices of its first read and write, and a last one for the end.
+    /// For each transaction, the indices of its first read and first write, plus a sentinel at the end.
     starts: Vec<(u32, u32)>,
-    /// Whether each transaction has committed. One of unknown outcome has if a write of it was read.
+    /// Whether each transaction has committed. A transaction with an unknown outcome counts as committed if
+    /// one of its writes was read.
     is_committed: Vec<bool>,
 }
 
@@ -65,7 +67,7 @@ impl<'h> Accesses<'h> {
         accesses
     }
 
-    /// Adds a transaction. `own` collects the keys that it has written.
+    /// Adds a transaction. `own` collects the keys that the transaction has written so far.
     fn add(&mut self, transactions: &Transactions<'_>, number: u32, own: &mut FxHashSet<u32>) {
         for step in transactions.steps(number) {
             match *step {
@@ -122,7 +124,7 @@ impl<'h> Accesses<'h> {
 
     /// Whether any two transactions accessed the same key, and one of them wrote it.
     pub fn has_dependencies(&self) -> bool {
-        // For each key, a transaction that accessed it, and whether any wrote it.
+        // For each key, the first transaction that accessed it, and whether any transaction wrote it.
         let mut known: FxHashMap<u32, (u32, bool)> = FxHashMap::default();
         (0..self.operations.len() as u32).any(|number| {
             let reads = self.reads(number).iter().map(|read| (read.key, false));

@@ -8,9 +8,9 @@ pub struct Anomaly {
     /// Elle's name, such as `G-single` or `lost-update`. Elle now adds `-item` to `G-single` and
     /// `G-nonadjacent`, as in `G-single-item-realtime`.
     pub name: &'static str,
-    /// The weakest level at which it was found.
+    /// The weakest level that was found to forbid the anomaly.
     pub level: Level,
-    /// Numbers of the operations that show it, in the order of their invocations.
+    /// Numbers of the operations that show the anomaly, in the order of their invocations.
     pub transactions: Vec<u32>,
     /// The problem in one sentence.
     pub sentence: Sentence,
@@ -39,9 +39,9 @@ pub struct Edge {
     pub to: u32,
     /// The kind of dependency.
     pub kind: EdgeKind,
-    /// The key as JSON text. `None` for the order of processes and real time.
+    /// The key as JSON text. `None` for process and real-time edges.
     pub key: Option<String>,
-    /// The value as JSON text that was written to the key.
+    /// The value that was written to the key, as JSON text.
     pub value: Option<String>,
     /// The reason in a sentence.
     pub sentence: Sentence,
@@ -50,13 +50,13 @@ pub struct Edge {
 /// A kind of dependency.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum EdgeKind {
-    /// The second transaction wrote a later version of the key.
+    /// Write-write dependency: the second transaction wrote a later version of the key.
     Written,
-    /// The second transaction read what the first one wrote.
+    /// Write-read dependency: the second transaction read a write of the first.
     Read,
-    /// The first transaction read a version that the second one replaced.
+    /// Read-write anti-dependency: the first transaction read a version that the second overwrote.
     Overwritten,
-    /// One process ran both.
+    /// The same process ran both transactions, in this order.
     Process,
     /// The first transaction had completed before the second was invoked.
     RealTime,
@@ -75,7 +75,7 @@ impl EdgeKind {
     }
 }
 
-/// A sentence in parts, so that readers can be shown values and transactions in their own way.
+/// A sentence split into parts, so that each output format can render values and transactions differently.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sentence(pub Vec<Part>);
 
@@ -93,8 +93,8 @@ pub enum Part {
 }
 
 impl Sentence {
-    /// Fills the places of a text, such as `{key}`, with the parts of these names. The text is a
-    /// literal, so that nothing from the system under test is taken for a place.
+    /// Fills the placeholders of a template, such as `{key}`, with the named parts. The template is a
+    /// literal, so that text from the system under test is never mistaken for a placeholder.
     pub(crate) fn new(text: &'static str, parts: &[(&str, Part)]) -> Sentence {
         let mut sentence = Vec::new();
         // Every second piece is between braces.

@@ -1,8 +1,8 @@
-//! A total order of the committed transactions that may explain the history.
+//! The candidate order: a total order of the committed transactions that may explain the history.
 //!
-//! Reads tell the order of most writes, but not of all. The order here decides for the rest. It
-//! begins as a guess: a transaction took effect before it ended, and before all those ended that are
-//! known to come later, such as its readers. [`crate::solver`] corrects it where it contradicts a level.
+//! Reads reveal the order of most writes; the candidate order decides the rest. It begins as a guess: a
+//! transaction took effect before it completed, and before any of its known successors, such as its readers,
+//! completed. [`crate::solver`] corrects the order where it contradicts a level.
 
 use crate::Level;
 use crate::accesses::Accesses;
@@ -19,7 +19,7 @@ pub(crate) struct Candidate {
 }
 
 impl Candidate {
-    /// Guesses an order from the times at which transactions ended.
+    /// Guesses an order from the completion order of the transactions.
     pub fn new(accesses: &Accesses<'_>) -> Candidate {
         let by_number = Candidate::from_order(accesses.committed(Level::ReadCommitted));
         let members = by_number.at.clone();
@@ -33,7 +33,8 @@ impl Candidate {
         let components = Components::new(&known.edges);
         let end = |number: &u32| accesses.operation(*number).complete;
         let mut deadlines: Vec<u32> = known.members.iter().map(end).collect();
-        // Components are numbered from the last, so what a transaction comes before has its deadline.
+        // Components are in reverse topological order, so the deadlines of a transaction's successors are
+        // computed first.
         let mut order: Vec<u32> = (0..deadlines.len() as u32).collect();
         order.sort_by_key(|member| components.of[*member as usize]);
         for member in &order {
@@ -75,8 +76,8 @@ impl Candidate {
         }
     }
 
-    /// The parts of the order that contain the given transactions, with this many others around
-    /// each.
+    /// The ranges of the order that contain the given transactions, with `margin` other transactions on
+    /// either side.
     pub fn around(&self, transactions: &[u32], margin: usize) -> Vec<Range<usize>> {
         let mut ranks: Vec<usize> = transactions
             .iter()
@@ -114,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_that_touch_are_one() {
+    fn adjacent_ranges_are_merged() {
         let candidate = Candidate::from_order((0..100).collect());
         assert_eq!(candidate.around(&[99, 2, 9, 50], 3), [0..13, 47..54, 96..100]);
     }

@@ -1,11 +1,11 @@
-//! Strongly connected components of a graph: the sets of nodes that are on cycles with each other.
+//! Strongly connected components of a graph.
 //!
-//! Tarjan's algorithm (1972) with a stack of its own, because a path may have millions of nodes.
+//! Tarjan's algorithm (1972) with an explicit stack, because a path may have millions of nodes.
 
 use crate::transactions::NONE;
 use std::ops::Range;
 
-/// The edges of a graph by the node that they leave.
+/// The edges of a graph, grouped by source node.
 pub(crate) struct Edges {
     starts: Vec<u32>,
     targets: Vec<u32>,
@@ -44,8 +44,8 @@ impl Edges {
     }
 }
 
-/// The components of a graph. They are numbered against the direction of edges: what a component
-/// leads to has smaller numbers.
+/// The components of a graph, numbered in reverse topological order: edges lead to components with smaller
+/// numbers.
 pub(crate) struct Components {
     pub of: Vec<u32>,
     pub sizes: Vec<u32>,
@@ -80,7 +80,7 @@ impl Components {
         numbered.filter(|(_, size)| **size > 1).map(|(number, _)| number)
     }
 
-    /// All nodes in an order that follows the edges. `None` if there is a cycle.
+    /// All nodes in topological order. `None` if there is a cycle.
     pub fn order(&self) -> Option<Vec<u32>> {
         if self.sizes.len() < self.of.len() {
             return None;
@@ -97,7 +97,7 @@ impl Components {
 struct Search<'a> {
     edges: &'a Edges,
     found: Vec<u32>,
-    /// The earliest node, by that order, that is known to be reachable.
+    /// The low link of each node: the smallest discovery index that is known to be reachable.
     low: Vec<u32>,
     /// Nodes that were found but have no component yet.
     open: Vec<u32>,
@@ -136,7 +136,7 @@ impl Search<'_> {
         }
     }
 
-    /// Finishes a node whose edges were all followed.
+    /// Finishes a node after all its edges were followed.
     fn leave(&mut self, node: u32) {
         let low = self.low[node as usize];
         if let Some((parent, _)) = self.path.last() {
@@ -146,7 +146,7 @@ impl Search<'_> {
         if low < self.found[node as usize] {
             return;
         }
-        // Nothing before this node is reachable from it, so all that is open since is a component.
+        // No earlier node is reachable from this node, so the open nodes found since then form a component.
         let component = self.components.sizes.len() as u32;
         let mut size = 0;
         while let Some(member) = self.open.pop() {

@@ -1,7 +1,7 @@
-//! Finds a few transactions that are on a cycle, in a graph of any size.
+//! Finds small sets of transactions that form a cycle, in a graph of any size.
 //!
-//! A breadth-first search finds the shortest cycle through a node. It is repeated from a few nodes
-//! of each component, and then transactions are left out as long as a cycle remains.
+//! A breadth-first search finds the shortest cycle through a node. The search is repeated from a few nodes of
+//! each component, and then transactions are removed as long as a cycle remains.
 
 use crate::accesses::Accesses;
 use crate::candidate::Candidate;
@@ -10,9 +10,9 @@ use crate::graph::{Graph, Writes};
 use crate::transactions::NONE;
 use crate::{IsLate, Level, minimise};
 
-/// Number of nodes of a component from which to search.
+/// Number of start nodes per component.
 const STARTS: usize = 8;
-/// Maximum number of cycles that are looked at more closely.
+/// Maximum number of cycles to minimise.
 const CORES_MAX: usize = 10;
 
 /// The transactions that are on cycles, sorted.
@@ -20,7 +20,8 @@ pub(crate) fn cyclic_transactions(graph: &Graph, components: &Components) -> Vec
     transactions(graph, &groups(graph, components).concat())
 }
 
-/// The nodes of a short cycle among these edges, in its direction. No node may have an edge to itself.
+/// The nodes of a short cycle, in the direction of the edges; `None` if there is no cycle. No node may have
+/// an edge to itself.
 pub fn find_cycle(nodes: usize, edges: &[(u32, u32)]) -> Option<Vec<u32>> {
     let edges = Edges::new(nodes, edges);
     let components = Components::new(&edges);
@@ -34,9 +35,9 @@ pub fn find_cycle(nodes: usize, edges: &[(u32, u32)]) -> Option<Vec<u32>> {
 
 #[derive(Debug, Default)]
 pub(crate) struct Cycles {
-    /// The transactions of some short ones, without any that is not needed.
+    /// The minimised sets of transactions of some short cycles.
     pub cores: Vec<Vec<u32>>,
-    /// Number of all sets of transactions that are on cycles with each other.
+    /// Total number of strongly connected components that contain a cycle.
     pub count: usize,
     pub transactions: Vec<u32>,
 }
@@ -51,7 +52,7 @@ impl Cycles {
     }
 }
 
-/// Finds cycles among writes of known order. `members` are sorted.
+/// Finds cycles that use only writes of known order. `members` must be sorted.
 pub(crate) fn short_cycles(
     accesses: &Accesses<'_>,
     candidate: &Candidate,
@@ -107,7 +108,7 @@ fn transactions(graph: &Graph, nodes: &[u32]) -> Vec<u32> {
 struct Search<'a> {
     edges: &'a Edges,
     components: &'a Components,
-    /// For each node that was reached, the one before it.
+    /// For each node that was reached, its predecessor.
     came_from: Vec<u32>,
 }
 

@@ -1,7 +1,7 @@
 //! Anomalies that single reads show, found in one pass without a graph.
 //!
-//! Reads of lists are beginnings of the longest list of their key. What its elements have in common
-//! is therefore known for every read by its length alone.
+//! Reads of a list are prefixes of the longest list of their key. A summary of that list and the length of a
+//! read are therefore enough to check the read.
 
 use crate::own_view::OwnView;
 use crate::transactions::{NONE, Seen, Step, Transactions};
@@ -12,25 +12,25 @@ use rustc_hash::FxHashMap;
 /// The kind of an anomaly that a single read shows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum Kind {
-    /// A read of what nobody wrote.
+    /// A read of a value that no transaction wrote.
     UnwrittenRead,
     DuplicateElements,
-    /// A read of what a failed transaction wrote.
+    /// A read of a failed transaction's write.
     AbortedRead,
-    /// A write on top of what a failed transaction wrote.
+    /// A write on top of a failed transaction's write.
     DirtyUpdate,
-    /// A read of a state that the writer replaced itself.
+    /// A read of a state that the writing transaction later replaced.
     IntermediateRead,
-    /// A read of what the transaction itself wrote only later.
+    /// A read of a value that the same transaction only wrote later.
     FutureRead,
-    /// Two reads of a list of which neither begins with the other.
+    /// Two reads of a list where neither is a prefix of the other.
     IncompatibleOrder,
     /// A read that differs from the transaction's own last read or write.
     Internal,
 }
 
 impl Kind {
-    /// All kinds, the worst ones first.
+    /// All kinds, the most severe first.
     pub const ALL: [Kind; 8] = [
         Kind::UnwrittenRead,
         Kind::DuplicateElements,
@@ -69,9 +69,9 @@ impl Kind {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Finding {
     pub kind: Kind,
-    /// The transaction whose read shows it.
+    /// The transaction whose read shows the anomaly. For a dirty update, the transaction that wrote on top.
     pub reader: u32,
-    /// The transaction that wrote what was read, or read something else; or [`NONE`].
+    /// The transaction that wrote the value, or made the conflicting read; or [`NONE`].
     pub other: u32,
     pub key: u32,
 }
@@ -81,8 +81,8 @@ pub(crate) struct Direct {
     /// Some anomalies of each kind.
     pub findings: Vec<Finding>,
     pub counts: FxHashMap<Kind, usize>,
-    /// The transactions of unknown outcome that have committed, since a read returned one of their
-    /// writes, with the transaction that read it.
+    /// Maps each transaction with an unknown outcome that provably committed to a transaction that read one
+    /// of its writes.
     pub seen: FxHashMap<u32, u32>,
 }
 
@@ -116,14 +116,14 @@ impl Direct {
         }
     }
 
-    /// Notes that a write was read, which proves that an unknown outcome was a commit.
+    /// Records that a write was read, which proves that a writer with an unknown outcome committed.
     fn read(&mut self, transactions: &Transactions<'_>, writer: u32, reader: u32) {
         if transactions.operation(writer).outcome == Outcome::Info {
             self.seen.entry(writer).or_insert(reader);
         }
     }
 
-    /// Examines the longest list of each key, and those that contradict it.
+    /// Checks the longest list of each key, and the lists that contradict it.
     fn lists(&mut self, transactions: &Transactions<'_>) -> Vec<ListSummary> {
         let mut summaries = Vec::with_capacity(transactions.keys.len());
         for (number, key) in (0u32..).zip(&transactions.keys) {
@@ -203,7 +203,7 @@ impl Direct {
                             let list = &transactions.keys[key as usize].elements[..length as usize];
                             self.list_read(transactions, &lists[key as usize], reader, key, list);
                         }
-                        // It was examined with the lists.
+                        // Already checked in `lists`.
                         Seen::Other => {}
                     }
                     if view.read(key, seen) {
@@ -231,7 +231,7 @@ impl Direct {
         }
     }
 
-    /// Examines a read of the first elements of a list.
+    /// Checks a read that returned a prefix of the longest list.
     fn list_read(
         &mut self,
         transactions: &Transactions<'_>,
@@ -261,17 +261,16 @@ impl Direct {
     }
 }
 
-/// What the elements of a key's longest list have in common, as indices of its elements or
-/// [`NONE`].
+/// The first anomalous elements in a key's longest list, as indices or [`NONE`].
 struct ListSummary {
-    /// The first element that nobody wrote.
+    /// The first element that no transaction wrote.
     unwritten: u32,
-    /// The first element that is there for the second time.
+    /// The first element that repeats an earlier one.
     duplicate: u32,
     /// The first element of a failed transaction.
     failed: u32,
     failed_writer: u32,
-    /// Whether another transaction appended something after it.
+    /// Whether a transaction that did not fail appended an element after the failed one.
     is_built_upon: bool,
 }
 

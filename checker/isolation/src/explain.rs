@@ -11,14 +11,14 @@ use crate::{DataType, EdgeKind, Level};
 use history::Outcome;
 use rustc_hash::FxHashMap;
 
-/// Describes a cycle. `seen` has the transactions that read from those of unknown outcome.
+/// Describes a cycle. `seen` maps transactions with an unknown outcome to a reader of their writes.
 pub(crate) fn anomaly(
     transactions: &Transactions<'_>,
     seen: &FxHashMap<u32, u32>,
     level: Level,
     cycle: &[Link<'_>],
 ) -> Anomaly {
-    let words = Words {
+    let words = Wording {
         data: transactions.data,
     };
     let mut numbers = members(cycle);
@@ -29,15 +29,15 @@ pub(crate) fn anomaly(
     Anomaly {
         name,
         level,
-        sentence: special(transactions, level, &records, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
+        sentence: simple_explanation(transactions, level, &records, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
         transactions: numbers,
         edges: cycle.iter().map(|link| words.edge(link)).collect(),
         others: 0,
     }
 }
 
-/// For each transaction of unknown outcome whose writes none of the others read, one that did. It
-/// shows that the transaction has committed.
+/// Extra readers that prove commits. A member with an unknown outcome needs one unless another member read
+/// its writes.
 fn missing_readers(members: &[Record<'_>], seen: &FxHashMap<u32, u32>) -> Vec<u32> {
     let is_read = |writer: &Record<'_>| {
         let steps = members.iter().flat_map(|member| &member.steps);
@@ -59,7 +59,7 @@ fn missing_readers(members: &[Record<'_>], seen: &FxHashMap<u32, u32>) -> Vec<u3
 }
 
 /// A sentence for cycles that have a simpler explanation than their edges.
-fn special(
+fn simple_explanation(
     transactions: &Transactions<'_>,
     level: Level,
     records: &[Record<'_>],
@@ -74,9 +74,10 @@ fn special(
             pair.key = key;
             let [earlier, later] = [first, second].map(|number| transactions.operation(number));
             Some(match earlier.precedes(later) {
-                // No race explains this, but a crash between the two does.
-                true => about(&pair, LOST_LATER),
-                false => about(&pair, LOST_IN_RACE),
+                // The transactions did not overlap, so the cause is not a race; a crash between them could
+                // explain it.
+                true => fill_template(&pair, LOST_LATER),
+                false => fill_template(&pair, LOST_IN_RACE),
             })
         }),
         "cyclic-versions" => {
@@ -88,14 +89,14 @@ fn special(
 }
 
 const LOST_LATER: &str =
-    "{key} lost what {from} had written: {to} began later, but found the state before it.";
+    "{key} lost {from}'s write: {to} began later, but read the state before that write.";
 const LOST_IN_RACE: &str =
     "{from} and {to} both changed {key} after reading the same state of it, so one update was lost.";
 const CAME_BACK: &str =
     "An old value of {key} came back after a newer one was read, but each was written only once.";
 
-/// Fills the places of a text with the fields of a link.
-fn about(link: &Link<'_>, text: &'static str) -> Sentence {
+/// Fills the placeholders of a template with the fields of a link.
+fn fill_template(link: &Link<'_>, text: &'static str) -> Sentence {
     let replaced = if link.replaced.is_empty() {
         "null"
     } else {
@@ -112,19 +113,19 @@ fn about(link: &Link<'_>, text: &'static str) -> Sentence {
     Sentence::new(text, &parts)
 }
 
-/// Words for what transactions do with their data.
-struct Words {
+/// Builds sentences with the wording for lists or for registers.
+struct Wording {
     data: DataType,
 }
 
-impl Words {
+impl Wording {
     fn edge(&self, link: &Link<'_>) -> Edge {
         let order = match link.kind {
             EdgeKind::Process | EdgeKind::RealTime => "{from} comes before {to}: ",
             _ => "{from} must come before {to}: ",
         };
         let reason = self.clause(link).then(self.because(link));
-        let sentence = about(link, order).then(reason).text(".");
+        let sentence = fill_template(link, order).then(reason).text(".");
         let has_key = !link.key.is_empty();
         Edge {
             from: link.from,
@@ -136,7 +137,7 @@ impl Words {
         }
     }
 
-    /// What happened between two transactions.
+    /// A clause that describes the dependency between two transactions.
     fn clause(&self, link: &Link<'_>) -> Sentence {
         let text = match (link.kind, self.data) {
             (EdgeKind::RealTime, _) => "{from} completed before {to} began",
@@ -156,16 +157,17 @@ impl Words {
                 "{from}'s {replaced} came before {to}'s {value} in register {key}"
             }
         };
-        about(link, text)
+        fill_template(link, text)
     }
 
-    /// What the order of two writes rests on. Empty if none matters, or if it is obvious.
+    /// A clause with the evidence for the order of two writes. Empty if no such order matters, or if it is
+    /// obvious.
     fn because(&self, link: &Link<'_>) -> Sentence {
         if link.witness != NONE {
-            return about(link, ", as {witness} read");
+            return fill_template(link, ", as {witness} read");
         }
         let mut sentence = Sentence::default();
-        for (index, reason) in link.grounds().into_iter().enumerate() {
+        for (index, reason) in link.observations().into_iter().enumerate() {
             let joined = if index == 0 { ", because " } else { " and " };
             sentence = sentence.text(joined).then(self.clause(reason));
         }
@@ -185,13 +187,13 @@ impl Words {
         };
         let sentence = self
             .clause(first)
-            .then(about(first, ", so {from} came before {to}; yet "));
+            .then(fill_template(first, ", so {from} came before {to}; yet "));
         let others: Vec<&Link<'_>> = cycle.iter().filter(|link| !std::ptr::eq(*link, first)).collect();
         if let [other] = others.as_slice() {
             return sentence.then(self.clause(other)).text(".");
         }
-        let mut sentence = sentence.then(about(first, "{to} came before {from} by way of "));
-        // The others begin with the edge that leaves `first.to`, wherever the cycle was cut.
+        let mut sentence = sentence.then(fill_template(first, "{to} came before {from} by way of "));
+        // List the intermediate transactions. The sentence already names `first.to`.
         let between: Vec<&Link<'_>> = others.into_iter().filter(|link| link.from != first.to).collect();
         for (index, link) in between.iter().enumerate() {
             let text = match index {
@@ -199,7 +201,7 @@ impl Words {
                 _ if index + 1 == between.len() => " and {from}",
                 _ => ", {from}",
             };
-            sentence = sentence.then(about(link, text));
+            sentence = sentence.then(fill_template(link, text));
         }
         sentence.text(".")
     }

@@ -7,14 +7,14 @@ use crate::record::{Record, RecordStep};
 use crate::transactions::{NONE, OtherList, Seen, Step, Transactions};
 use history::Outcome;
 
-/// Describes an anomaly. `None` if the texts do not show it.
+/// Describes an anomaly. `None` if the texts of the transactions do not confirm it.
 pub(crate) fn anomaly(transactions: &Transactions<'_>, finding: &Finding) -> Option<Anomaly> {
     let reader = Record::new(transactions, finding.reader)?;
     let other = match finding.other {
         NONE => None,
         other => Some(Record::new(transactions, other)?),
     };
-    let reading = Reading {
+    let reading = ReadAnomaly {
         transactions,
         key: finding.key,
         reader,
@@ -49,7 +49,7 @@ pub(crate) fn anomaly(transactions: &Transactions<'_>, finding: &Finding) -> Opt
 }
 
 /// The transactions of an anomaly on one key.
-struct Reading<'t, 'h> {
+struct ReadAnomaly<'t, 'h> {
     transactions: &'t Transactions<'h>,
     key: u32,
     reader: Record<'h>,
@@ -65,7 +65,7 @@ fn shown(step: &RecordStep<'_>, data: DataType) -> String {
     }
 }
 
-impl<'h> Reading<'_, 'h> {
+impl<'h> ReadAnomaly<'_, 'h> {
     fn steps<'a>(&'a self, record: &'a Record<'h>) -> impl Iterator<Item = &'a RecordStep<'h>> {
         let key = self.key;
         record.steps.iter().filter(move |step| step.key_number == key)
@@ -79,7 +79,8 @@ impl<'h> Reading<'_, 'h> {
         self.steps(record).filter(|step| step.is_write)
     }
 
-    /// Fills the places `{reader}`, `{other}` and `{key}` of a text, and `{0}` and `{1}` with values.
+    /// Fills the placeholders `{reader}`, `{other}` and `{key}` of a template, and `{0}` and `{1}` with
+    /// `values`.
     fn sentence(&self, text: &'static str, key: &str, values: &[&str]) -> Sentence {
         let other = self.other.as_ref().map_or(NONE, |other| other.number);
         let mut parts = vec![
@@ -101,11 +102,11 @@ impl<'h> Reading<'_, 'h> {
                 _ => None,
             })?;
         let value = step.values.get(index)?;
-        let text = "{reader} read {0} from {key}, but nobody wrote it.";
+        let text = "{reader} read {0} from {key}, but no transaction wrote it.";
         Some(self.sentence(text, step.key, &[value]))
     }
 
-    /// The index of the first element that nobody wrote.
+    /// The index of the first element that no transaction wrote.
     fn unwritten_index(&self, seen: Seen) -> Option<usize> {
         let elements = match seen {
             Seen::Unwritten => return Some(0),
@@ -176,14 +177,14 @@ impl<'h> Reading<'_, 'h> {
 
     fn incompatible(&self) -> Option<Sentence> {
         let other = self.other.as_ref()?;
-        let is_beginning =
+        let starts_with =
             |one: &RecordStep<'_>, other: &RecordStep<'_>| one.values.starts_with(&other.values);
         let (one, two) = self.reads(&self.reader).find_map(|one| {
             let mut others = self.reads(other);
-            let two = others.find(|two| !is_beginning(one, two) && !is_beginning(two, one))?;
+            let two = others.find(|two| !starts_with(one, two) && !starts_with(two, one))?;
             Some((one, two))
         })?;
-        let text = "{reader} read {0} from {key}, but {other} read {1}: neither begins with the other.";
+        let text = "{reader} read {0} from {key}, but {other} read {1}: neither is a prefix of the other.";
         let [first, second] = [one, two].map(|read| shown(read, DataType::Lists));
         Some(self.sentence(text, one.key, &[&first, &second]))
     }
@@ -191,7 +192,7 @@ impl<'h> Reading<'_, 'h> {
     /// A read that contradicts what the transaction itself has read and written before.
     fn internal(&self) -> Option<Sentence> {
         let data = self.transactions.data;
-        // The elements that have to be there, and whether there may be others before them.
+        // The elements that the read must end with, and whether other elements may precede them.
         let mut expected: Option<(Vec<&str>, bool)> = None;
         for step in self.steps(&self.reader) {
             if step.is_write && data == DataType::Lists {
@@ -202,7 +203,7 @@ impl<'h> Reading<'_, 'h> {
             if let (false, Some((elements, is_end))) = (step.is_write, &expected)
                 && (!step.values.ends_with(elements) || !is_end && step.values.len() > elements.len())
             {
-                let left = "{reader} read {0} from {key}, but its own steps before had left {1}.";
+                let left = "{reader} read {0} from {key}, but expected {1} after its own earlier steps.";
                 let appended = "{reader} read {0} from {key} right after it had appended {1}.";
                 let (text, own) = match (data, is_end, elements.join(",")) {
                     (DataType::Lists, true, own) => (appended, own),

@@ -1,13 +1,13 @@
-//! The dependencies among transactions at one level, as a graph whose cycles the level forbids.
+//! The dependency graph of the transactions at one level. The level forbids exactly the cycles of this graph.
 //!
-//! Its size is linear in the number of accesses. A read has an edge from the last write that it saw
-//! and one to the next, and writes of a key follow each other. Real time relates nearly all pairs of
-//! transactions, so it has a chain of points: each transaction leads to the point of its end, and
-//! from there to all that begin later.
+//! The size of the graph is linear in the number of accesses. A read has an edge from the last write that it
+//! saw (wr) and an edge to the next write (rw), and consecutive writes of a key have an edge (ww). Real time
+//! relates nearly all pairs of transactions, so it is encoded as a chain of time points: each transaction has
+//! an edge to the point of its completion, and the chain leads to all transactions that begin later.
 //!
-//! At most levels a transaction is one node. Snapshot isolation forbids a cycle only if no two edges
-//! to a later write follow each other. There a transaction has a start and a commit: an edge to a
-//! later write leads from a start to a commit, and every other edge from a commit to a start.
+//! At most levels a transaction is one node. Snapshot isolation forbids a cycle only if it has no two
+//! consecutive rw edges. At that level, each transaction has a start node and a commit node: an rw edge leads
+//! from a start to a commit, and every other edge from a commit to a start.
 //!
 //! Read next: [`crate::components`] for cycles.
 
@@ -21,21 +21,21 @@ use rustc_hash::FxHashMap;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Writes {
-    /// All. Where reads do not tell their order, it is that of the candidate.
+    /// All writes. Where reads do not reveal their order, the candidate order decides.
     All,
-    /// Only those whose order is known. Every cycle among them is real.
+    /// Only the writes of known order. Every cycle among them is a real violation.
     Ordered,
 }
 
 pub(crate) struct Graph {
     /// The transactions, in the order of their invocations.
     pub members: Vec<u32>,
-    /// Number of the first commit: that of the members, or 0 if starts are commits.
+    /// Index of the first commit node: the number of members, or 0 if each transaction is a single node.
     pub commits: u32,
     pub edges: Edges,
 }
 
-/// A write and its place among those of the same key. The order of fields is that of the writes.
+/// A write and its position in the version order of its key. The fields are declared in sort order.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Version {
     pub key: u32,
@@ -43,8 +43,8 @@ pub(crate) struct Version {
     pub member: u32,
 }
 
-/// The place of a write whose order is not known. It comes after all others.
-fn loose_place(rank: u32) -> u64 {
+/// The position of a write of unknown order: after all writes of known order.
+fn unordered_place(rank: u32) -> u64 {
     (1u64 << 32) | u64::from(rank)
 }
 
@@ -89,7 +89,7 @@ pub(crate) struct Builder<'a, 'h> {
 }
 
 impl<'a, 'h> Builder<'a, 'h> {
-    /// Adds all edges but those of real time. Also returns the writes, by key and in order.
+    /// Adds all edges except the real-time edges. Also returns the writes, sorted by key and version order.
     pub fn new(
         accesses: &'a Accesses<'h>,
         candidate: &'a Candidate,
@@ -116,14 +116,14 @@ impl<'a, 'h> Builder<'a, 'h> {
         (builder, versions)
     }
 
-    /// The first transaction committed before the second started.
+    /// Adds an edge: the first transaction committed before the second started.
     fn before(&mut self, first: u32, second: u32) {
         if first != second {
             self.edges.push((first + self.commits, second));
         }
     }
 
-    /// The first transaction read what the second replaced.
+    /// Adds an rw edge: the reader read a version that the writer replaced.
     fn overwritten(&mut self, reader: u32, writer: u32) {
         if reader != writer {
             self.edges.push((reader, writer + self.commits));
@@ -140,7 +140,7 @@ impl<'a, 'h> Builder<'a, 'h> {
         if self.level.base() == Base::Writes {
             return;
         }
-        let has_overwritten = self.level.base() != Base::Reads;
+        let has_rw_edges = self.level.base() != Base::Reads;
         for (member, transaction) in (0u32..).zip(self.members) {
             for read in self.accesses.reads(*transaction) {
                 let place = match read.writer {
@@ -152,7 +152,7 @@ impl<'a, 'h> Builder<'a, 'h> {
                         if writes == Writes::Ordered {
                             continue;
                         }
-                        loose_place(self.candidate.rank(writer)) + 1
+                        unordered_place(self.candidate.rank(writer)) + 1
                     }
                 };
                 let next =
@@ -164,21 +164,21 @@ impl<'a, 'h> Builder<'a, 'h> {
                 {
                     self.before(last.member, member);
                 }
-                if has_overwritten && let Some(next) = versions.get(next).filter(of_key) {
+                if has_rw_edges && let Some(next) = versions.get(next).filter(of_key) {
                     self.overwritten(member, next.member);
                 }
             }
         }
     }
 
-    /// The writes of all members, by key and in order.
+    /// The writes of all members, sorted by key and version order.
     fn versions(&self, writes: Writes) -> Vec<Version> {
         let mut versions = Vec::new();
         for (member, transaction) in (0u32..).zip(self.members) {
             for write in self.accesses.writes(*transaction) {
                 let place = match (write.place, writes) {
                     (NONE, Writes::Ordered) => continue,
-                    (NONE, Writes::All) => loose_place(self.candidate.rank(*transaction)),
+                    (NONE, Writes::All) => unordered_place(self.candidate.rank(*transaction)),
                     (place, _) => u64::from(place),
                 };
                 let key = write.key;
@@ -189,7 +189,8 @@ impl<'a, 'h> Builder<'a, 'h> {
         versions
     }
 
-    /// Transactions of one process follow each other. Nothing follows an unknown outcome.
+    /// Adds edges between consecutive transactions of a process. A transaction with an unknown outcome has no
+    /// successor.
     fn processes(&mut self) {
         let mut last: FxHashMap<u32, u32> = FxHashMap::default();
         for (member, transaction) in (0u32..).zip(self.members) {
@@ -203,7 +204,8 @@ impl<'a, 'h> Builder<'a, 'h> {
         }
     }
 
-    /// Adds a chain of points, one for each end, numbered from `first`. Returns how many.
+    /// Adds a chain of time points, one for each completion, numbered from `first`. Returns the number of
+    /// points.
     fn real_time(&mut self, first: u32) -> u32 {
         let mut ends: Vec<(u32, u32)> = (0u32..)
             .zip(self.members)

@@ -1,53 +1,53 @@
-//! The isolation levels: their names, and which of them forbids more than another.
+//! The isolation levels: their names, and which levels imply which.
 //!
-//! A level combines the dependencies that may not form a cycle ([`Base`]) with the order in which
-//! transactions must seem to have run ([`Order`]). Names are those of Elle.
+//! A level combines the kinds of dependency that must not form a cycle ([`Base`]) with the order in which
+//! transactions must appear to have run ([`Order`]). The names follow Elle.
 
 /// An isolation level.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Level {
-    /// No transaction overwrites another one halfway.
+    /// No dirty writes: the writes of transactions do not interleave.
     ReadUncommitted,
-    /// The same, and writes of a session keep their order.
+    /// Read uncommitted, and writes respect the order within each session.
     SessionReadUncommitted,
-    /// The same, and writes keep the order of real time.
+    /// Read uncommitted, and writes respect real-time order.
     StrongReadUncommitted,
-    /// Reads return only what was committed.
+    /// Reads return only committed data.
     ReadCommitted,
-    /// The same within a session.
+    /// Read committed, in an order that respects sessions.
     SessionReadCommitted,
-    /// The same in real time.
+    /// Read committed, in an order that respects real time.
     StrongReadCommitted,
-    /// Reads see the state at one moment, and no update is lost.
+    /// Each transaction reads from one snapshot, and no update is lost.
     SnapshotIsolation,
-    /// The same, and a session sees its own writes.
+    /// Snapshot isolation, and a session sees its own writes.
     SessionSnapshotIsolation,
-    /// The same, and a snapshot is never older than the transaction.
+    /// Snapshot isolation, and a snapshot is never older than its transaction.
     StrongSnapshotIsolation,
     /// Values that a transaction has read do not change until it commits.
     RepeatableRead,
-    /// All results are those of running the transactions one at a time.
+    /// All results match some execution of the transactions one at a time.
     Serializable,
-    /// The same, in an order that respects sessions.
+    /// Serializable, in an order that respects sessions.
     SessionSerializable,
-    /// The same, in an order that respects real time.
+    /// Serializable, in an order that respects real time.
     #[default]
     StrictSerializable,
 }
 
-/// The dependencies that may not form a cycle at a level.
+/// The kinds of dependency that must not form a cycle at a level. The weakest base has only ww edges.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Base {
     Writes,
-    /// The same, and reads of what was written.
+    /// ww and wr edges.
     Reads,
-    /// The same, and reads of what was overwritten later, unless two of these follow each other.
+    /// ww, wr and rw edges, except for cycles with two consecutive rw edges.
     Snapshots,
-    /// The same without the exception.
+    /// ww, wr and rw edges.
     Everything,
 }
 
-/// The order in which transactions must seem to have run.
+/// The required execution order of transactions: none, per process, or real time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Order {
     Any,
@@ -55,18 +55,18 @@ pub(crate) enum Order {
     RealTime,
 }
 
-/// Names of a product, and its levels by their names there.
+/// The names of a product, and the product's names for its levels.
 type ProductLevels = (&'static [&'static str], &'static [(&'static str, Level)]);
 
-/// What products call a level, and the level that they promise by it. PostgreSQL's repeatable read
-/// is snapshot isolation; that of InnoDB allows lost updates and read skew, unless
-/// `innodb_snapshot_isolation` is on, as by default since MariaDB 11.6.2.
+/// Each product's names for its levels, and the level that it actually guarantees. PostgreSQL's repeatable
+/// read is snapshot isolation. InnoDB's repeatable read allows lost updates and read skew, unless
+/// `innodb_snapshot_isolation` is on, which is the default since MariaDB 11.6.2.
 ///
-/// Galera detects conflicts between the writes of different nodes, not between reads and writes. So
-/// Codership promises `serializable` only for transactions of the same node, and for others no more than
-/// InnoDB's repeatable read.
+/// Galera detects conflicts between the writes of different nodes, but not between reads and writes.
+/// Codership therefore guarantees `serializable` only for transactions on the same node, and otherwise no
+/// more than InnoDB's repeatable read.
 ///
-/// A variable of the server that is on may follow the product. Those that are off are left out.
+/// Enabled server variables may follow the product name. Disabled variables are ignored.
 static PRODUCTS: [ProductLevels; 11] = [
     (
         &["postgres", "postgresql", "pg"],
@@ -139,7 +139,7 @@ static PRODUCTS: [ProductLevels; 11] = [
 ];
 
 impl Level {
-    /// All levels. A level that forbids more comes later.
+    /// All levels. Each level comes after the levels that it implies.
     pub const ALL: [Level; 13] = [
         Level::ReadUncommitted,
         Level::SessionReadUncommitted,
@@ -161,7 +161,7 @@ impl Level {
         self.names()[0]
     }
 
-    /// The name in Elle, followed by others.
+    /// The name in Elle, followed by aliases.
     fn names(self) -> &'static [&'static str] {
         match self {
             Level::ReadUncommitted => &["read-uncommitted", "ru", "pl-1"],
@@ -180,8 +180,8 @@ impl Level {
         }
     }
 
-    /// Names that products have for levels: `postgres:repeatable-read`, with the level that each
-    /// stands for.
+    /// Product-specific names of levels, such as `postgres:repeatable-read`, with the level that each stands
+    /// for.
     pub fn product_names() -> impl Iterator<Item = (String, Level)> {
         PRODUCTS.iter().flat_map(|(products, levels)| {
             let names = levels.iter();
@@ -189,9 +189,9 @@ impl Level {
         })
     }
 
-    /// Finds a level by its name, a short name, or that of a product: `serializable`, `si`,
-    /// `postgres:repeatable-read`, `mariadb,wsrep_on=ON:serializable`. Case, spaces and underscores make
-    /// no difference.
+    /// Finds a level by its name, a short name, or a product-specific name: `serializable`, `si`,
+    /// `postgres:repeatable-read`, `mariadb,wsrep_on=ON:serializable`. Ignores case, and treats spaces and
+    /// underscores as hyphens.
     pub fn from_name(name: &str) -> Option<Level> {
         let name = name.trim().to_lowercase().replace([' ', '_'], "-");
         if let Some((product, name)) = name.split_once(':') {
@@ -209,7 +209,7 @@ impl Level {
         Level::ALL.into_iter().find(has_name)
     }
 
-    /// Whether a transaction sees everything that had been committed before it began.
+    /// Whether the level orders a transaction after all transactions that completed before it began.
     pub fn respects_real_time(self) -> bool {
         self.order() == Order::RealTime
     }
@@ -267,7 +267,7 @@ impl std::fmt::Display for Level {
     }
 }
 
-/// The levels that forbid least among `levels`: each other one implies one of them.
+/// The weakest of `levels`: every other level implies one of these.
 pub fn weakest(levels: &[Level]) -> Vec<Level> {
     let is_weakest = |level: &Level| {
         let mut others = levels.iter().filter(|other| *other != level);
@@ -276,7 +276,7 @@ pub fn weakest(levels: &[Level]) -> Vec<Level> {
     levels.iter().copied().filter(is_weakest).collect()
 }
 
-/// The levels that forbid most among `levels`: each other one is implied by one of them.
+/// The strongest of `levels`: every other level is implied by one of these.
 pub fn strongest(levels: &[Level]) -> Vec<Level> {
     let is_strongest = |level: &Level| {
         let mut others = levels.iter().filter(|other| *other != level);
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn products_mean_what_they_promise() {
+    fn product_names_map_to_the_guaranteed_levels() {
         for (name, level) in Level::product_names() {
             assert_eq!(Level::from_name(&name), Some(level), "{name}");
         }
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn of_comparable_levels_only_the_extreme_ones_are_named() {
+    fn weakest_and_strongest_omit_implied_levels() {
         let broken = [
             Level::SnapshotIsolation,
             Level::StrongSnapshotIsolation,

@@ -21,19 +21,19 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Both verdicts are proven. A broken level comes with a few transactions that contradict each
-//! other, and each reason is derived from their texts alone. A level that holds has an order of the
-//! transactions that gives every answer when it is replayed.
+//! Both verdicts come with a proof. For a broken level, the proof is a few transactions that contradict each
+//! other, with each reason derived from their texts alone. For a level that holds, the proof is an order of
+//! the transactions whose replay reproduces every read.
 //!
-//! Read next: `transactions` for how a history is read, `direct` for anomalies that single reads
-//! show, `solver` for cycles, `argument` for the proof of a violation, `replay` for the other, and
-//! `losses` for data that is gone at any level.
+//! Read next: `transactions` for how a history is parsed, `direct` for anomalies that single reads show,
+//! `solver` for cycles, `cycle_proof` for the proof of a violation, `replay` for the proof that a level
+//! holds, and `losses` for lost data, which is independent of the level.
 
 mod accesses;
 mod anomaly;
-mod argument;
 mod candidate;
 mod components;
+mod cycle_proof;
 mod cycles;
 mod direct;
 mod explain;
@@ -64,30 +64,30 @@ pub use transactions::{data_type, response_problem};
 /// Returns whether the time limit was reached. Once true, it stays true.
 type IsLate<'a> = &'a dyn Fn() -> bool;
 
-/// What the keys of a store hold.
+/// The data type stored under each key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum DataType {
-    /// Lists that grow at their end: steps `append` and `r`.
+    /// Append-only lists: steps `append` and `r`.
     Lists,
     /// Registers that are overwritten: steps `w` and `r`.
     Registers,
 }
 
-/// Why a history has no verdict.
+/// Why a history cannot be checked.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ReadError {
-    /// An operation is no transaction.
+    /// An operation is not a transaction.
     #[error("`{0}` is not a transaction; all operations have to be `txn`")]
     UnknownFunction(String),
     /// The operations have different values in their field `key`.
     #[error("the transactions are on several stores (field `key`); check one with --key")]
     SeveralObjects,
-    /// The text of a transaction is not as expected.
+    /// A transaction is malformed.
     #[error("line {line}: {problem}")]
     Malformed {
         /// Line of the invocation, if the file has one event per line.
         line: u32,
-        /// What is wrong, and how to write it instead.
+        /// The problem, and how to fix it.
         problem: &'static str,
     },
     /// A value was written to a key twice, so reads are ambiguous.

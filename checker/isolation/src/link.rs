@@ -1,9 +1,9 @@
-//! A reason why one transaction must come before another, and what that rests on.
+//! Links: reasons why one transaction must come before another, with their supporting evidence.
 
 use crate::EdgeKind;
 use crate::transactions::NONE;
 
-/// Costs of links. The less a cycle costs, the easier it is to follow.
+/// Costs of links. A cheaper cycle is easier for a reader to follow.
 const LINK_COST: u32 = 100;
 const WITNESS_COST: u32 = 50;
 const MISSED_READ_COST: u32 = 60;
@@ -14,12 +14,12 @@ pub(crate) struct Link<'h> {
     pub from: u32,
     pub to: u32,
     pub kind: EdgeKind,
-    /// The key and the value that were written, as JSON texts. Empty if none matters.
+    /// The written key and value, as JSON texts. Empty for process and real-time links.
     pub key: &'h str,
     pub value: &'h str,
-    /// The value that was written before it, if the order of both matters.
+    /// The value that was written before `value`, if the order of the two matters.
     pub replaced: &'h str,
-    /// A transaction whose read shows the order of both values, or [`NONE`].
+    /// The reader that shows the order of the two values, or [`NONE`].
     pub witness: u32,
     /// Without a witness, the links that force the order of both values.
     pub because: Vec<Link<'h>>,
@@ -42,7 +42,7 @@ impl<'h> Link<'h> {
         }
     }
 
-    /// Effort to follow the link and all that it rests on.
+    /// A reader's effort to follow the link and all its supporting links.
     pub fn cost(&self) -> u32 {
         let because: u32 = self.because.iter().map(Link::cost).sum();
         LINK_COST
@@ -57,15 +57,15 @@ impl<'h> Link<'h> {
         std::iter::once(self).chain(because).collect()
     }
 
-    /// The observations that the link rests on; empty if it is one itself.
-    pub fn grounds(&self) -> Vec<&Link<'h>> {
-        let grounds = self
+    /// The direct observations that support the link; empty if the link is itself an observation.
+    pub fn observations(&self) -> Vec<&Link<'h>> {
+        let observations = self
             .because
             .iter()
             .flat_map(|reason| match reason.because.is_empty() {
                 true => vec![reason],
-                false => reason.grounds(),
+                false => reason.observations(),
             });
-        grounds.collect()
+        observations.collect()
     }
 }

@@ -1,12 +1,12 @@
-//! Committed writes that are gone in the end, or that some nodes never show.
+//! Lost writes: committed writes that are missing at the end of a run, on all nodes or on some.
 //!
-//! No isolation level says that data outlives a crash. A store that forgets everything may even be
-//! serializable, because its last reads could have run first. So the last reads are compared with the
-//! writes themselves. They count if all writes had ended a while before, so that every node had time to
-//! catch up.
+//! No isolation level requires data to survive a crash. A store that forgets everything may even be
+//! serializable, because its last reads could be ordered first. So this module compares the last reads
+//! directly with the writes. A read counts only if it began a while after the last write ended, so that every
+//! node had time to catch up.
 //!
-//! A history without such a pause shows a loss only if the whole store is empty in the end, although its
-//! content had been read.
+//! A history without such a pause shows a loss only if the whole store is empty at the end, although earlier
+//! reads returned data.
 
 use crate::DataType;
 use crate::anomaly::{Part, Sentence};
@@ -20,11 +20,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 /// Committed writes that the last reads do not return.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Loss {
-    /// Whether some nodes still return them, or another value of the same time.
+    /// Whether the nodes diverged: some still return the writes, or they disagree about concurrent writes.
     pub nodes_differ: bool,
-    /// Number of keys.
+    /// Number of affected keys.
     pub keys: usize,
-    /// Numbers of the operations that show one of them, in the order of their invocations.
+    /// Numbers of the operations that show one example, in the order of their invocations.
     pub transactions: Vec<u32>,
     /// The loss in one sentence.
     pub sentence: Sentence,
@@ -37,18 +37,18 @@ struct LastRead {
     seen: Seen,
 }
 
-/// What one key shows: a write that is missing, and the reads that tell.
+/// A missing write of one key, and the reads that show the loss.
 #[derive(Clone, Copy, Debug)]
 struct Missing {
     write: u32,
-    /// The read that does not return it.
+    /// The read that does not return the write.
     reader: u32,
     shown_to: Option<u32>,
     count: usize,
 }
 
-/// Compares the last reads with the committed writes. Lost writes come first, then those on which nodes
-/// differ.
+/// Compares the last reads with the committed writes. Writes that are lost everywhere come first, then writes
+/// on which nodes differ.
 pub(crate) fn losses(transactions: &Transactions<'_>) -> Vec<Loss> {
     let (mut lost, mut differing) = (Vec::new(), Vec::new());
     let by_key = writes_by_key(transactions);
@@ -73,7 +73,7 @@ pub(crate) fn losses(transactions: &Transactions<'_>) -> Vec<Loss> {
         .collect()
 }
 
-/// The writes by key that others may see, without those of failed transactions.
+/// For each key, the externally visible writes of transactions that did not fail.
 fn writes_by_key(transactions: &Transactions<'_>) -> Vec<Vec<u32>> {
     let mut by_key = vec![Vec::new(); transactions.keys.len()];
     for (number, write) in (0u32..).zip(&transactions.writes) {
@@ -142,7 +142,7 @@ fn last_reads(transactions: &Transactions<'_>) -> FxHashMap<u32, Vec<LastRead>> 
     }
 }
 
-/// Whether the latest reads find nothing in any of several keys that had been read with content.
+/// Whether several keys had been read with content, and the latest reads find all of them empty.
 fn is_emptied(transactions: &Transactions<'_>, latest: &FxHashMap<u32, Vec<LastRead>>) -> bool {
     const KEYS_MIN: usize = 3;
     let mut had_content: FxHashSet<u32> = FxHashSet::default();
@@ -162,7 +162,7 @@ fn is_emptied(transactions: &Transactions<'_>, latest: &FxHashMap<u32, Vec<LastR
     had_content.len() >= KEYS_MIN && had_content.iter().all(is_empty)
 }
 
-/// A register shows the last write, or one that overlapped it.
+/// Checks that a register holds the last acknowledged write, or a write that overlapped it.
 fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastRead]) -> Option<Missing> {
     let operation = |write: u32| writer(transactions, &transactions.writes[write as usize]);
     let acknowledged = writes
@@ -174,7 +174,7 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
     let is_outdated = |read: &&LastRead| match (read.seen, last) {
         (Seen::First(_), Some(_)) => true,
         (Seen::Written(seen), Some(last)) => operation(seen).precedes(operation(last)),
-        // Other anomalies tell of values that nobody wrote.
+        // Values that no transaction wrote are reported as other anomalies.
         _ => false,
     };
     if let (Some(outdated), Some(write)) = (reads.iter().find(is_outdated), last) {
@@ -186,7 +186,7 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
             count: 1,
         });
     }
-    // Writes that overlapped: every node has to choose the same one.
+    // Among overlapping writes, every node must choose the same winner.
     let pairs = reads
         .iter()
         .flat_map(|one| reads.iter().map(move |other| (one, other)));
@@ -194,9 +194,9 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
         let (Seen::Written(shown), Seen::Written(instead)) = (one.seen, other.seen) else {
             return None;
         };
-        // The one of unknown outcome may have taken effect between the two reads.
+        // A write with an unknown outcome may have taken effect between the two reads.
         let may_be_newer = operation(instead).outcome == Outcome::Info;
-        let is_certain = is_due(transactions, shown, one, other) && !may_be_newer;
+        let is_certain = must_be_visible(transactions, shown, one, other) && !may_be_newer;
         (shown != instead && is_certain).then_some((shown, one, other))
     });
     differing.next().map(|(write, one, other)| Missing {
@@ -207,22 +207,22 @@ fn missing_value(transactions: &Transactions<'_>, writes: &[u32], reads: &[LastR
     })
 }
 
-/// Whether `other` must return a write that `one` returned. One of unknown outcome may take effect between
-/// two reads.
-fn is_due(transactions: &Transactions<'_>, write: u32, one: &LastRead, other: &LastRead) -> bool {
+/// Whether `other` must return a write that `one` returned. A write with an unknown outcome may take effect
+/// between two reads.
+fn must_be_visible(transactions: &Transactions<'_>, write: u32, one: &LastRead, other: &LastRead) -> bool {
     let writer = writer(transactions, &transactions.writes[write as usize]);
     let [one, other] = [one, other].map(|read| transactions.operation(read.reader));
     writer.outcome == Outcome::Ok || one.precedes(other)
 }
 
-/// A list has all acknowledged elements, and those that another node showed.
+/// Checks that a list contains all acknowledged elements, and all elements that another node returned.
 fn missing_elements(
     transactions: &Transactions<'_>,
     key: u32,
     writes: &[u32],
     reads: &[LastRead],
 ) -> Option<Missing> {
-    // Few keys have lists that contradict each other, so a search in all of them would be wasted.
+    // Few keys have contradictory lists, so only search `others` if this key does.
     let is_contradictory = reads.iter().any(|read| read.seen == Seen::Other);
     let others = transactions.others.iter();
     let others = others.filter(|list| is_contradictory && list.key == key);
@@ -243,8 +243,8 @@ fn missing_elements(
             writer(transactions, &transactions.writes[*write as usize]).outcome == Outcome::Ok;
         let shown_to = reads.iter().find(|read| has(read, *write));
         let misses = |read: &&LastRead| {
-            let is_due = |shown_to: &LastRead| is_due(transactions, *write, shown_to, read);
-            !has(read, *write) && (is_acknowledged || shown_to.is_some_and(is_due))
+            let must_be_visible = |shown_to: &LastRead| must_be_visible(transactions, *write, shown_to, read);
+            !has(read, *write) && (is_acknowledged || shown_to.is_some_and(must_be_visible))
         };
         let Some(reader) = reads.iter().find(misses) else {
             continue;
@@ -257,7 +257,7 @@ fn missing_elements(
             count,
         };
         found = match found {
-            // An element that is gone everywhere counts more than one that some nodes have.
+            // Prefer an example that is lost on all nodes to one that some nodes still have.
             Some(first) if first.shown_to.is_none() || missing.shown_to.is_some() => {
                 Some(Missing { count, ..first })
             }
@@ -267,7 +267,7 @@ fn missing_elements(
     found
 }
 
-/// Describes the keys of one kind by their number and the first of them.
+/// Describes a group of affected keys by their count and the first example.
 fn describe(transactions: &Transactions<'_>, group: &[Missing]) -> Option<Loss> {
     let first = group.first()?;
     let write = &transactions.writes[first.write as usize];
@@ -332,7 +332,7 @@ fn nouns(data: DataType) -> (&'static str, &'static str) {
     }
 }
 
-/// `Nodes differ for good: in the end, n1 had 5 in x, and n2 did not.`
+/// `Nodes diverged: in the end, n1 had 5 in x, and n2 did not.`
 fn differing(
     transactions: &Transactions<'_>,
     group: &[Missing],
@@ -352,9 +352,9 @@ fn differing(
         ("value", Part::Value(write.values[0].to_owned())),
     ];
     let text = match group.len() {
-        1 => "Nodes differ for good: in the end, {one} had {value} in {key}, and {other} did not.",
+        1 => "Nodes diverged: in the end, {one} had {value} in {key}, and {other} did not.",
         _ => {
-            "Nodes differ for good in {keys}: in the end, {one} had {value} in {key}, for example, and {other} did not."
+            "Nodes diverged in {keys}: in the end, {one} had {value} in {key}, for example, and {other} did not."
         }
     };
     Sentence::new(text, &parts)

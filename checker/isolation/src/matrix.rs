@@ -1,4 +1,4 @@
-//! Which node of a small graph reaches which, as a bit for each pair.
+//! The reachability matrix of a small graph, with one bit for each pair of nodes.
 
 /// The pairs of nodes with a path from the first to the second. Every node reaches itself.
 #[derive(Default)]
@@ -8,7 +8,7 @@ pub(crate) struct Reachability {
 }
 
 impl Reachability {
-    /// Follows the edges of a graph, whose nodes are given in an order against their direction.
+    /// Computes the transitive closure. `backwards` must yield the nodes in reverse topological order.
     pub fn new<'e>(
         backwards: impl Iterator<Item = u32>,
         targets: impl Fn(u32) -> &'e [u32],
@@ -34,7 +34,7 @@ impl Reachability {
         (self.bits[from * self.words + to / 64] >> (to % 64)) & 1 == 1
     }
 
-    /// Whatever `from` reaches, `into` reaches too.
+    /// Adds all nodes that `from` reaches to the row of `into`.
     fn add_row(&mut self, into: usize, from: usize) {
         let words = self.words;
         let (head, tail) = self.bits.split_at_mut(into.max(from) * words);

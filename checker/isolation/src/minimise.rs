@@ -1,11 +1,11 @@
-//! Leaves out transactions as long as those that remain contradict a level.
+//! Delta debugging: removes transactions as long as the remaining ones contradict a level.
 
 use crate::IsLate;
 
-/// Removes all that is not needed to satisfy `is_bad`, first in large chunks. If `members` is bad,
-/// so is the result, and nothing more can be left out of it, unless the time limit was reached.
+/// Removes every member that is not needed to satisfy `is_bad`, starting with large chunks. If `members` is
+/// bad, the result is bad too, and it is minimal unless the time limit was reached.
 ///
-/// `is_bad` must hold for a set whenever it holds for a part of it.
+/// `is_bad` must be monotonic: if it holds for a set, it must hold for every superset.
 pub(crate) fn minimise(members: Vec<u32>, is_bad: &dyn Fn(&[u32]) -> bool, is_late: IsLate<'_>) -> Vec<u32> {
     let mut members = members;
     let mut chunk = (members.len() / 2).max(1);
@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_needed_remains() {
+    fn only_needed_members_remain() {
         let is_bad = |members: &[u32]| [17, 40, 41].iter().all(|needed| members.contains(needed));
         assert_eq!(minimise((0..100).collect(), &is_bad, &|| false), [17, 40, 41]);
         assert_eq!(minimise(vec![17, 40, 41], &is_bad, &|| false), [17, 40, 41]);

@@ -7,7 +7,7 @@ use crate::transactions::NONE;
 use crate::{DataType, EdgeKind, Level};
 use history::{Operation, Outcome};
 
-/// Names a cycle by its kinds of edges and by what its transactions, the `records`, did.
+/// Names a cycle by its kinds of edges and by the steps of its transactions, the `records`.
 pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: &[Link<'_>]) -> &'static str {
     if data == DataType::Registers && cyclic_versions(level, records, cycle).is_some() {
         return "cyclic-versions";
@@ -25,7 +25,7 @@ pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: 
     names(cycle)[suffix]
 }
 
-/// The transactions of some links, and of all that these rest on, by invocation.
+/// The transactions of some links and of all their supporting links, in invocation order.
 pub(crate) fn members(links: &[Link<'_>]) -> Vec<u32> {
     let links = links.iter().flat_map(Link::all);
     let mut members: Vec<u32> = links
@@ -41,12 +41,13 @@ fn has(cycle: &[Link<'_>], kind: EdgeKind) -> bool {
     cycle.iter().any(|link| link.kind == kind)
 }
 
-/// The names of a cycle by its data dependencies alone, with process order, and in real time.
+/// The three names of a cycle: with data dependencies alone, with process order, and with real time.
 fn names(cycle: &[Link<'_>]) -> [&'static str; 3] {
-    // An order of writes may follow from a read that would otherwise have missed one.
-    let has_overwritten = has(cycle, EdgeKind::Overwritten);
+    // An order of writes that was derived from a potentially missed read counts as an rw edge if the cycle
+    // has no other.
+    let has_rw_edges = has(cycle, EdgeKind::Overwritten);
     let is_overwritten =
-        |link: &Link<'_>| link.kind == EdgeKind::Overwritten || !has_overwritten && link.is_missed_read;
+        |link: &Link<'_>| link.kind == EdgeKind::Overwritten || !has_rw_edges && link.is_missed_read;
     let next = cycle.iter().cycle().skip(1);
     let are_adjacent = cycle
         .iter()
@@ -78,8 +79,8 @@ pub(crate) fn lost_update<'h>(records: &[Record<'h>], link: &Link<'_>) -> Option
     read.map(|read| read.key)
 }
 
-/// A register of the cycle in which a value came back after another one was read. Only an order of
-/// reads that the level respects counts: any other explains nothing.
+/// A register in the cycle whose old value reappeared after a different value was read. Reads are ordered
+/// only by the orders that the level respects (process or real time).
 pub(crate) fn cyclic_versions<'h>(
     level: Level,
     members: &[Record<'h>],

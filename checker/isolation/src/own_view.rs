@@ -1,26 +1,26 @@
-//! What a transaction may expect to read, given what it has read and written itself.
+//! The results that a transaction must see, given its own earlier reads and writes.
 //!
-//! A read returns the state that the transaction last read or wrote, plus what it appended since.
-//! Of a list that it has only appended to, just the end is known.
+//! A read returns the state that the transaction last read or wrote, plus the elements that it has appended
+//! since. If the transaction has only appended to a list, only the end of the list is known.
 
 use crate::transactions::{NONE, Seen, Write};
 
 pub(crate) struct OwnView {
     keys: Vec<KeyView>,
-    /// Counts the transactions, so that views of former ones need not be cleared.
-    turn: u32,
+    /// Generation counter, so that the views of earlier transactions need not be cleared.
+    generation: u32,
     /// Number of the transaction's last write so far, or [`NONE`].
     last_write: u32,
 }
 
 #[derive(Clone, Copy, Default)]
 struct KeyView {
-    turn: u32,
-    /// What the last read returned, or the last write to a register.
+    generation: u32,
+    /// The result of the last read, or the last write to a register.
     seen: Option<Seen>,
     /// Length of the longest list that the transaction has read.
     longest: u32,
-    /// Elements that it appended since its last read.
+    /// Elements that the transaction has appended since its last read.
     appended: Option<Appended>,
 }
 
@@ -29,29 +29,29 @@ struct KeyView {
 struct Appended {
     first: u32,
     last: u32,
-    /// Whether there is nothing between them.
-    is_whole: bool,
+    /// Whether the elements are contiguous in the list.
+    is_contiguous: bool,
 }
 
 impl OwnView {
     pub fn new(keys: usize) -> OwnView {
         OwnView {
             keys: vec![KeyView::default(); keys],
-            turn: 0,
+            generation: 0,
             last_write: NONE,
         }
     }
 
     pub fn begin(&mut self) {
-        self.turn += 1;
+        self.generation += 1;
         self.last_write = NONE;
     }
 
     fn key(&mut self, key: u32) -> &mut KeyView {
         let view = &mut self.keys[key as usize];
-        if view.turn != self.turn {
+        if view.generation != self.generation {
             *view = KeyView::default();
-            view.turn = self.turn;
+            view.generation = self.generation;
         }
         view
     }
@@ -69,12 +69,12 @@ impl OwnView {
             None => Appended {
                 first: write.place,
                 last: write.place,
-                is_whole: true,
+                is_contiguous: true,
             },
             Some(before) => Appended {
                 first: before.first,
                 last: write.place,
-                is_whole: before.is_whole && before.last.checked_add(1) == Some(write.place),
+                is_contiguous: before.is_contiguous && before.last.checked_add(1) == Some(write.place),
             },
         });
         write.place < view.longest
@@ -85,15 +85,15 @@ impl OwnView {
         self.key(write.key).seen = Some(Seen::Written(number));
     }
 
-    /// Reads a key. Returns whether the transaction had to see something else.
+    /// Reads a key. Returns true if the result contradicts the transaction's own earlier steps.
     pub fn read(&mut self, key: u32, seen: Seen) -> bool {
         let view = self.key(key);
         let is_expected = match (view.appended, view.seen, seen) {
             (None, None, _) | (_, _, Seen::Other) | (_, Some(Seen::Other), _) => true,
             (None, Some(before), _) => before == seen,
             (Some(appended), before, Seen::First(length)) => {
-                // Elements that nobody read have no index, and are missing here.
-                let is_end = appended.is_whole && appended.last.checked_add(1) == Some(length);
+                // An element that was never read has no index, and so is missing from this read.
+                let is_end = appended.is_contiguous && appended.last.checked_add(1) == Some(length);
                 is_end && before.is_none_or(|before| before == Seen::First(appended.first))
             }
             (Some(_), _, Seen::Written(_) | Seen::Unwritten) => false,
@@ -120,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_ends_with_what_was_appended_since_the_last_read() {
+    fn a_list_read_must_end_with_the_transactions_appends() {
         let mut view = OwnView::new(1);
         view.begin();
         assert!(!view.append(0, &element(4)), "it was not read before");
@@ -145,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn a_register_keeps_what_was_written_or_read() {
+    fn a_register_read_must_match_the_previous_step() {
         let mut view = OwnView::new(1);
         view.begin();
         assert!(!view.read(0, Seen::First(0)));

@@ -1,7 +1,7 @@
-//! A transaction, read once more from the history itself.
+//! A transaction, parsed again directly from the history.
 //!
-//! What is reported about a violation is derived from these texts, and not from the tables and
-//! graphs that led to it. A mistake there cannot become a wrong accusation.
+//! Reports of violations are derived from these texts, not from the tables and graphs that found the
+//! violation. A bug in those therefore cannot cause a false report.
 
 use crate::DataType;
 use crate::transactions::{Step, Transactions, steps_text};
@@ -27,7 +27,7 @@ pub(crate) struct RecordStep<'h> {
 }
 
 impl<'h> Record<'h> {
-    /// Reads a transaction. `None` if its text is not one, which was excluded before.
+    /// Parses a transaction. `None` if its text is malformed, which earlier validation rules out.
     pub fn new(transactions: &Transactions<'h>, number: u32) -> Option<Record<'h>> {
         let operation = transactions.operation(number);
         let is_ok = operation.outcome == Outcome::Ok;
@@ -38,7 +38,7 @@ impl<'h> Record<'h> {
         for (name, key, value) in raw {
             let is_write = !matches!(name, "r" | "read");
             if !is_write && !is_ok {
-                // It says nothing about what was read.
+                // The reads of a transaction that did not succeed have no results.
                 continue;
             }
             let value = value.get();
@@ -84,7 +84,7 @@ impl<'h> Record<'h> {
         reads.map(|(_, step)| step)
     }
 
-    /// The writes that others may see: all elements of lists, and the last value of each register.
+    /// The externally visible writes: all appends to lists, and the last write to each register.
     pub fn writes(&self, data: DataType) -> impl Iterator<Item = &RecordStep<'h>> {
         let steps = self.steps.iter().enumerate();
         let writes = steps.filter(move |(index, step)| {

@@ -1,16 +1,16 @@
-//! What a level forces on the order of writes that reads do not tell, among a few transactions.
+//! Infers the order of writes that no read reveals, among a few transactions at one level.
 //!
-//! Two rules are applied until nothing new follows:
+//! Two rules are applied until they reach a fixed point:
 //!
-//! 1. A path leads from A to B, and both wrote a key. If B's write came first, that would close a
-//!    forbidden cycle, so A's came first.
-//! 2. R read A's write, B wrote the same key, and a path leads from B to R. If B's write came after
-//!    A's, then R missed it, which would close a forbidden cycle. So B's came first.
+//! 1. A path leads from A to B, and both wrote a key. If B's write came first, that would close a forbidden
+//!    cycle, so A's came first.
+//! 2. R read A's write, B wrote the same key, and a path leads from B to R. If B's write came after A's, then
+//!    R missed it, which would close a forbidden cycle. So B's came first.
 //!
-//! A cycle that follows from these is a violation whatever all other transactions did. What is
-//! concluded for one level must not be used for a weaker one.
+//! A cycle that follows from these rules is a violation regardless of all other transactions. Conclusions for
+//! one level must not be used for a weaker level.
 //!
-//! Read next: `arrange` for an order of what remains open.
+//! Read next: `arrange` for how the remaining writes are ordered.
 
 mod arrange;
 mod sequence;
@@ -30,20 +30,20 @@ pub(crate) struct Region {
     members: Vec<u32>,
     /// The rank of each member in the candidate order.
     ranks: Vec<u32>,
-    /// Number of the first commit: that of the members, or 0 if starts are commits.
+    /// Index of the first commit node: the number of members, or 0 if each transaction is a single node.
     commits: u32,
-    /// Whether the level counts reads of what was overwritten.
-    has_overwritten: bool,
+    /// Whether the level has rw edges.
+    has_rw_edges: bool,
     /// The keys with writes of unknown order.
-    keys: Vec<LooseKey>,
-    /// The edges, and the same by the node that they leave.
+    keys: Vec<UnorderedKey>,
+    /// The edges as pairs; `edges` groups them by source node.
     pairs: Vec<(u32, u32)>,
     edges: Edges,
     paths: Reachability,
 }
 
-/// The writes to one key whose order reads do not tell.
-struct LooseKey {
+/// The writes of unknown order to one key.
+struct UnorderedKey {
     name: u32,
     writers: Vec<u32>,
     /// For each writer, the members that read its write.
@@ -61,7 +61,7 @@ struct Conclusion {
 }
 
 impl Region {
-    /// The dependencies that are known from the start.
+    /// Builds a region with the dependencies that are known without inference.
     pub fn new(accesses: &Accesses<'_>, candidate: &Candidate, level: Level, members: &[u32]) -> Region {
         let mut members: Vec<u32> = members
             .iter()
@@ -75,14 +75,14 @@ impl Region {
             commits: known.commits,
             pairs: known.edges,
             members,
-            has_overwritten: !matches!(level.base(), Base::Writes | Base::Reads),
+            has_rw_edges: !matches!(level.base(), Base::Writes | Base::Reads),
             keys: Vec::new(),
             edges: Edges::new(0, &[]),
             paths: Reachability::default(),
         };
-        region.add_loose_writes(accesses, &versions);
+        region.add_unordered_writes(accesses, &versions);
         if level.base() != Base::Writes {
-            region.add_loose_reads(accesses, &versions);
+            region.add_unordered_reads(accesses, &versions);
         }
         if level.order() == Order::RealTime {
             region.add_real_time(accesses);
@@ -97,36 +97,37 @@ impl Region {
     }
 
     fn overwritten(&mut self, reader: u32, writer: u32) {
-        if reader != writer && self.has_overwritten {
+        if reader != writer && self.has_rw_edges {
             self.pairs.push((reader, writer + self.commits));
         }
     }
 
-    /// Adds the writes whose order reads do not tell. They come after all others of their key.
-    fn add_loose_writes(&mut self, accesses: &Accesses<'_>, versions: &[Version]) {
-        let mut loose = Vec::new();
+    /// Adds the writes of unknown order. They come after all other writes of their key.
+    fn add_unordered_writes(&mut self, accesses: &Accesses<'_>, versions: &[Version]) {
+        let mut unordered = Vec::new();
         for member in 0..self.members.len() as u32 {
             let writes = accesses.writes(self.members[member as usize]).iter();
             let writes = writes.filter(|write| write.place == NONE);
-            loose.extend(writes.map(|write| (write.key, member)));
+            unordered.extend(writes.map(|write| (write.key, member)));
         }
-        loose.sort_unstable();
-        loose.dedup();
-        for (key, writer) in &loose {
+        unordered.sort_unstable();
+        unordered.dedup();
+        for (key, writer) in &unordered {
             if let Some(last) = last_version(versions, *key) {
                 self.before(last.member, *writer);
             }
         }
-        let keys = loose.chunk_by(|one, other| one.0 == other.0);
+        let keys = unordered.chunk_by(|one, other| one.0 == other.0);
         let keys = keys.map(|writes| {
             let writers = writes.iter().map(|(_, writer)| *writer);
-            LooseKey::new(writes[0].0, writers.collect())
+            UnorderedKey::new(writes[0].0, writers.collect())
         });
         self.keys = keys.collect();
     }
 
-    /// Adds the reads of such writes, and those that missed all of them.
-    fn add_loose_reads(&mut self, accesses: &Accesses<'_>, versions: &[Version]) {
+    /// Adds the reads that returned a write of unknown order, and the reads that missed all such writes of
+    /// their key.
+    fn add_unordered_reads(&mut self, accesses: &Accesses<'_>, versions: &[Version]) {
         for member in 0..self.members.len() as u32 {
             for read in accesses.reads(self.members[member as usize]) {
                 let Ok(key) = self.keys.binary_search_by_key(&read.key, |key| key.name) else {
@@ -147,15 +148,15 @@ impl Region {
         }
     }
 
-    /// Each transaction comes before those that began after it had ended. Only the next ones need
-    /// an edge: those that began before one of them ended.
+    /// Adds real-time edges. A transaction only needs edges to its immediate successors: the later
+    /// transactions that began before any later transaction completed.
     fn add_real_time(&mut self, accesses: &Accesses<'_>) {
         let operations: Vec<_> = self
             .members
             .iter()
             .map(|member| accesses.operation(*member))
             .collect();
-        // For each member, the earliest end of those that began with or after it.
+        // For each member, the earliest completion among this member and all members that began later.
         let mut earliest_end = vec![history::NEVER; operations.len() + 1];
         for index in (0..operations.len()).rev() {
             earliest_end[index] = earliest_end[index + 1].min(operations[index].complete);
@@ -174,7 +175,7 @@ impl Region {
         }
     }
 
-    /// Applies both rules until nothing new follows. Returns whether the result is a contradiction.
+    /// Applies both rules until they reach a fixed point. Returns whether they lead to a contradiction.
     pub fn contradicts(&mut self) -> bool {
         loop {
             if !self.find_paths() {
@@ -206,13 +207,13 @@ impl Region {
     /// The orders of writes that follow from the paths.
     fn conclusions(&self) -> Vec<Conclusion> {
         let mut conclusions = Vec::new();
-        for (key, loose) in self.keys.iter().enumerate() {
-            let writers = 0..loose.writers.len();
+        for (key, unordered) in self.keys.iter().enumerate() {
+            let writers = 0..unordered.writers.len();
             for first in writers.clone() {
                 for second in writers.clone() {
                     if first != second
-                        && !loose.is_before(first, second)
-                        && self.is_forced(loose, first, second)
+                        && !unordered.is_before(first, second)
+                        && self.is_forced(unordered, first, second)
                     {
                         conclusions.push(Conclusion { key, first, second });
                     }
@@ -223,19 +224,19 @@ impl Region {
     }
 
     /// Whether the other order of two writes would close a forbidden cycle.
-    fn is_forced(&self, loose: &LooseKey, first: usize, second: usize) -> bool {
-        let (one, other) = (loose.writers[first], loose.writers[second]);
+    fn is_forced(&self, unordered: &UnorderedKey, first: usize, second: usize) -> bool {
+        let (one, other) = (unordered.writers[first], unordered.writers[second]);
         let is_missed = |reader: &u32| *reader != one && self.paths.has_path(one + self.commits, *reader);
         self.paths.has_path(one, other + self.commits)
-            || self.has_overwritten && loose.readers[second].iter().any(is_missed)
+            || self.has_rw_edges && unordered.readers[second].iter().any(is_missed)
     }
 
-    /// Adds the edges of a conclusion. Returns whether there were no such paths before.
+    /// Adds the edges of a conclusion. Returns whether any edge was not already implied by a path.
     fn add(&mut self, Conclusion { key, first, second }: Conclusion) -> bool {
         let before = self.pairs.len();
-        let loose = &mut self.keys[key];
-        loose.set_before(first, second);
-        let (one, other) = (loose.writers[first], loose.writers[second]);
+        let unordered = &mut self.keys[key];
+        unordered.set_before(first, second);
+        let (one, other) = (unordered.writers[first], unordered.writers[second]);
         if !self.paths.has_path(one + self.commits, other) {
             self.before(one, other);
         }
@@ -258,17 +259,17 @@ impl Region {
     }
 }
 
-/// The last write to a key whose order is known.
+/// The last write of known order to a key.
 fn last_version(versions: &[Version], key: u32) -> Option<&Version> {
     let next = versions.partition_point(|version| version.key <= key);
     versions[..next].last().filter(|last| last.key == key)
 }
 
-impl LooseKey {
-    /// A key that these members wrote, in the order of their numbers.
-    fn new(name: u32, writers: Vec<u32>) -> LooseKey {
+impl UnorderedKey {
+    /// A key written by these members, which must be sorted.
+    fn new(name: u32, writers: Vec<u32>) -> UnorderedKey {
         let count = writers.len();
-        LooseKey {
+        UnorderedKey {
             name,
             writers,
             readers: vec![Vec::new(); count],

@@ -1,7 +1,7 @@
-//! Proves that an order of the transactions explains a history, by running them in that order.
+//! Proves that an order of the transactions explains a history, by replaying them in that order.
 //!
-//! This uses neither the graph nor the search that found the order. Each read is compared with the
-//! state that the transactions before it have left.
+//! The replay uses neither the graph nor the search that found the order. It compares each read with the
+//! state that the preceding transactions have left.
 
 use crate::accesses::{Accesses, Write};
 use crate::graph::Graph;
@@ -13,11 +13,11 @@ use rustc_hash::FxHashMap;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Event {
     Start(u32),
-    /// Its writes take effect.
+    /// The writes of the transaction take effect.
     Commit(u32),
 }
 
-/// The run that the nodes of a graph stand for, in this order.
+/// Converts an order of graph nodes to a run: a sequence of starts and commits.
 pub(crate) fn events(graph: &Graph, nodes: &[u32]) -> Vec<Event> {
     let mut events = Vec::with_capacity(2 * graph.members.len());
     for node in nodes {
@@ -52,7 +52,8 @@ struct State {
     changes: u32,
 }
 
-/// Whether a run is complete, keeps the order that the level requires, and gives every answer.
+/// Whether a run commits every transaction, respects the order that the level requires, and reproduces every
+/// read.
 pub(crate) fn is_explained(
     transactions: &Transactions<'_>,
     accesses: &Accesses<'_>,
@@ -88,15 +89,15 @@ struct Run<'a, 'h> {
     transactions: &'a Transactions<'h>,
     accesses: &'a Accesses<'h>,
     level: Level,
-    /// By key.
+    /// The state of each key.
     states: Vec<State>,
-    /// For each open transaction, how often each key that it will write had changed at its start.
+    /// For each open transaction, the change counts of its written keys when it started.
     changes_at_start: FxHashMap<u32, Vec<u32>>,
     has_committed: Vec<bool>,
 }
 
 impl Run<'_, '_> {
-    /// Compares what a transaction read with the current state. Returns whether that is legal.
+    /// Compares the reads of a transaction with the current state. Returns whether they are legal.
     fn start(&mut self, transaction: u32) -> bool {
         let writes = self.accesses.writes(transaction).iter();
         let changes = writes.map(|write| self.states[write.key as usize].changes);
@@ -116,8 +117,8 @@ impl Run<'_, '_> {
         })
     }
 
-    /// Applies the writes of a transaction. Returns whether that is legal: none of the keys has
-    /// changed since it started, and elements are in the order in which they were read.
+    /// Applies the writes of a transaction. Returns whether that is legal: no written key has changed since
+    /// the transaction started, and the elements match the order that reads showed.
     fn commit(&mut self, transaction: u32) -> bool {
         let Some(changes) = self.changes_at_start.remove(&transaction) else {
             return false;
@@ -133,7 +134,7 @@ impl Run<'_, '_> {
         for write in writes {
             let longest = self.transactions.keys[write.key as usize].elements.len() as u32;
             let state = &mut self.states[write.key as usize];
-            // Elements that nobody read come after all others.
+            // Elements that were never read come after all others.
             let place = match write.place {
                 NONE => state.length.max(longest),
                 place if place < state.length => return false,
@@ -147,9 +148,11 @@ impl Run<'_, '_> {
     }
 }
 
-/// Whether no transaction starts after another commits that had to come later.
+/// Whether the run respects the level's process or real-time order: each transaction starts after its
+/// predecessors have committed.
 fn keeps_order(accesses: &Accesses<'_>, level: Level, events: &[Event]) -> bool {
-    // From the end, the earliest completion of those that commit later: of all, or by process.
+    // Scanning backwards: the earliest completion among the transactions that commit later, overall or per
+    // process.
     let mut earliest: FxHashMap<u32, u32> = FxHashMap::default();
     events.iter().rev().all(|event| {
         let (Event::Start(transaction) | Event::Commit(transaction)) = event;

@@ -1,7 +1,7 @@
 //! The verdict on a history: which levels it breaks and satisfies, and why.
 
 use crate::accesses::Accesses;
-use crate::argument::Argument;
+use crate::cycle_proof::CycleProof;
 use crate::cycles::Cycles;
 use crate::direct::{Direct, Kind};
 use crate::losses::losses;
@@ -14,44 +14,44 @@ use rustc_hash::FxHashSet;
 /// Whether a history satisfies a level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// An order of the transactions explains every answer.
+    /// An order of the transactions explains every read.
     Holds,
-    /// No order does.
+    /// No order of the transactions explains every read.
     Broken,
-    /// No violation was found, but no such order either.
+    /// Undecided: the search found neither a violation nor an order that explains every read.
     Open,
 }
 
-/// What is known about a history.
+/// The result of checking a history.
 #[derive(Clone, Debug)]
 pub struct Report {
     /// The requested level.
     pub level: Level,
-    /// Whether the history satisfies it.
+    /// Whether the history satisfies the requested level.
     pub verdict: Verdict,
     /// The levels that the history breaks.
     pub broken: Vec<Level>,
-    /// The levels that it satisfies.
+    /// The levels that the history satisfies.
     pub held: Vec<Level>,
-    /// Anomalies, those that break the weakest levels first.
+    /// Anomalies, sorted by the weakest level that they break.
     pub anomalies: Vec<Anomaly>,
-    /// An order of the committed transactions that explains every answer, as operation numbers in
-    /// the order of their commits. Empty unless the level holds.
+    /// An order of the committed transactions that explains every read, as operation numbers in commit order.
+    /// Empty unless the requested level holds.
     pub order: Vec<u32>,
-    /// Whether any transaction depends on another. If not, every level holds, which shows nothing.
+    /// Whether any transaction depends on another. If not, every level holds vacuously.
     pub has_dependencies: bool,
-    /// Committed writes that the last reads do not return. No level allows that in the end, and none
-    /// forbids it.
+    /// Committed writes that the last reads do not return. Isolation levels do not cover durability, so
+    /// losses do not affect `verdict`.
     pub losses: Vec<Loss>,
 }
 
 impl Report {
-    /// The levels that forbid least among those that are broken.
+    /// The weakest of the broken levels.
     pub fn weakest_broken(&self) -> Vec<Level> {
         weakest(&self.broken)
     }
 
-    /// The levels that forbid most among those that hold.
+    /// The strongest of the levels that hold.
     pub fn strongest_held(&self) -> Vec<Level> {
         strongest(&self.held)
     }
@@ -60,13 +60,13 @@ impl Report {
 /// Checks the transactions of a history against a level, and decides all other levels too.
 ///
 /// # Errors
-/// If an operation is no transaction, or reads are ambiguous.
+/// If an operation is not a transaction, or reads are ambiguous.
 pub fn check(history: &History, data: DataType, level: Level) -> Result<Report, ReadError> {
     check_until(history, data, level, &|| false)
 }
 
-/// Like [`check`], but stops searching once `is_late` returns true, which it has to keep doing. Levels that are
-/// not decided by then are neither broken nor held.
+/// Like [`check`], but stops searching once `is_late` returns true. `is_late` must then keep returning true.
+/// Levels that are not decided by then are neither broken nor held.
 ///
 /// # Errors
 /// As [`check`].
@@ -105,14 +105,14 @@ struct Check<'a, 'h> {
     anomalies: Vec<Anomaly>,
     /// The weakest levels that single reads break.
     broken_by_reads: Vec<Level>,
-    /// Levels whose dependencies form a forbidden cycle.
+    /// Levels with a forbidden cycle.
     broken_by_cycles: Vec<Level>,
-    /// Levels whose dependencies do not.
+    /// Levels without a forbidden cycle.
     held: Vec<Level>,
     /// The requested level, and the order that proves it.
     level: Level,
     order: Option<Vec<u32>>,
-    /// Transactions on cycles that were found at weaker levels.
+    /// Transactions on the cycles of weaker levels.
     explained: FxHashSet<u32>,
 }
 
@@ -132,7 +132,7 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Decides the strictest level first, since it implies all others. That is the usual case.
+    /// Decides the strictest level first: it usually holds, and then implies all others.
     fn decide_all(&mut self) {
         let strictest = Level::StrictSerializable;
         let first = self.solver.decide(strictest);
@@ -165,7 +165,7 @@ impl Check<'_, '_> {
         match decision {
             Decision::Holds => {
                 self.held.push(level);
-                // Now, because other levels change the order.
+                // Build the proof now, because deciding other levels changes the candidate order.
                 if level == self.level {
                     self.order = self.solver.proof(self.transactions, level);
                 }
@@ -179,7 +179,7 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Looks for cycles that have nothing to do with those of weaker levels.
+    /// Looks for cycles that share no transaction with the cycles of weaker levels.
     fn find_others(&mut self, level: Level) {
         self.broken_by_cycles.push(level);
         if (self.is_late)() {
@@ -193,12 +193,12 @@ impl Check<'_, '_> {
         }
     }
 
-    /// Describes cycles. Returns whether any of them follows from the texts of its transactions.
+    /// Describes cycles. Returns whether the texts of the transactions confirm any of the cycles.
     fn explain(&mut self, level: Level, cycles: &Cycles) -> bool {
         let explained = self.anomalies.len();
         for core in &cycles.cores {
-            let argument = Argument::new(self.transactions, level, core, self.is_late);
-            if let Some(cycle) = argument.and_then(Argument::cycle) {
+            let proof = CycleProof::new(self.transactions, level, core, self.is_late);
+            if let Some(cycle) = proof.and_then(CycleProof::cycle) {
                 let seen = &self.direct.seen;
                 let anomaly = explain::anomaly(self.transactions, seen, level, &cycle);
                 self.anomalies.push(anomaly);

@@ -1,11 +1,11 @@
 //! Decides for a level whether some order of the writes explains the history.
 //!
-//! The candidate order is tested first. If it leaves a forbidden cycle, the cycle may be real, or the
-//! order wrong there. Cycles among writes of known order are real. For the others, the
-//! transactions around them are examined more closely, which either proves a contradiction or
-//! corrects the order, and the test is repeated.
+//! The solver first tests the candidate order. If the order leaves a forbidden cycle, either the cycle is
+//! real or the order is wrong there. Cycles among writes of known order are real. For other cycles, the
+//! solver analyses the surrounding transactions, which either proves a contradiction or corrects the order,
+//! and then repeats the test.
 //!
-//! Read next: [`crate::graph`] for the test, [`crate::region`] for the closer look.
+//! Read next: [`crate::graph`] for the test, [`crate::region`] for the analysis.
 
 use crate::accesses::Accesses;
 use crate::candidate::Candidate;
@@ -19,18 +19,18 @@ use crate::replay::{self, Event};
 use crate::transactions::{NONE, Transactions};
 use crate::{IsLate, Level};
 
-/// Number of transactions that are examined at a time, at first. Shorter histories are examined as
-/// a whole, which finds every contradiction that the rules can prove.
+/// Initial number of transactions that are analysed together. Shorter histories are analysed as a whole,
+/// which finds every contradiction that the rules can prove.
 const WINDOW_MIN: usize = 256;
-/// The same at last. Time grows with its square, memory too.
+/// Maximum number of transactions that are analysed together. Time and memory grow quadratically with it.
 const WINDOW_MAX: usize = 2048;
 /// Maximum number of corrections of the candidate order for one level.
 const ROUNDS_MAX: usize = 6;
 
-/// Maximum number of contradictions that are looked for at one level.
+/// Maximum number of contradictions to find at one level.
 const CORES_MAX: usize = 10;
 
-/// What is known about a level.
+/// The result for one level.
 pub(crate) enum Decision {
     /// The candidate order leaves no forbidden cycle.
     Holds,
@@ -43,7 +43,7 @@ pub(crate) enum Decision {
 pub(crate) struct Solver<'a, 'h> {
     accesses: &'a Accesses<'h>,
     candidate: Candidate,
-    /// The transactions on cycles at the strictest level; `None` after a new candidate order.
+    /// The transactions on cycles at the strictest level; `None` after the candidate order has changed.
     suspects: Option<Vec<u32>>,
     /// A run without cycles at the strictest level, if the candidate order gives one.
     run: Option<Vec<Event>>,
@@ -74,8 +74,8 @@ impl<'a, 'h> Solver<'a, 'h> {
             }
             let real = self.real_cycles(level, &suspects);
             if real.count > 0 {
-                if level == Level::StrictSerializable && self.has_open_writes(&suspects) {
-                    // Weaker levels may hold, and begin with an order that is corrected elsewhere.
+                if level == Level::StrictSerializable && self.has_unordered_writes(&suspects) {
+                    // Weaker levels may still hold, so correct the rest of the order for them.
                     self.correct(level, &suspects, window);
                 }
                 return Decision::Broken(real);
@@ -89,8 +89,8 @@ impl<'a, 'h> Solver<'a, 'h> {
         Decision::Open
     }
 
-    /// Whether reads do not tell the order of all writes of some transactions.
-    fn has_open_writes(&self, transactions: &[u32]) -> bool {
+    /// Whether any of these transactions has a write of unknown order.
+    fn has_unordered_writes(&self, transactions: &[u32]) -> bool {
         let mut writes = transactions
             .iter()
             .flat_map(|number| self.accesses.writes(*number));
@@ -127,14 +127,14 @@ impl<'a, 'h> Solver<'a, 'h> {
         Graph::new(self.accesses, &self.candidate, level, members, Writes::All)
     }
 
-    /// Examines the transactions around some suspects, up to `window` at a time, and arranges them
-    /// in an order without forbidden cycles. Returns those that contradict each other in any order.
+    /// Analyses the transactions around some suspects, up to `window` at a time, and reorders them to avoid
+    /// forbidden cycles. Returns the sets of transactions that contradict each other in any order.
     fn correct(&mut self, level: Level, suspects: &[u32], window: usize) -> Vec<Vec<u32>> {
         (self.suspects, self.run) = (None, None);
         let count = self.candidate.order().len();
         let margin = if count <= WINDOW_MIN { count } else { window / 8 };
         let mut cores = Vec::new();
-        // Cycles may join transactions that are far apart, so their surroundings are one sequence.
+        // A cycle may join transactions that are far apart, so concatenate their surroundings.
         let parts = self.candidate.around(suspects, margin);
         let ranks: Vec<usize> = parts.into_iter().flatten().collect();
         let mut start = 0;
@@ -144,7 +144,7 @@ impl<'a, 'h> Solver<'a, 'h> {
             if end == ranks.len() {
                 break;
             }
-            // Transactions at the end of one window are in the middle of the next.
+            // Consecutive windows overlap by half.
             start += window / 2;
         }
         cores.sort();
@@ -152,8 +152,8 @@ impl<'a, 'h> Solver<'a, 'h> {
         cores
     }
 
-    /// Arranges the transactions at some ranks of the candidate order. Those that contradict each
-    /// other are moved to `cores` and left out, so that the others are in order for weaker levels.
+    /// Reorders the transactions at some ranks of the candidate order. Transactions that contradict each
+    /// other are moved to `cores` and skipped, so that the others are still ordered for weaker levels.
     fn arrange(&mut self, level: Level, ranks: &[usize], cores: &mut Vec<Vec<u32>>) {
         let order = self.candidate.order();
         let mut members: Vec<u32> = ranks.iter().map(|rank| order[*rank]).collect();
@@ -172,11 +172,12 @@ impl<'a, 'h> Solver<'a, 'h> {
         }
     }
 
-    /// An order of the transactions that proves a level: replaying them gives every answer.
+    /// An order of the transactions that proves a level: replaying it reproduces every read.
     pub fn proof(&self, transactions: &Transactions<'_>, level: Level) -> Option<Vec<u32>> {
         let found;
         let run = match &self.run {
-            // What is serial explains every level, but not all levels have the same transactions.
+            // A serial run satisfies every level, but read uncommitted has a different set of committed
+            // transactions.
             Some(run) if level.base() != Base::Writes => run,
             _ => {
                 let graph = self.graph(level, self.accesses.committed(level));

@@ -1,8 +1,7 @@
-//! Splits the text of a transaction, `[["append",1,5],["r",1,[2,5]]]`, into its steps without
-//! copying anything.
+//! Splits the text of a transaction, `[["append",1,5],["r",1,[2,5]]]`, into its steps without copying.
 //!
-//! The text is in the normal form in which [`history::Values`] keeps it: valid JSON without white
-//! space between tokens. Lists are skipped as a whole, since they are most of the bytes.
+//! The text is in the normal form of [`history::Values`]: valid JSON without white space between tokens.
+//! Lists are skipped without parsing their elements, since they make up most of the bytes.
 
 use crate::DataType;
 
@@ -13,7 +12,7 @@ pub(crate) enum Action {
     Write,
 }
 
-/// One read or write as the history has it. Key and value are JSON texts.
+/// One read or write as it appears in the history. Key and value are JSON texts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct RawStep<'h> {
     pub action: Action,
@@ -21,7 +20,7 @@ pub(crate) struct RawStep<'h> {
     pub value: &'h str,
 }
 
-/// The steps of one transaction. Nothing follows after an error.
+/// An iterator over the steps of one transaction. It ends after the first error.
 pub(crate) struct RawSteps<'h> {
     rest: &'h str,
     data: DataType,
@@ -37,7 +36,7 @@ impl<'h> RawSteps<'h> {
     /// Splits a transaction in normal JSON text.
     ///
     /// # Errors
-    /// If the text is no list.
+    /// If the text is not a list.
     pub fn new(text: &'h str, data: DataType) -> Result<RawSteps<'h>, &'static str> {
         let inner = text.strip_prefix('[').and_then(|text| text.strip_suffix(']'));
         let rest = inner.ok_or(NOT_A_LIST)?;
@@ -102,7 +101,8 @@ impl<'h> Iterator for Elements<'h> {
     }
 }
 
-/// Splits off the first value of a text. `None` if there is none, or if it is an object.
+/// Splits off the first value of a text. `None` if the text does not start with a value, or starts with an
+/// object.
 fn value(text: &str) -> Option<(&str, &str)> {
     let bytes = text.as_bytes();
     let length = match bytes.first()? {

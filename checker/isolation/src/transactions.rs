@@ -1,10 +1,10 @@
-//! Reads the transactions of a history into small tables.
+//! Parses the transactions of a history into compact tables.
 //!
-//! Every write gets a number, and a read refers to what it saw by numbers, so nothing else has to
-//! compare values. The lists that reads return are most of a history. Each is compared with the
-//! longest one of its key as text, and only its length is kept if it is a beginning of that.
+//! Every write gets a number, and reads refer to writes by number, so no other module has to compare values.
+//! The lists that reads return make up most of a history. Each list is compared as text with the longest list
+//! of its key; if it is a prefix, only its length is stored.
 //!
-//! Read next: [`crate::steps`] for the text of a transaction, [`crate::direct`] for what single
+//! Read next: [`crate::steps`] for the text of a transaction, [`crate::direct`] for the anomalies that single
 //! reads show.
 
 use crate::steps::{Action, Elements, RawStep, RawSteps};
@@ -13,7 +13,7 @@ use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 
-/// Stands for the absence of a number.
+/// Sentinel for a missing number.
 pub(crate) const NONE: u32 = u32::MAX;
 
 const OTHER_STEPS: &str = "the response does not repeat the steps of the transaction; if its steps are right and those of \
@@ -27,12 +27,11 @@ pub(crate) enum Step {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Seen {
-    /// The first elements of the key's longest list, by their number. Zero also stands for an empty
-    /// register.
+    /// A prefix of the key's longest list, with this length. Zero also stands for an empty register.
     First(u32),
     /// The value of this write to a register.
     Written(u32),
-    /// A value that nobody wrote.
+    /// A value that no transaction wrote.
     Unwritten,
     /// A list that contradicts the longest one.
     Other,
@@ -44,7 +43,7 @@ pub(crate) struct Write {
     pub key: u32,
     /// Index in the key's longest list, or [`NONE`].
     pub place: u32,
-    /// Whether the transaction does not write the key again.
+    /// Whether this is the transaction's last write to the key.
     pub is_last: bool,
 }
 
@@ -54,11 +53,11 @@ pub(crate) struct Key<'h> {
     text: &'h str,
     /// For each element, the offset of its end in `text`.
     ends: Vec<u32>,
-    /// The transaction that read it, or [`NONE`].
+    /// The transaction that read the longest list, or [`NONE`].
     pub reader: u32,
-    /// The writes of its elements, or [`NONE`] for an element that nobody wrote.
+    /// The write of each element, or [`NONE`] for an element that no transaction wrote.
     pub elements: Vec<u32>,
-    /// Whether no order can be derived, since lists contradict each other or repeat an element.
+    /// Whether the key has no version order, because its lists contradict each other or repeat an element.
     pub is_contradictory: bool,
 }
 
@@ -78,15 +77,15 @@ pub(crate) struct Transactions<'h> {
     pub keys: Vec<Key<'h>>,
     pub others: Vec<OtherList>,
     steps: Vec<Step>,
-    /// For each transaction, the index of its first step, and a last one for the end.
+    /// For each transaction, the index of its first step, plus a sentinel at the end.
     starts: Vec<u32>,
 }
 
 impl<'h> Transactions<'h> {
-    /// Reads all transactions.
+    /// Parses all transactions.
     ///
     /// # Errors
-    /// If an operation is no transaction, or a value was written to a key twice.
+    /// If an operation is not a transaction, or a value was written to a key twice.
     pub fn new(history: &'h History, data: DataType) -> Result<Transactions<'h>, ReadError> {
         if let Some(f) = history.functions.iter().find(|f| *f != "txn") {
             return Err(ReadError::UnknownFunction(f.clone()));
@@ -122,14 +121,15 @@ impl<'h> Transactions<'h> {
         &self.history.operations[transaction as usize]
     }
 
-    /// The steps of a transaction. Those of one that did not end `ok` are only writes.
+    /// The steps of a transaction. If the transaction did not end with `ok`, only its writes are included.
     pub fn steps(&self, transaction: u32) -> &[Step] {
         let [start, end] = [0, 1].map(|next| self.starts[transaction as usize + next] as usize);
         &self.steps[start..end]
     }
 }
 
-/// The problem with the response of a transaction, if there is none with its argument.
+/// Why the response of a transaction is malformed. `None` if the response is well-formed, or if the argument
+/// is malformed too.
 pub fn response_problem(history: &History, operation: &Operation, data: DataType) -> Option<&'static str> {
     let problem = |outcome| {
         let mut alone = History {
@@ -159,8 +159,8 @@ pub fn response_problem(history: &History, operation: &Operation, data: DataType
     problem(Outcome::Ok).filter(|_| problem(Outcome::Info).is_none())
 }
 
-/// What the transactions of a history read and write: lists or registers. `None` if its operations
-/// are others, or if they write a value to the same register twice, which makes reads ambiguous.
+/// Detects whether the transactions of a history use lists or registers. `None` if the history has other
+/// operations, or writes a value to the same register twice, which makes reads ambiguous.
 pub fn data_type(history: &History) -> Option<DataType> {
     if history.functions != ["txn"] {
         return None;
@@ -182,7 +182,7 @@ fn is_typical(text: &str, data: DataType) -> bool {
     })
 }
 
-/// Builds the tables. Writes come first, since a read may return one that is later in the file.
+/// Builds the tables. Writes are parsed first, since a read may return a write that is later in the file.
 struct Reader<'h> {
     values: Interner<'h>,
     keys: FxHashMap<u64, u32>,
@@ -198,14 +198,14 @@ impl<'h> Reader<'h> {
             let first = self.transactions.writes.len();
             for step in self.raw_steps(operation)? {
                 let step = step.map_err(|problem| malformed(history, operation, problem))?;
-                let key = self.key(step.key).ok_or_else(|| scalar(history, operation))?;
+                let key = self.key(step.key).ok_or_else(|| not_scalar_error(history, operation))?;
                 if step.action == Action::Read {
                     continue;
                 }
                 let value = self
                     .values
                     .get(step.value)
-                    .ok_or_else(|| scalar(history, operation))?;
+                    .ok_or_else(|| not_scalar_error(history, operation))?;
                 let write = self.transactions.writes.len() as u32;
                 if let Some(before) = self.written.insert((key, value), write) {
                     let before = self.transactions.writes[before as usize].transaction;
@@ -231,7 +231,8 @@ impl<'h> Reader<'h> {
         Ok(())
     }
 
-    /// Whether the response has the steps of the argument. Some recorders leave the argument out.
+    /// Whether the response repeats the steps of the argument. Some recorders omit the argument, which is
+    /// accepted.
     fn repeats_argument(&self, operation: &Operation) -> Result<bool, ReadError> {
         if operation.input.is_null() || operation.input == operation.output {
             return Ok(true);
@@ -255,7 +256,7 @@ impl<'h> Reader<'h> {
             .is_ok_and(|steps| steps.map(request).eq(returned)))
     }
 
-    /// Reads the steps of all transactions. Reads of one that did not end `ok` say nothing.
+    /// Parses the steps of all transactions. Skips the reads of transactions that did not end with `ok`.
     fn reads(&mut self) -> Result<(), ReadError> {
         let history = self.transactions.history;
         let mut write = 0;
@@ -266,12 +267,12 @@ impl<'h> Reader<'h> {
                     self.transactions.steps.push(Step::Write(write));
                     write += 1;
                 } else if operation.outcome == Outcome::Ok {
-                    let key = self.key(step.key).ok_or_else(|| scalar(history, operation))?;
+                    let key = self.key(step.key).ok_or_else(|| not_scalar_error(history, operation))?;
                     let seen = match self.transactions.data {
                         DataType::Lists => self.list(number, key, step.value),
                         DataType::Registers => self.register(key, step.value),
                     };
-                    let seen = seen.ok_or_else(|| scalar(history, operation))?;
+                    let seen = seen.ok_or_else(|| not_scalar_error(history, operation))?;
                     self.transactions.steps.push(Step::Read { key, seen });
                 }
             }
@@ -313,12 +314,12 @@ impl<'h> Reader<'h> {
         Some(write.map_or(Seen::Unwritten, |write| Seen::Written(*write)))
     }
 
-    /// Compares a list with the longest one of its key, and replaces that if this one continues it.
-    /// `None` if it is no list of strings and integers.
+    /// Compares a list with the longest list of its key, and replaces the longest list if this one extends
+    /// it. `None` if it is not a list of strings and integers.
     fn list(&mut self, reader: u32, key: u32, list: &'h str) -> Option<Seen> {
         let list = if list == "null" { "[]" } else { list };
         let longest = &mut self.transactions.keys[key as usize];
-        // Without the closing bracket, a beginning of a list is a beginning of its text.
+        // Without the closing bracket, a prefix of a list is a prefix of its text.
         let (text, longest_text) = (list.strip_suffix(']')?, longest.text.strip_suffix(']')?);
         if longest_text.starts_with(text) {
             if text == "[" {
@@ -334,7 +335,7 @@ impl<'h> Reader<'h> {
             let mut end = longest_text.len();
             for element in Elements::new(more.strip_prefix(',').unwrap_or(more)) {
                 is_scalar(element).then_some(())?;
-                // A comma is before each element but the first.
+                // A comma precedes each element except the first.
                 end += element.len() + usize::from(end > 1);
                 longest.ends.push(u32::try_from(end).ok()?);
             }
@@ -356,7 +357,7 @@ impl<'h> Reader<'h> {
     fn resolve_lists(&mut self) {
         for key in 0..self.transactions.keys.len() {
             let list = self.transactions.keys[key].text;
-            // The list was read before, so its elements are fine.
+            // The list was validated when it was read.
             let elements = self.written_elements(key as u32, list).unwrap_or_default();
             for (place, write) in (0u32..).zip(&elements) {
                 if *write == NONE {
@@ -395,7 +396,7 @@ fn mark_last(writes: &mut [Write]) {
     }
 }
 
-/// The text of a transaction: with its answers if it ended `ok`, otherwise as it was invoked.
+/// The text of a transaction: the response if it ended with `ok`, otherwise the argument.
 pub(crate) fn steps_text<'h>(history: &'h History, operation: &Operation) -> &'h str {
     let value = match operation.outcome {
         Outcome::Ok => operation.output,
@@ -403,7 +404,7 @@ pub(crate) fn steps_text<'h>(history: &'h History, operation: &Operation) -> &'h
     };
     match history.values.json(value) {
         Cow::Borrowed(text) => text,
-        // Only integers are not stored as text, and they are no transactions.
+        // Only integers are not stored as text, and they are not transactions.
         Cow::Owned(_) => "",
     }
 }
@@ -418,7 +419,7 @@ fn malformed(history: &History, operation: &Operation, problem: &'static str) ->
     ReadError::Malformed { line, problem }
 }
 
-fn scalar(history: &History, operation: &Operation) -> ReadError {
+fn not_scalar_error(history: &History, operation: &Operation) -> ReadError {
     let problem =
         "keys and written values have to be integers or strings, and a read of a list returns a list";
     malformed(history, operation, problem)
@@ -430,7 +431,7 @@ fn is_scalar(text: &str) -> bool {
     text.starts_with('"') || !digits.is_empty() && digits.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Gives every string and integer a number. Different values have different numbers.
+/// Assigns a unique number to every distinct string and integer.
 #[derive(Default)]
 struct Interner<'h> {
     texts: FxHashMap<&'h str, u64>,
@@ -469,7 +470,7 @@ mod tests {
         history::read_bytes(lines.as_bytes()).unwrap()
     }
 
-    /// What the last transaction read.
+    /// The results of the last transaction's reads.
     fn last_reads(transactions: &Transactions<'_>) -> Vec<Seen> {
         let steps = transactions.steps(transactions.count() as u32 - 1).iter();
         let seen = steps.filter_map(|step| match step {
@@ -480,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_is_a_beginning_of_the_longest_one_or_contradicts_it() {
+    fn a_list_is_a_prefix_of_the_longest_one_or_contradicts_it() {
         let appends = r#"[["append","x",1],["append","x",17],["append","x","a,]"],["append","x",3]]"#;
         let reads = r#"[["r","x",[1,17]],["r","x",[1]],["r","x",[1,17,"a,]"]],["r","x",null],["r","x",[1,1]],["r","x",[17]],["r","x",[1,17]]]"#;
         let history = history(&[("ok", appends), ("ok", reads)]);
@@ -530,7 +531,7 @@ mod tests {
     }
 
     #[test]
-    fn the_steps_tell_whether_there_are_lists_or_registers() {
+    fn the_data_type_is_detected_from_the_steps() {
         let read = ("ok", r#"[["r",1,null]]"#);
         let data = |transactions: &[(&str, &str)]| data_type(&history(transactions));
         assert_eq!(

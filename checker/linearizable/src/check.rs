@@ -1,4 +1,4 @@
-//! Checks the records of all clients: merges them by their tickets, and searches for a legal order.
+//! Checks the records of all clients: merges them in ticket order, and searches for a legal order.
 //!
 //! Read next: `reduce` for how a few calls are chosen to explain a violation.
 
@@ -9,7 +9,7 @@ use linearizable_core::{Budget, CallOf, Calls, Limits, SearchResult, SequentialS
 use std::time::{Duration, Instant};
 
 const MEMORY_MAX_BYTES: usize = 1 << 30;
-/// Time for an explanation if the search has left none.
+/// Minimum time for an explanation, even if the search used up the time limit.
 const EXPLANATION_TIME: Duration = Duration::from_secs(1);
 
 /// Checks whether the recorded calls are linearizable.
@@ -59,7 +59,7 @@ fn budget(time: Duration) -> Budget {
     })
 }
 
-/// Brings the records of all clients into one order. Also returns the client of each call.
+/// Merges the records of all clients into one history. Also returns the client of each call.
 fn merge<S: SequentialSpec>(records: &[Record<S>]) -> (Calls<S::Input, S::Output>, Vec<u32>) {
     let invocations = records
         .iter()

@@ -1,13 +1,13 @@
-//! Writes the drawing of a violation to a file, if `LINEARIZABLE_SVG` asks for it.
+//! Writes the drawing of a violation to a file, if `LINEARIZABLE_SVG` is set.
 //!
-//! A race that fails in CI may never come back, so the drawing has to be made in that run. Each test
-//! has one file in cargo's target folder, with the last violation that it found.
+//! A race that fails in CI may never recur, so the drawing has to be made in that run. Each test has one file
+//! in cargo's target directory, with the last violation that the test found.
 
 use crate::Violation;
 use std::path::Path;
 use std::{env, fs, io, thread};
 
-/// Environment variable that asks for drawings. `0` and an empty value do not.
+/// Environment variable that enables drawings, unless it is `0` or empty.
 const VARIABLE: &str = "LINEARIZABLE_SVG";
 
 pub(crate) fn write_if_requested(violation: &Violation) -> Option<Box<Path>> {
@@ -33,10 +33,10 @@ fn write(violation: &Violation) -> io::Result<Box<Path>> {
     Ok(path.into())
 }
 
-/// Cargo's target folder, given a test program in it: `target/debug/deps/queue-0123456789abcdef`.
+/// Cargo's target directory, given a test program in it: `target/debug/deps/queue-0123456789abcdef`.
 fn target_folder(program: &Path) -> Option<&Path> {
     let is_tagged = |folder: &&Path| folder.join("CACHEDIR.TAG").is_file();
-    // Cargo does not tag a folder that existed before.
+    // Cargo does not tag a directory that already existed.
     let above_deps = || {
         program
             .parent()
@@ -75,7 +75,7 @@ mod tests {
     fn a_violation_leaves_a_drawing_only_on_request() {
         if !is_requested() {
             assert_eq!(violation().drawing, None);
-            // The environment of this process belongs to all tests.
+            // All tests share this process's environment, so set the variable in a child process.
             let this_test = "drawing_file::tests::a_violation_leaves_a_drawing_only_on_request";
             let mut again = Command::new(env::current_exe().unwrap());
             let output = again
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn each_test_has_a_file_of_its_own() {
+    fn each_test_has_a_separate_file() {
         let program = Path::new("/project/target/debug/deps/my_queue-0123456789abcdef");
         assert_eq!(target_folder(program), Some(Path::new("/project/target")));
         assert_eq!(target_folder(Path::new("/project/my_queue")), None);

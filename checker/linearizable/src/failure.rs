@@ -4,16 +4,16 @@ use crate::Violation;
 use linearizable_core::Limit;
 use std::fmt;
 
-/// Reason why a check did not pass. Its text is made for the output of a test.
+/// Why a check did not pass. The `Display` text is written for test output.
 #[derive(Clone, PartialEq, Eq)]
 pub enum Failure {
     /// The calls have no legal order.
     Violation(Violation),
-    /// A limit was reached before that was known.
+    /// The search reached a limit before it had a verdict.
     Undecided {
-        /// The limit.
+        /// The limit that was reached.
         limit: Limit,
-        /// Number of completed calls for which the search had found an order.
+        /// Number of completed calls that the search had ordered.
         placed: usize,
         /// Number of completed calls.
         of: usize,
@@ -32,7 +32,7 @@ impl fmt::Display for Failure {
                 write!(
                     f,
                     "undecided: the search reached its {limit} limit after {placed} of {of} calls\n\n\
-                     It needs less for fewer calls at the same time, and for distinct values. \
+                     Fewer concurrent calls and distinct values make the search cheaper. \
                      `assert_linearizable!(record, time)` sets another time limit."
                 )
             }
@@ -40,7 +40,7 @@ impl fmt::Display for Failure {
     }
 }
 
-/// The same text, since it appears after `record.check().unwrap()`.
+/// The same as `Display`, because `record.check().unwrap()` prints this text.
 impl fmt::Debug for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn an_undecided_check_names_the_limit_and_the_way_out() {
+    fn an_undecided_check_names_the_limit_and_gives_a_hint() {
         let failure = Failure::Undecided {
             limit: Limit::Time,
             placed: 12,
@@ -72,7 +72,7 @@ mod tests {
         let text = failure.to_string();
         assert!(
             text.starts_with(
-                "undecided: the search reached its time limit after 12 of 40 calls\n\nIt needs less"
+                "undecided: the search reached its time limit after 12 of 40 calls\n\nFewer concurrent calls"
             ),
             "{text}"
         );

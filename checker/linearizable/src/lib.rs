@@ -1,10 +1,10 @@
 #![doc = include_str!("../README.md")]
 //!
-//! # Where to go on
+//! # Overview
 //!
-//! [`Recorder`] and [`Client`] record the calls, [`objects`] has the built-in objects with their
-//! operations, and [`SequentialSpec`] describes your own. With `LINEARIZABLE_SVG=1`, a failure names a
-//! drawing of the calls around it, in `target/linearizable`.
+//! [`Recorder`] and [`Client`] record the calls, [`objects`] has the built-in objects with their operations,
+//! and [`SequentialSpec`] describes a custom object. With `LINEARIZABLE_SVG=1`, a failure also writes a
+//! drawing of the calls around the violation to `target/linearizable`.
 
 mod check;
 mod drawing_file;
@@ -27,10 +27,10 @@ pub use operation::Operation;
 pub use recorder::{Client, Recorder, TIME_MAX};
 pub use violation::{Step, Violation};
 
-/// Panics if the calls of a [`Recorder`] are not linearizable, with an explanation.
+/// Panics with an explanation if the calls of a [`Recorder`] are not linearizable.
 ///
-/// It also panics if that is not known after [`TIME_MAX`], or after the [`Duration`] that is given
-/// as second argument.
+/// Also panics if the check has no verdict after [`TIME_MAX`], or after the [`Duration`] that is given as the
+/// second argument.
 ///
 /// [`Duration`]: std::time::Duration
 #[macro_export]

@@ -1,7 +1,7 @@
-//! The built-in objects, and what they share.
+//! The built-in objects, and their shared types.
 //!
-//! Each is a [`SequentialSpec`](linearizable_core::SequentialSpec) with a type for each operation.
-//! Refusals count: a removal from a queue that is not empty must return an element.
+//! Each object is a [`SequentialSpec`](linearizable_core::SequentialSpec) with a type for each operation.
+//! Negative responses are checked too: a removal from a queue that is not empty must return an element.
 
 mod by_key;
 mod collection;
@@ -23,7 +23,7 @@ use std::collections::HashSet;
 use std::fmt::{self, Debug};
 use std::hash::Hash;
 
-/// A value that an object can hold. Every type with these traits is one.
+/// A value that an object can hold. Implemented for every type with these traits.
 pub trait Value: Clone + Debug + Eq + Hash + Send + Sync {}
 
 impl<T: Clone + Debug + Eq + Hash + Send + Sync> Value for T {}
@@ -31,13 +31,13 @@ impl<T: Clone + Debug + Eq + Hash + Send + Sync> Value for T {}
 /// Response of a built-in object.
 #[derive(Clone, PartialEq, Eq, Hash)]
 pub enum Response<T> {
-    /// Nothing, as of a write.
+    /// No value, as returned by a write.
     Done,
     /// Whether an operation succeeded, or an element exists.
     Flag(bool),
     /// The value of a register or counter.
     Value(T),
-    /// An element, or `None` if there is none.
+    /// An element, or `None` if the collection is empty.
     Element(Option<T>),
 }
 
@@ -60,8 +60,8 @@ fn step<T: Clone, R: PartialEq>(state: &T, output: Option<&R>, apply: impl FnOnc
     output.is_none_or(|output| *output == response).then_some(state)
 }
 
-/// Indices of the calls in `others` that have to stay if only `core` is kept: those that concern an
-/// element of `core`, and those that might, since their response is unknown.
+/// Indices of the calls in `others` that must stay when a history is reduced to `core`: calls on an element
+/// of `core`, and calls whose response is unknown.
 fn dependent<I, O, E: Eq + Hash>(
     core: &[&Call<I, O>],
     others: &[&Call<I, O>],

@@ -1,31 +1,31 @@
-//! Operations, and what a call of each returns.
+//! Operations and their return types.
 //!
-//! [`Operation`] ties the two together, so that a test does not compile if it records the response
-//! of another operation.
+//! [`Operation`] ties the two together, so that a test does not compile if it records the response of another
+//! operation.
 
 use linearizable_core::SequentialSpec;
 
 /// An operation on an object with the specification `S`.
 ///
-/// The built-in objects have a type for each of their operations, such as
-/// [`Dequeue`](crate::Dequeue). Inputs of your own [`SequentialSpec`] are operations as they are,
-/// and return its output. `Kind` tells these cases apart; it is always inferred.
+/// The built-in objects have a type for each of their operations, such as [`Dequeue`](crate::Dequeue). For a
+/// custom [`SequentialSpec`], the inputs are used directly as operations, and return the specification's
+/// output type. The marker type `Kind` distinguishes these cases; it is always inferred.
 pub trait Operation<S: SequentialSpec, Kind> {
-    /// What the tested code returns.
+    /// The type that the tested code returns.
     type Returned;
 
-    /// The operation as the specification knows it.
+    /// Converts the operation to the specification's input.
     fn input(self) -> S::Input;
 
-    /// The response as the specification knows it.
+    /// Converts the returned value to the specification's output.
     fn output(returned: &Self::Returned) -> S::Output;
 }
 
-/// Kind of the operations of built-in objects.
+/// Marker type for the operations of built-in objects.
 #[derive(Debug)]
 pub struct BuiltIn;
 
-/// Kind of the operations that are inputs of a specification.
+/// Marker type for operations that are plain inputs of a specification.
 #[derive(Debug)]
 pub struct Plain;
 

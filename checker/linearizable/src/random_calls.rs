@@ -5,8 +5,8 @@ use linearizable_core::{Call, CallOf, NEVER, SequentialSpec};
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-/// Random calls that take effect one after the other, and overlap with their neighbours. `answer` is
-/// the response of the object in a state; `None` if an operation has to wait.
+/// Random calls that take effect one after the other, and overlap with their neighbours. `answer` returns the
+/// response of the object in a state, or `None` if the operation would block.
 pub fn legal_calls<S: SequentialSpec>(
     spec: &S,
     rng: &mut ChaCha8Rng,
@@ -27,7 +27,7 @@ pub fn legal_calls<S: SequentialSpec>(
                 .expect("the object can return its own response");
         }
         let moment = (number + 2) * 100;
-        // Every event has its own number.
+        // Keep event numbers unique.
         let event = |moment: u32, side: u32| moment * 32 + number * 2 + side;
         let invoke = event(moment - rng.random_range(1..150), 0);
         let complete = event(moment + rng.random_range(1..150), 1);
@@ -43,7 +43,7 @@ pub fn legal_calls<S: SequentialSpec>(
     calls
 }
 
-/// Exchanges the responses of two calls.
+/// Swaps the responses of two calls.
 pub fn exchange_responses<I, O: Clone>(calls: &mut [Call<I, O>], rng: &mut ChaCha8Rng) {
     if calls.is_empty() {
         return;

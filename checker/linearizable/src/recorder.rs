@@ -1,9 +1,9 @@
 //! Records the calls of concurrent clients without a lock.
 //!
-//! Every event takes a ticket from one atomic counter, and each client keeps its own records until
-//! it is dropped. A lock around the calls would order them, and so hide most races.
+//! Every event takes a ticket from one atomic counter, and each client buffers its records until it is
+//! dropped. A lock around the calls would serialise them, and so hide most races.
 //!
-//! Read next: `check` for what happens to the records.
+//! Read next: `check` for how the records are checked.
 
 use crate::{Failure, Operation, check};
 use linearizable_core::SequentialSpec;
@@ -21,9 +21,9 @@ pub struct Recorder<S: SequentialSpec> {
     log: Arc<Log<S>>,
 }
 
-/// A client of the object: a thread or a task, whose calls follow each other.
+/// A client of the object: a thread or a task that makes calls sequentially.
 ///
-/// Its calls count as soon as it is dropped.
+/// The client hands its calls to the recorder when it is dropped.
 #[derive(Debug)]
 pub struct Client<S: SequentialSpec> {
     log: Arc<Log<S>>,
@@ -42,13 +42,13 @@ pub(crate) struct Record<S: SequentialSpec> {
     pub completed: Option<(u64, S::Output)>,
 }
 
-/// What all clients share.
+/// The state that all clients share.
 #[derive(Debug)]
 struct Log<S: SequentialSpec> {
     spec: S,
     next_ticket: AtomicU64,
     next_client: AtomicU32,
-    /// Number of clients that are not dropped yet.
+    /// Number of clients that have not been dropped yet.
     active: AtomicU32,
     records: Mutex<Vec<Record<S>>>,
 }
@@ -56,8 +56,9 @@ struct Log<S: SequentialSpec> {
 impl<S: SequentialSpec> Log<S> {
     /// Takes a ticket.
     ///
-    /// A call that completed before another began has to be visible to it, on every processor.
-    /// `Release` keeps a call before its last ticket, `Acquire` the next call after its first.
+    /// If one call completed before another began, its effects must be visible to the later call on every
+    /// processor. `Release` keeps a call from moving past its completion ticket, and `Acquire` keeps a call
+    /// from moving before its invocation ticket.
     fn ticket(&self) -> u64 {
         self.next_ticket.fetch_add(1, AcqRel)
     }
@@ -82,7 +83,7 @@ impl<S: SequentialSpec> Recorder<S> {
         }
     }
 
-    /// Adds a client. Each thread or task needs its own.
+    /// Adds a client. Each thread or task needs a separate client.
     pub fn client(&self) -> Client<S> {
         self.log.active.fetch_add(1, Relaxed);
         Client {
@@ -92,10 +93,10 @@ impl<S: SequentialSpec> Recorder<S> {
         }
     }
 
-    /// Checks whether the calls are linearizable, for at most [`TIME_MAX`]. No calls at all are.
+    /// Checks whether the calls are linearizable, for at most [`TIME_MAX`]. An empty history passes.
     ///
     /// # Errors
-    /// A [`Failure`], whose text explains it in the output of a test.
+    /// A [`Failure`], whose text is an explanation for test output.
     ///
     /// # Panics
     /// If a client still exists, since its calls would be missing.
@@ -103,11 +104,11 @@ impl<S: SequentialSpec> Recorder<S> {
         self.check_within(TIME_MAX)
     }
 
-    /// Like [`Recorder::check`], with another time limit. An explanation of a violation that is
-    /// found at the last moment takes up to a second more.
+    /// Like [`Recorder::check`], with another time limit. If a violation is found just before the limit,
+    /// explaining it takes up to one more second.
     ///
     /// # Errors
-    /// A [`Failure`], whose text explains it in the output of a test.
+    /// A [`Failure`], whose text is an explanation for test output.
     ///
     /// # Panics
     /// If a client still exists, since its calls would be missing.
@@ -136,11 +137,11 @@ impl<S: SequentialSpec> Client<S> {
         returned
     }
 
-    /// Like [`Client::call`], for code that can fail without telling whether the operation took
-    /// effect. After an error the outcome is unknown.
+    /// Like [`Client::call`], for code whose errors do not reveal whether the operation took effect. After an
+    /// error the outcome is unknown.
     ///
     /// # Errors
-    /// Those of `run`.
+    /// Any error that `run` returns.
     pub fn try_call<P, K, E>(
         &mut self,
         operation: P,
@@ -159,9 +160,9 @@ impl<S: SequentialSpec> Client<S> {
 
     /// Like [`Client::call`], for async code.
     ///
-    /// If the returned future is dropped before it completes, by a time limit for example, the
-    /// outcome is unknown. The client can go on: the operation then overlaps with its next ones,
-    /// like one of another client.
+    /// If the returned future is dropped before it completes, for example by a timeout, the outcome is
+    /// unknown. The client remains usable: the operation then overlaps with the client's later operations, as
+    /// if it came from another client.
     pub async fn call_async<P, K, F>(&mut self, operation: P, run: impl FnOnce() -> F) -> P::Returned
     where
         P: Operation<S, K>,
@@ -176,7 +177,7 @@ impl<S: SequentialSpec> Client<S> {
     /// Like [`Client::try_call`], for async code.
     ///
     /// # Errors
-    /// Those of `run`.
+    /// Any error that `run` returns.
     pub async fn try_call_async<P, K, E, F>(
         &mut self,
         operation: P,
@@ -196,7 +197,7 @@ impl<S: SequentialSpec> Client<S> {
 
     /// Records an invocation. Until the call completes, its outcome is unknown.
     fn begin(&mut self, input: S::Input) {
-        // The less there is between a ticket and the call, the fewer races stay hidden.
+        // Allocate before taking the ticket: a delay between the ticket and the call can hide races.
         self.records.reserve(1);
         self.records.push(Record {
             client: self.number,

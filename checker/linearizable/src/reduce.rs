@@ -1,11 +1,10 @@
-//! Chooses a few calls that contradict each other.
+//! Reduces an illegal history to a few calls that contradict each other.
 //!
-//! A call is removed only if a legal history would stay legal without it. So what is left proves
-//! that the whole history is illegal. Two kinds qualify: calls that change nothing
-//! ([`SequentialSpec::is_pure`]), and those that the specification allows to remove
-//! ([`SequentialSpec::project`]), such as all calls of one element of a queue. In addition, the
-//! explanation has to stay true: the same call fits no order, and the object would have returned the
-//! same instead.
+//! A call is removed only if a legal history would stay legal without it, so the remaining calls prove that
+//! the whole history is illegal. Two kinds of call qualify: calls that change nothing
+//! ([`SequentialSpec::is_pure`]), and calls that the specification marks as removable
+//! ([`SequentialSpec::project`]), such as all calls of one element of a queue. In addition, the explanation
+//! must stay the same: the same call fits no order, and the expected responses are unchanged.
 //!
 //! Read next: `violation` for how the calls are described.
 
@@ -20,10 +19,10 @@ const STEPS_MAX: u64 = 1_000_000;
 pub(crate) struct Core<S: SequentialSpec> {
     /// The calls in the order of their invocations.
     pub calls: Vec<CallOf<S>>,
-    /// The completion at which no legal order is left.
+    /// The first completion that leaves no legal order.
     pub contradiction: Contradiction<S::State>,
-    /// What the call that completes there could have returned; `None` if the specification does not
-    /// tell.
+    /// The responses that the completing call could have returned; `None` if the specification does not
+    /// provide them.
     pub expected: Option<BTreeSet<String>>,
 }
 
@@ -71,15 +70,15 @@ pub(crate) fn find_core<S: SequentialSpec>(
     let suspected = Core::new(spec, with_dependent(spec, calls, suspects), budget);
     let core = suspected.or_else(|| Core::new(spec, calls.to_vec(), budget))?;
     let budget = budget.at_most_steps(STEPS_MAX);
-    let core = without_elements(spec, &core, &budget).unwrap_or(core);
+    let core = without_removable_calls(spec, &core, &budget).unwrap_or(core);
     Some(without_pure_calls(spec, &core, &budget).unwrap_or(core))
 }
 
-/// Removes calls that the specification allows to remove.
-fn without_elements<S: SequentialSpec>(spec: &S, core: &Core<S>, budget: &Budget) -> Option<Core<S>> {
+/// Removes calls that the specification marks as removable.
+fn without_removable_calls<S: SequentialSpec>(spec: &S, core: &Core<S>, budget: &Budget) -> Option<Core<S>> {
     let last = core.contradiction.call;
     let others = (0..core.calls.len() as u32).filter(|index| *index != last);
-    smaller(spec, core, others.collect(), budget, |kept| {
+    shrink_core(spec, core, others.collect(), budget, |kept| {
         with_dependent(spec, &core.calls, &[kept, &[last]].concat())
     })
 }
@@ -92,7 +91,7 @@ fn without_pure_calls<S: SequentialSpec>(spec: &S, core: &Core<S>, budget: &Budg
         *index != core.contradiction.call && spec.is_pure(&call.input, call.output.as_ref())
     };
     let removable = (0..count).filter(is_removable).collect();
-    smaller(spec, core, removable, budget, |kept| {
+    shrink_core(spec, core, removable, budget, |kept| {
         (0..count)
             .filter(|index| !is_removable(index) || kept.binary_search(index).is_ok())
             .map(|index| core.calls[index as usize].clone())
@@ -100,9 +99,9 @@ fn without_pure_calls<S: SequentialSpec>(spec: &S, core: &Core<S>, budget: &Budg
     })
 }
 
-/// Finds the smallest core that agrees with this one and keeps only some of the candidates. `calls`
-/// returns the calls that are left with them.
-fn smaller<S: SequentialSpec>(
+/// Finds a smaller core that agrees with `core` by removing candidates. `calls` maps the kept candidates to
+/// the resulting history.
+fn shrink_core<S: SequentialSpec>(
     spec: &S,
     core: &Core<S>,
     candidates: Vec<u32>,
@@ -110,7 +109,7 @@ fn smaller<S: SequentialSpec>(
     calls: impl Fn(&[u32]) -> Vec<CallOf<S>>,
 ) -> Option<Core<S>> {
     let mut smallest = None;
-    // The last rest that is enough is the smallest.
+    // Each subset that passes is smaller than the previous one, so keep the last.
     minimise(candidates, |kept| {
         budget.add_steps(core.calls.len());
         if budget.is_late() {

@@ -1,9 +1,9 @@
 //! The calls that contradict each other, as text and as a drawing.
 //!
-//! The calls are listed in an order that is legal but for the last one, each with the state after
-//! it. The time line beside them shows which of them overlapped.
+//! The calls are listed in an order that is legal except for the last call, each with the resulting state. A
+//! timeline next to the calls shows which of them overlapped.
 //!
-//! Read next: `table` for the layout of the text, `drawing` for the calls around them.
+//! Read next: `table` for the layout of the text, `drawing` for the SVG with the surrounding calls.
 
 mod drawing;
 mod table;
@@ -26,21 +26,21 @@ const CHARS_MAX: usize = 60;
 /// Calls that no order explains.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// What is wrong: `dequeue() returned None, but had to return Some(1)`.
+    /// The problem in one sentence: `dequeue() returned None, but had to return Some(1)`.
     pub sentence: String,
-    /// Calls that contradict each other, at most twelve. Their order is legal but for the last one,
-    /// which fits none. Empty if a limit was reached before they were found.
+    /// Calls that contradict each other, at most twelve. Their order is legal except for the last call, which
+    /// fits no order. Empty if a limit was reached before these calls were found.
     pub steps: Vec<Step>,
-    /// States to which these calls can have led before the last one.
+    /// The states that are possible before the last call.
     pub states: Vec<String>,
-    /// Number of calls that took part in the contradiction but are not among the steps: they came
-    /// earlier, or at the same time.
+    /// Number of earlier or concurrent calls that are part of the contradiction, but are not listed in
+    /// `steps`.
     pub hidden: usize,
-    /// Number of calls that play no part in it.
+    /// Number of calls that are not part of the contradiction.
     pub others: usize,
-    /// File with the drawing, if `LINEARIZABLE_SVG` asked for one.
+    /// File with the drawing, if `LINEARIZABLE_SVG` is set.
     pub drawing: Option<Box<Path>>,
-    // Boxes keep the results small that have a violation as their error.
+    // Boxed slices and paths keep `Result<_, Failure>` small.
     bars: Box<[Bar]>,
 }
 
@@ -55,7 +55,7 @@ pub struct Step {
     pub invoked: usize,
     /// Rank of the completion; `None` if the outcome is unknown.
     pub completed: Option<usize>,
-    /// State after the call; `None` for the last one, which is not possible.
+    /// State after the call; `None` for the last call, which is illegal.
     pub state: Option<String>,
 }
 
@@ -66,7 +66,7 @@ impl Step {
 }
 
 impl Violation {
-    /// Describes a core of these calls. `clients` has the client of each.
+    /// Describes a core of `calls`. `clients` holds the client of each call.
     pub(crate) fn new<S: SequentialSpec>(
         spec: &S,
         core: &Core<S>,
@@ -114,7 +114,7 @@ impl Violation {
         }
     }
 
-    /// A violation whose contradiction was not found within the limits.
+    /// A violation without an explanation, because the search for one reached a limit.
     pub(crate) fn unexplained(calls: usize) -> Violation {
         Violation {
             sentence: format!("no order of the {calls} calls explains their responses"),
@@ -127,8 +127,8 @@ impl Violation {
         }
     }
 
-    /// Draws the calls as an SVG document: a lane for each client, a bar for each call. Those that
-    /// contradict each other are coloured; the others, such as overlapping ones, are grey.
+    /// Draws the calls as an SVG document: a lane for each client, a bar for each call. The calls that
+    /// contradict each other are coloured; other calls are grey.
     pub fn svg(&self) -> String {
         drawing::draw(self)
     }
@@ -209,7 +209,7 @@ fn show_call<S: SequentialSpec>(spec: &S, call: &CallOf<S>) -> String {
     }
 }
 
-/// The response, unless it is unknown or says nothing.
+/// The response as text, unless it is unknown or `()`.
 fn shown_output<S: SequentialSpec>(spec: &S, call: &CallOf<S>) -> Option<String> {
     let output = spec.show_output(call.output.as_ref()?);
     (output != "()").then(|| line(&output))

@@ -2,13 +2,15 @@
 
 use smallvec::SmallVec;
 
-/// Everything in the past that matters for the future.
+/// A search state. Two prefixes of an order that reach the same configuration have the same legal
+/// continuations.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Configuration<S> {
     pub state: S,
     /// Slots of the open required calls that have taken effect.
     pub done: SlotSet,
-    /// Numbers of calls with unknown outcome that took effect, by class and without zeros.
+    /// Pairs of class and count: how many calls with an unknown outcome took effect. Sorted by class, without
+    /// zero counts.
     pub used: SmallVec<[(u32, u32); 2]>,
 }
 
@@ -21,7 +23,7 @@ impl<S> Configuration<S> {
         }
     }
 
-    /// Lets one more call of a class take effect.
+    /// Records that one more call of a class has taken effect.
     pub fn use_one(&mut self, class: u32) {
         match self.used.binary_search_by_key(&class, |(class, _)| *class) {
             Ok(index) => self.used[index].1 += 1,

@@ -1,18 +1,18 @@
 //! Depth-first search for one legal order, with backtracking.
 //!
-//! A legal history needs only one order, and most legal histories have many. So one is tried before
-//! all configurations are tracked (Wing and Gong, "Testing and verifying concurrent objects",
-//! 1993). A state that led nowhere is not tried again with the same calls (Lowe, "Testing for
-//! linearizability", 2017; Porcupine). In addition:
+//! One order is enough to prove a history legal, and most legal histories have many. So this search runs
+//! before the frontier search, which tracks all configurations (Wing and Gong, "Testing and verifying
+//! concurrent objects", 1993). A dead end is memoised as a state and a set of calls, and is not visited again
+//! (Lowe, "Testing for linearizability", 2017; Porcupine). In addition:
 //!
-//! * Calls that leave the state unchanged ([`SequentialSpec::is_pure`]) come next as soon as they
-//!   are legal. They are no choice, so backtracking never stops at them.
-//! * Calls with unknown outcome are tried last, one of each class of equal inputs.
-//! * The search gives up if it makes no progress for long. The frontier search does not get lost in
-//!   old mistakes, and can prove that there is no order.
+//! * Calls that leave the state unchanged ([`SequentialSpec::is_pure`]) are placed as soon as they are legal.
+//!   They are not branch points, so backtracking never stops at them.
+//! * Calls with an unknown outcome are tried last, one from each class of equal inputs.
+//! * The search gives up after too many steps without progress. The frontier search cannot get stuck below a
+//!   wrong early choice, and can prove that there is no order.
 //!
-//! An order that is found is correct. Visited states are remembered only by hash, so a collision
-//! can hide an order, but nothing worse.
+//! Any order that the search finds is correct. Visited states are stored only as hashes, so a collision can
+//! hide an order, but cannot produce a wrong one.
 
 mod linked_indices;
 
@@ -25,13 +25,13 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 use std::hash::BuildHasher;
 
 const STEPS_PER_CHECK: usize = 1024;
-/// Number of steps per call without progress after which the search gives up.
+/// The search gives up after this many steps per call without progress.
 const STEPS_WITHOUT_PROGRESS: usize = 64;
-/// Lower bound on the number of steps without progress if all outcomes are known. There are few
-/// states then, and the mistake is often an early one.
+/// Lower bound on the allowed steps without progress if all outcomes are known. Such histories have few
+/// states, and the wrong choice is often an early one.
 const STEPS_WITHOUT_PROGRESS_MIN: usize = 200_000;
 const STEPS_WITHOUT_PROGRESS_MAX: usize = 4_000_000;
-/// Total number of steps per call after which it gives up.
+/// The search gives up after this many steps per call in total.
 const STEPS_PER_CALL: usize = 512;
 /// Maximum number of open calls that are reported when a limit is reached.
 const OPEN_MAX: usize = 20;
@@ -46,7 +46,7 @@ pub fn search<S: SequentialSpec + ?Sized>(
     let mut search = Search::new(spec, calls, budget);
     match search.run() {
         Ok(order) => order.map(|order| SearchResult::Legal { order }),
-        // The frontier search can report better what needs the memory.
+        // Fall back to the frontier search, which gives a better report of the memory use.
         Err(Limit::Memory) => None,
         Err(limit) => Some(SearchResult::Unknown(search.inconclusive(limit))),
     }
@@ -58,7 +58,7 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     account: crate::budget::Account<'a>,
     /// Required calls that are not in the order yet, by invocation.
     remaining: LinkedIndices,
-    /// The same calls by completion, as ranks.
+    /// The same calls in completion order, identified by their rank in that order.
     remaining_ends: LinkedIndices,
     /// The call of each rank, and the rank of each call.
     ends: Vec<u32>,
@@ -86,15 +86,15 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
 struct Placed<T> {
     call: u32,
     before: T,
-    /// What to try next if the search backtracks to this call.
+    /// The next candidate to try if the search backtracks to this call.
     then: Next,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Next {
-    /// This required call, and those invoked after it.
+    /// This required call, then the calls invoked after it.
     Required(u32),
-    /// A call of this class of unknown outcome, or of a later class.
+    /// A call with an unknown outcome from this class or a later class.
     Unknown(u32),
     Nothing,
 }
@@ -213,7 +213,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
                     next = Next::Required(self.remaining.after(index));
                     let call = &self.calls[index as usize];
                     self.steps += 1;
-                    // Pure calls were tried before.
+                    // Pure calls were already tried above.
                     if !is_pure(self.spec, call)
                         && let Some(state) = after(self.spec, &self.state, call)
                         && self.is_new(index, &state)
@@ -242,7 +242,8 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         }
     }
 
-    /// The earliest completion among the remaining calls; the next call is invoked before it.
+    /// The earliest completion among the remaining calls. The next call in the order must be invoked before
+    /// this event.
     fn deadline(&self) -> u32 {
         let first = self.ends.get(self.remaining_ends.first() as usize);
         first.map_or(NEVER, |index| self.calls[*index as usize].complete)
@@ -296,7 +297,8 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         self.order.push(Placed { call, before, then });
     }
 
-    /// Removes calls from the end of the order until one had other candidates.
+    /// Pops calls from the end of the order until one has untried alternatives, and returns the next
+    /// alternative.
     fn backtrack(&mut self) -> Option<Next> {
         loop {
             let Placed { call, before, then } = self.order.pop()?;
@@ -321,8 +323,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         }
     }
 
-    /// The class of a call with unknown outcome. `then` are the candidates after it, which begin
-    /// with the next class.
+    /// The class of a call with an unknown outcome, derived from `then`, which points to the following class.
     fn class_of(&self, call: u32, then: Next) -> usize {
         match then {
             Next::Unknown(after) => after as usize - 1,

@@ -1,18 +1,19 @@
 //! Breadth-first search by event, which tracks every configuration that is possible so far.
 //!
-//! It visits the events in order. When a call completes, each configuration in which it has not
-//! taken effect is extended by letting open calls take effect, in every order that ends with that
-//! call (just-in-time linearization: Lowe, "Testing for linearizability", 2017; `linear` in
-//! Knossos). The memory grows with the number of concurrent calls, not with the history. An illegal
-//! history ends the search at the event that makes it illegal. In addition:
+//! The search visits the events in order. When a call completes, each configuration in which the call has not
+//! taken effect is extended by letting open calls take effect, in every order that ends with that call
+//! (just-in-time linearization: Lowe, "Testing for linearizability", 2017; `linear` in Knossos). Memory grows
+//! with the number of concurrent calls, not with the length of the history. For an illegal history, the
+//! search ends at the event that makes the history illegal. In addition:
 //!
-//! * Calls that leave the state unchanged ([`SequentialSpec::is_pure`]) take effect as soon as they
-//!   are legal, so they never branch.
-//! * Calls with unknown outcome and equal inputs form a class, of which only the number used is
-//!   tracked.
-//! * Each configuration knows the calls that led to it, so a legal history comes with its order.
+//! * Calls that leave the state unchanged ([`SequentialSpec::is_pure`]) take effect as soon as they are
+//!   legal, so they never branch.
+//! * Calls with an unknown outcome and equal inputs form a class. The search only tracks how many calls of
+//!   each class have taken effect.
+//! * Each configuration records the calls that led to it, so the search can return the order of a legal
+//!   history.
 //!
-//! Read next: `contradiction` for the states that are possible where an illegal history breaks.
+//! Read next: `contradiction` for the possible states at the event that makes a history illegal.
 
 mod contradiction;
 
@@ -29,7 +30,7 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
 const STEPS_PER_CHECK: usize = 1024;
-/// Number of slots that take about as long to visit as one step.
+/// Visiting this many slots counts as one step.
 const SLOTS_PER_STEP: usize = 8;
 /// Maximum number of open calls that are reported when a limit is reached.
 const OPEN_MAX: usize = 20;
@@ -49,11 +50,11 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     account: crate::budget::Account<'a>,
     /// Required calls in the order of their completions.
     ends: Vec<u32>,
-    /// By slot, the open required call in it.
+    /// The open required call in each slot.
     open: Vec<Option<u32>>,
     /// Free slots, the lowest first.
     free_slots: BinaryHeap<Reverse<u32>>,
-    /// By open call, its slot.
+    /// The slot of each open call.
     slots: HashMap<u32, u32, FxBuildHasher>,
     /// Invoked calls with unknown outcome, grouped by input.
     classes: Vec<Vec<u32>>,
@@ -111,8 +112,8 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         })
     }
 
-    /// Handles the events up to the completion with this rank. Returns the rank of an earlier one
-    /// at which no configuration is left.
+    /// Processes the events before the completion with rank `until`. If an earlier completion leaves no
+    /// configuration, returns its rank.
     fn place(&mut self, until: usize) -> Result<Option<usize>, Limit> {
         let mut next_invoke = 0;
         for end in 0..self.ends.len() {
@@ -177,7 +178,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         self.check_budget()
     }
 
-    /// Handles a completion: the call has taken effect in every configuration that is kept.
+    /// Handles a completion: drops the configurations where the call cannot have taken effect.
     fn finish(&mut self, call: u32) -> Result<(), Limit> {
         let slot = self
             .slots
@@ -187,7 +188,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         let (mut done, mut pending): (Vec<_>, Vec<_>) = frontier
             .into_iter()
             .partition(|reached| reached.configuration.done.contains(slot));
-        // Usually there are none, because the call is pure and has taken effect already.
+        // `pending` is usually empty, because the call is pure and has already taken effect.
         if !pending.is_empty() {
             let mut seen: FxHashSet<Configuration<S::State>> = pending
                 .iter()
@@ -233,14 +234,14 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
         self.account.set_held_bytes(held)
     }
 
-    /// Moves the steps since the last check to the budget, given the size of a typical state.
+    /// Charges the steps since the last check to the budget, weighted by the size of a typical state.
     fn report_steps(&mut self, state_bytes: usize) {
         let tries = std::mem::take(&mut self.steps);
         self.account.add_steps(super::steps_of(tries, state_bytes));
     }
 
-    /// All configurations after one more call has taken effect: the one that is `ending`, another
-    /// open call, or one with unknown outcome.
+    /// All configurations after one more call has taken effect: the completing call `ending`, another open
+    /// call, or a call with an unknown outcome.
     fn successors(&mut self, from: &Reached<S::State>, ending: u32, slot: u32) -> Vec<Reached<S::State>> {
         let mut next = Vec::new();
         let calls = self.calls;

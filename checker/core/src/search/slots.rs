@@ -1,16 +1,16 @@
-//! A linear-time decision for objects whose states form one line.
+//! A single-pass algorithm for objects whose states form one sequence, called the line.
 //!
-//! Each update moves the object one position ahead, and each read returns the position. An update
-//! can only make steps of its own class, or the step to the position that it returned. Examples are
-//! a list that is only appended to, where the longest read tells which element comes when, and a
-//! counter that always grows by the same amount.
+//! Each update moves the object one position ahead, and each read returns the position. An update can only
+//! make a step of the same class, or the step to the position that the update returned. Examples are an
+//! append-only list, where the longest read gives the order of the elements, and a counter that always grows
+//! by the same amount.
 //!
-//! The scan visits the events in order and is lazy: it moves ahead only if a completing call needs
-//! it. So it is never further than any legal order has to be, and a position that is too far for a
-//! read is too far in every order. Each step is also made as late as possible, when the most
-//! updates are available. Of these, the update that completes first makes the step: if an order
-//! uses another one there, the two can be swapped. Updates with unknown outcome never complete and
-//! are used last. The scan takes O(n log n), however many outcomes are unknown.
+//! The scan visits the events in order and is lazy: it moves ahead only if a completing call requires that.
+//! So the scan is never ahead of any legal order, and if it has passed the position of a read, every order
+//! has. Each step is also made as late as possible, when the most updates are available. The available update
+//! that completes first makes the step: if an order uses another update there, the two can be swapped.
+//! Updates with an unknown outcome never complete and are used last. The scan takes O(n log n) time,
+//! regardless of how many outcomes are unknown.
 
 use crate::NEVER;
 use rustc_hash::FxHashMap;
@@ -20,7 +20,7 @@ use std::collections::BinaryHeap;
 /// Effect of a call on the position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// Makes a step of this class, or one beyond the end of the line.
+    /// Makes a step of this class, or a step beyond the end of the line.
     Step(u32),
     /// Makes the step to this position.
     StepTo(u32),
@@ -31,7 +31,7 @@ pub enum Role {
 /// A call and its effect.
 #[derive(Clone, Copy, Debug)]
 pub struct Entry {
-    /// The effect.
+    /// The effect of the call on the position.
     pub role: Role,
     /// Event of the invocation.
     pub invoke: u32,
@@ -48,19 +48,19 @@ pub enum Line<'a> {
     Same,
 }
 
-/// The point at which no legal order is left.
+/// The failure point of a scan: the first event that leaves no legal order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Broken {
     /// The call that cannot be placed.
     pub call: u32,
-    /// The call that moved too far ahead for it, unless the position could not be reached.
+    /// The conflicting call, which moved the position too far ahead. `None` if the position could not be
+    /// reached.
     pub by: Option<u32>,
-    /// The event.
+    /// Event number of the failure.
     pub event: u32,
 }
 
-/// Returns a legal order as indices of `calls`, which are in the order of their invocations, or the
-/// point at which none is left.
+/// Returns a legal order as indices into `calls`, or the failure point. `calls` must be in invocation order.
 pub fn scan(calls: &[Entry], line: Line<'_>) -> Result<Vec<u32>, Broken> {
     let mut ends: Vec<u32> = (0..calls.len() as u32)
         .filter(|index| calls[*index as usize].complete != NEVER)
@@ -85,19 +85,19 @@ struct Scan<'a> {
     calls: &'a [Entry],
     line: Line<'a>,
     position: u32,
-    /// For each position, the call that needed the step ahead from there.
+    /// For each position, the call that forced the step to the next position.
     needed_by: Vec<u32>,
     done: Vec<bool>,
     order: Vec<u32>,
-    /// By class, the available updates, ordered by completion.
+    /// The available updates of each class, ordered by completion.
     available: FxHashMap<u32, BinaryHeap<Reverse<(u32, u32)>>>,
-    /// By position, the update that returned it and so made the step to it.
+    /// For each position, the update that returned the position and so must make the step to it.
     claimed: FxHashMap<u32, u32>,
-    /// By position, the reads that wait for it.
+    /// The reads that wait for each position.
     waiting: FxHashMap<u32, Vec<u32>>,
-    /// By class, its next step.
+    /// The next step of each class.
     next: FxHashMap<u32, u32>,
-    /// By step, the next one of the same class.
+    /// For each step, the next step of the same class.
     next_same: Vec<u32>,
 }
 
@@ -167,7 +167,7 @@ impl<'a> Scan<'a> {
                 }
             }
             Role::Step(class) => match (self.line, self.next.get(&class)) {
-                // Steps that other updates returned are made by those, so this may take several
+                // A step is reserved for the update that returned its position, so this may take several
                 // steps.
                 (Line::Same, _) => {
                     while !self.done[index as usize] {
@@ -250,7 +250,7 @@ mod tests {
 
     #[test]
     fn the_update_that_completes_first_makes_the_step() {
-        // Two calls append 7. The list is 7, 8, 7, and 8 is appended after one of them has
+        // Two calls append 7. The list is 7, 8, 7, and 8 is appended after one of the two calls has
         // completed.
         let calls = [
             entry(Role::Step(7), 0, 9),

@@ -1,6 +1,6 @@
-//! A tree of the calls that led to each configuration, without the branches that none uses.
+//! A tree of the calls that led to each configuration. Branches that no configuration uses are freed.
 //!
-//! The caller chooses what is stored per call; by default its index.
+//! The caller chooses the data stored per call; the default is the call's index.
 
 /// The root, before any call.
 pub const START: u32 = u32::MAX;
@@ -29,7 +29,8 @@ impl<C> Default for Trail<C> {
 }
 
 impl<C: Copy> Trail<C> {
-    /// Appends a call to the path that ends at `parent`. The caller holds a reference to both.
+    /// Appends a call to the path that ends at `parent`, and returns the new node. The caller keeps its
+    /// reference to `parent` and gains one to the new node.
     pub fn then(&mut self, parent: u32, call: C) -> u32 {
         self.retain(parent);
         let node = Node {
@@ -64,7 +65,7 @@ impl<C: Copy> Trail<C> {
         }
     }
 
-    /// Removes a reference, and frees all nodes that have none left.
+    /// Removes a reference, and frees all nodes that become unreferenced.
     pub fn release(&mut self, mut node: u32) {
         while node != START {
             let released = &mut self.nodes[node as usize];

@@ -1,9 +1,7 @@
-//! Intervals in which a system must have completed its failover, for systems that declare how long
-//! one may take.
+//! Intervals in which a system must have completed its failover, for systems that declare a failover time.
 //!
-//! Any change of a fault may start another failover, and flapping faults change all the time.
-//! Disturbed links count as connected here. `progress` is stricter: it looks for connected
-//! majorities.
+//! Any start or end of a fault may trigger another failover, and flapping faults start and end all the time.
+//! Degraded links count as connected here. `progress` is stricter: it looks for fully connected majorities.
 
 use super::intervals::{any_contains, changes, contains, flapping};
 use history::timeline::FaultSpan;
@@ -11,9 +9,10 @@ use history::timeline::FaultSpan;
 /// Shorter intervals are ignored, since few operations begin in them.
 const SHORTEST_NS: u64 = 500_000_000;
 
-/// Intervals of the main phase that begin `failover_ns` after a change and last until the next one.
+/// Intervals of the main phase that begin `failover_ns` after a fault starts or ends, and last until the next
+/// such change.
 ///
-/// Those without a steady quorum, or with a flapping fault in force, are left out.
+/// Intervals without a steady quorum, or with an active flapping fault, are omitted.
 pub fn spans(
     faults: &[FaultSpan],
     not_steady: &[(u64, u64)],

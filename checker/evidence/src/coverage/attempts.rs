@@ -1,26 +1,27 @@
-//! The operations that show whether the system serves, by kind.
+//! The operations that show whether the system is available, grouped by kind.
 //!
-//! A kind is a function. Transactions that only read are a kind of their own, because they may succeed
-//! where others do not. Two sorts of operations show nothing and are left out: any node alone can
-//! answer a read of a decided decree, and a lock that somebody holds is rightly refused.
+//! Each function is a kind. Read-only transactions are a separate kind, because they may succeed while
+//! updating transactions fail. Two sorts of operations say nothing about availability and are omitted:
+//! operations on a decided decree (consensus instance), which a single node can serve, and correctly refused
+//! attempts to acquire a held lock.
 
 mod refusals;
 
 use history::{History, Operation, Outcome};
 
-/// Functions that fail if the object is in another state than expected. That is an answer, too.
+/// Functions that fail if the object is not in the expected state. Such a failure is still a valid response.
 const CONDITIONAL: [&str; 2] = ["cas", "release"];
 
 /// A kind of operation.
 #[derive(Clone, Debug, Default)]
 pub struct Kind {
-    /// Name for sentences: `write`, `read-only txn`.
+    /// Name for reports: `write`, `read-only txn`.
     pub name: String,
-    /// Its operations, in the order of their start.
+    /// The operations of this kind, sorted by start time.
     pub attempts: Vec<Attempt>,
 }
 
-/// An operation, as far as it shows whether the system serves.
+/// The fields of an operation that matter for availability.
 #[derive(Clone, Copy, Debug)]
 pub struct Attempt {
     pub start_ns: u64,
@@ -28,7 +29,7 @@ pub struct Attempt {
     pub end_ns: u64,
     /// The node that the client called, as an index into [`History::nodes`].
     pub node: u16,
-    /// Whether it succeeded, or failed by its condition.
+    /// Whether the operation succeeded, or failed only because its condition did not hold.
     pub is_answered: bool,
 }
 
@@ -75,7 +76,7 @@ pub fn by_kind(history: &History) -> Vec<Kind> {
     kinds
 }
 
-/// By function, whether its failure is an answer.
+/// For each function, whether a failure counts as a valid response.
 pub fn are_conditional(history: &History) -> Vec<bool> {
     let functions = history.functions.iter();
     functions
@@ -83,16 +84,16 @@ pub fn are_conditional(history: &History) -> Vec<bool> {
         .collect()
 }
 
-/// Whether a transaction has no step that changes something. Quotes within a value are escaped, so it
-/// cannot look like the beginning of a step.
+/// Whether a transaction is read-only. A substring search is safe: quotes within a value are escaped, so a
+/// value cannot look like the start of a step.
 fn only_reads(history: &History, operation: &Operation) -> bool {
     let steps = history.values.json(operation.input);
     let mut updates = ["[\"append\"", "[\"w\"", "[\"write\""].into_iter();
     !updates.any(|update| steps.contains(update))
 }
 
-/// By object, the time after which any node alone can answer: when a decree was first returned as
-/// decided. Other objects have no such time.
+/// For each decree, the time when an operation first returned its decided value. From then on a single node
+/// can respond. `u64::MAX` for other objects.
 fn decided_ns(history: &History) -> Vec<u64> {
     let mut decided_ns = vec![u64::MAX; history.keys.len()];
     let header = history.header.as_ref();
@@ -112,7 +113,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn transactions_that_only_read_are_a_kind_of_their_own() {
+    fn read_only_transactions_are_a_separate_kind() {
         let steps = [
             r#"[["r",1,null],["append",2,5]]"#,
             r#"[["r","[\"w\"",null]]"#,
@@ -133,7 +134,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_conditional_operation_is_answered_by_a_failure() {
+    fn a_failure_is_a_valid_response_only_for_conditional_operations() {
         let lines = ["cas", "write"].into_iter().flat_map(|f| {
             ["invoke", "fail"]
                 .map(|kind| format!(r#"{{"process":0,"type":"{kind}","f":"{f}","value":[1,2],"time":1}}"#))

@@ -1,7 +1,7 @@
-//! Exposure to faults: for how long a node was able to notice one.
+//! Exposure to faults: how long a node was able to notice a fault.
 //!
-//! A node that is down notices neither its clock nor lost packets. A node without a quorum makes no
-//! progress, and may not read its clock.
+//! A node that is down notices neither a wrong clock nor lost packets. A node without a quorum makes no
+//! progress, and so might not read its clock.
 
 use super::intervals::{any_contains, changes};
 use history::Fault;
@@ -9,9 +9,8 @@ use history::timeline::FaultSpan;
 
 /// Longest uninterrupted time in which a running node was exposed to a fault.
 ///
-/// For a fault of links, both ends of a link have to run; for a clock fault, there has to be a
-/// quorum. `no_quorum` has the sorted intervals without a steady one. Nodes count as down for the
-/// whole of a restart storm.
+/// A network fault requires both ends of a link to be running; a clock fault requires a quorum. `no_quorum`
+/// holds the sorted intervals without a steady quorum. Nodes count as down for the whole of a restart storm.
 pub fn longest_ns(span: &FaultSpan, all: &[FaultSpan], no_quorum: &[(u64, u64)], end_ns: u64) -> u64 {
     let Some((start_ns, end_ns)) = span.active_ns(end_ns) else {
         return 0;

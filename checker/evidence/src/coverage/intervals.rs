@@ -1,4 +1,4 @@
-//! Arithmetic on intervals: pairs of start and end in nanoseconds, without the end.
+//! Arithmetic on half-open intervals, given as pairs of start and end in nanoseconds.
 
 use history::timeline::FaultSpan;
 
@@ -7,7 +7,7 @@ pub fn contains((start_ns, end_ns): (u64, u64), time_ns: u64) -> bool {
     (start_ns..end_ns).contains(&time_ns)
 }
 
-/// Whether one of several intervals contains a time. They have to be sorted and disjoint.
+/// Whether any of the intervals contains a time. The intervals must be sorted and disjoint.
 pub fn any_contains(intervals: &[(u64, u64)], time_ns: u64) -> bool {
     let begun = intervals.partition_point(|(start_ns, _)| *start_ns <= time_ns);
     begun > 0 && time_ns < intervals[begun - 1].1
@@ -26,7 +26,7 @@ pub fn merged(mut intervals: Vec<(u64, u64)>) -> Vec<(u64, u64)> {
     merged
 }
 
-/// Both ends of `within`, and all starts and ends of other intervals between them; sorted and distinct.
+/// Both ends of `within`, and all interval starts and ends that lie inside `within`; sorted and distinct.
 pub fn changes(intervals: impl Iterator<Item = (u64, u64)>, within: (u64, u64)) -> Vec<u64> {
     let ends = intervals.flat_map(|(start_ns, end_ns)| [start_ns, end_ns]);
     let mut changes: Vec<u64> = ends.filter(|change| contains(within, *change)).collect();
@@ -49,7 +49,7 @@ pub fn shared_ns(intervals: &[(u64, u64)], others: &[(u64, u64)]) -> u64 {
         .sum()
 }
 
-/// Intervals with a flapping fault in force.
+/// Intervals with an active flapping fault.
 pub fn flapping(faults: &[FaultSpan]) -> Vec<(u64, u64)> {
     let flapping = faults.iter().filter(|span| span.fault.flap().is_some());
     flapping.filter_map(|span| span.active_ns(u64::MAX)).collect()

@@ -1,4 +1,4 @@
-//! Concurrency of operations, with each other and with changes of faults.
+//! Overlap of operations with each other, and with the starts and ends of faults.
 
 use super::intervals::contains;
 use history::timeline::FaultSpan;
@@ -6,9 +6,9 @@ use history::{History, NEVER, Operation};
 
 /// Number of main-phase operations that overlapped another one on the same object.
 ///
-/// An operation with an unknown outcome ends when its client gives up. A history without times is
-/// measured by the order of its events; there, an unknown outcome counts as its invocation alone,
-/// because nothing tells how long the client waited.
+/// An operation with an unknown outcome ends when its client times out. In a history without timestamps, the
+/// event order is used instead, and such an operation ends at its invocation, because the client's waiting
+/// time is unknown.
 pub fn overlapping(history: &History, main_ns: (u64, u64)) -> usize {
     let has_times = history.end_ns() > 0;
     let begin = |operation: &Operation| match has_times {
@@ -20,7 +20,7 @@ pub fn overlapping(history: &History, main_ns: (u64, u64)) -> usize {
         (false, NEVER) => operation.invoke.into(),
         (false, complete) => complete.into(),
     };
-    // By object, the operation with the latest end so far.
+    // For each object, the operation with the latest end so far.
     let mut latest: Vec<Option<u32>> = vec![None; history.keys.len()];
     let mut overlaps = vec![false; history.operations.len()];
     for (index, operation) in history.operations.iter().enumerate() {

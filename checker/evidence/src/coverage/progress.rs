@@ -1,17 +1,16 @@
-//! Progress: whether each kind of operation succeeded while a majority of nodes was up and fully
-//! connected, in both directions.
+//! Progress: whether each kind of operation succeeded while a majority of nodes was up and fully connected,
+//! in both directions.
 //!
-//! Under faults, an operation has to succeed in each span with the same majority. In the whole main
-//! phase, also without faults, no kind may go without a success for much longer than a failover takes;
-//! see `gaps`.
+//! Under faults, some operation must succeed in each span, which is an interval with an unchanged majority.
+//! Throughout the main phase, with or without faults, no kind may go without a success for much longer than a
+//! failover takes; see `gaps`.
 //!
-//! Doubt favours the system. Spans with few operations are not judged. A fault counts from the
-//! first attempt to install it until it is healed, and an operation that is still open may yet
-//! succeed. If a system declares how long a failover may take, it only has to make progress after
-//! that time.
+//! The system gets the benefit of the doubt. Spans with few operations are not judged. A fault counts from
+//! the first attempt to install it until it is healed, and an operation that is still open may yet succeed.
+//! If a system declares a failover time, it only has to make progress after that time.
 //!
-//! Read next: `spans` for how the spans with a connected majority are found; `attempts` for the
-//! operations that count.
+//! Read next: `spans` for how the spans with a connected majority are found; `attempts` for the operations
+//! that count.
 
 mod gaps;
 mod spans;
@@ -24,16 +23,16 @@ use spans::{Span, spans};
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-/// A span of at least this length is judged on its own.
+/// A span of at least this length is judged individually.
 const LONG_SPAN_NS: u64 = 2_000_000_000;
 const IN_LONG_SPAN: Minimum = Minimum {
     operations: 10,
     lead_ns: 1_000_000_000,
     late_counts: false,
 };
-/// If no span could be judged on its own, all spans of at least this length are judged together.
+/// If no span could be judged individually, all spans of at least this length are judged together.
 const SHORT_SPAN_NS: u64 = 500_000_000;
-/// The short spans have to last this long in total.
+/// Minimum total length of the short spans.
 const SHORT_SPANS_TOTAL_NS: u64 = 3_000_000_000;
 const IN_SHORT_SPANS: Minimum = Minimum {
     operations: 40,
@@ -42,31 +41,33 @@ const IN_SHORT_SPANS: Minimum = Minimum {
     late_counts: true,
 };
 
-/// Operations that begin sooner after a fault are ignored: earlier messages may complete them.
+/// Operations that begin within this time of a span's start are ignored, because messages sent before the
+/// fault may complete them.
 const SETTLED_NS: u64 = 100_000_000;
 
-/// Operations of a function that a span needs in order to be judged.
+/// The number of operations of one kind that a span needs in order to be judged.
 struct Minimum {
     operations: usize,
-    /// They have to begin this long before the end of the span.
+    /// The operations must begin at least this long before the end of the span.
     lead_ns: u64,
-    /// Whether such an operation also counts if it ended after the span, perhaps because of it.
+    /// Whether such an operation also counts if it ended after the span, perhaps only because the fault
+    /// ended.
     late_counts: bool,
 }
 
 /// Progress of the system.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
-    /// Number of judgements under faults: one for each kind of operation and long span, or for all
+    /// Number of checks under faults. Each kind of operation is checked once per long span, or once for all
     /// short spans together.
     pub judged: usize,
-    /// Whether some majority stayed connected under faults for long enough to be judged on its own.
+    /// Whether some majority stayed connected under faults for long enough to be judged individually.
     pub has_long_span: bool,
     /// Number of kinds of operation that were judged in the whole main phase.
     pub judged_throughout: usize,
-    /// Times in which no operation of a kind succeeded, longest first.
+    /// Periods without a success for some kind of operation, longest first.
     pub stalls: Vec<Stall>,
-    /// Time that the system may take after each fault. `None` if it declares none.
+    /// The failover time that the system is allowed after each fault. `None` if the system declares none.
     pub failover: Option<Failover>,
     /// Number of nodes.
     pub nodes: usize,
@@ -77,7 +78,7 @@ pub struct Progress {
 pub struct Failover {
     /// Name of the system.
     pub system: String,
-    /// Maximum time after a change of any fault, in nanoseconds.
+    /// Maximum failover time after any fault starts or ends, in nanoseconds.
     pub may_take_ns: u64,
 }
 
@@ -92,31 +93,31 @@ impl Failover {
     }
 }
 
-/// A time in which no operation of a kind succeeded, although a majority was up and connected.
+/// A period without a success for some kind of operation, although a majority was up and connected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stall {
-    /// Name of the kind of operation: a function, or `operation` for all of them.
+    /// Name of the kind of operation: a function, or `operation` for all kinds together.
     pub function: String,
-    /// Number of its operations that began.
+    /// Number of operations of this kind that began during the stall.
     pub begun: usize,
-    /// Its start, in nanoseconds on the run's clock.
+    /// Start of the stall, in nanoseconds on the run's clock.
     pub from_ns: u64,
-    /// Its end.
+    /// End of the stall, on the same clock.
     pub to_ns: u64,
     /// Total length of the spans, in nanoseconds.
     pub lasted_ns: u64,
     /// Number of disjoint spans.
     pub spans: usize,
-    /// The connected majority; empty if it changed.
+    /// The connected majority; empty if the majority changed during the stall.
     pub nodes: Vec<String>,
-    /// Whether the time includes that of a failover.
+    /// Whether the stall includes the failover time.
     pub includes_failover: bool,
-    /// Whether the system seems to have stopped for good, so that the rest of the run would test nothing.
+    /// Whether the system seems to have stopped permanently, so that the rest of the run would test nothing.
     pub is_final: bool,
 }
 
 impl Stall {
-    /// Whether another one tells about the same time and operations.
+    /// Whether `other` overlaps this stall in time and covers the same kind of operation.
     fn overlaps(&self, other: &Stall) -> bool {
         let is_same = self.function == other.function || other.function == gaps::ANY;
         is_same && self.from_ns < other.to_ns && other.from_ns < self.to_ns
@@ -136,7 +137,7 @@ impl Progress {
             return progress;
         }
         progress.judge_spans(history, faults, main_ns, kinds);
-        // Other histories do not tell whether the nodes were up.
+        // Histories of other tools do not record whether the nodes were up.
         if history.header.is_some() {
             progress.judge_gaps(history, faults, main_ns, kinds);
         }
@@ -183,7 +184,7 @@ impl Progress {
         }
     }
 
-    /// Looks for long times without a success in the whole main phase.
+    /// Looks for long periods without a success in the whole main phase.
     fn judge_gaps(&mut self, history: &History, faults: &[FaultSpan], main_ns: (u64, u64), kinds: &[Kind]) {
         let (judged, stalls) = gaps::find(history, faults, main_ns, self.failover_ns(), kinds);
         self.judged_throughout = judged;
@@ -197,14 +198,14 @@ impl Progress {
     }
 }
 
-/// Nanoseconds after which a client gives up; 0 if unknown.
+/// The client timeout in nanoseconds; 0 if unknown.
 fn client_timeout_ns(history: &History) -> u64 {
     let header = history.header.as_ref();
     header.map_or(0, |header| header.client_timeout_ns)
 }
 
-/// Attempts in each long span with enough operations. If there is none, those in all spans
-/// together, if that is enough.
+/// Counts the attempts in each long span that has enough operations. If there is no such span, counts the
+/// attempts in all spans together, provided that they reach the minimum length and number of operations.
 fn judge<'a>(
     operations: &[Attempt],
     spans: &'a [Span],
@@ -238,13 +239,13 @@ impl Attempts {
     }
 }
 
-/// Outcomes of the operations that members of the majority handled during some spans, and the successes
-/// of a primary outside of it. `None` if too few of them began early enough.
+/// Outcomes of the operations that members of the majority handled during some spans, plus the successes of a
+/// primary outside the majority. `None` if too few operations began early enough.
 ///
-/// An operation that began later and succeeded within its span is progress too. One that ended
-/// after the span may owe its success to the end of the fault.
+/// An operation that began later and succeeded within its span also counts as progress. An operation that
+/// ended after the span may have succeeded only because the fault ended.
 fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option<Attempts> {
-    // By index, since spans with different majorities overlap: an operation counts once.
+    // Keyed by index, so that an operation counts once even if spans with different majorities overlap.
     let mut began_early: BTreeMap<usize, bool> = BTreeMap::new();
     for span in spans {
         let before = |time_ns: u64| operations.partition_point(|it| it.start_ns < time_ns);
@@ -252,7 +253,7 @@ fn attempts(operations: &[Attempt], spans: &[Span], minimum: &Minimum) -> Option
         for (index, operation) in begun.clone().zip(&operations[begun]) {
             let is_early = span.end_ns - operation.start_ns >= minimum.lead_ns;
             let is_within = operation.end_ns <= span.end_ns;
-            // An operation that is still open may end within a span that is still going on.
+            // An open operation may still end within an ongoing span.
             let is_open = operation.end_ns == u64::MAX;
             let counts = is_within || is_early && (minimum.late_counts || is_open);
             let is_served_elsewhere = operation.is_answered && span.may_be_primary(operation.node);

@@ -1,9 +1,9 @@
 //! Intervals without a quorum. There is a quorum while some running node exchanges packets, in both
-//! directions, with enough others for a majority. If the system has a fixed primary, it has to be among
-//! them. With roles, it takes a majority of each voting role and one node of each other role.
+//! directions, with enough other nodes for a majority. If the system has a fixed primary, the quorum must
+//! contain it. With roles, a quorum needs a majority of each voting role and one node of each other role.
 //!
-//! Without a quorum, no operation can be expected to succeed. Flapping partitions and restart
-//! storms can interrupt it again and again.
+//! Without a quorum, no operation can be expected to succeed. Flapping partitions and restart storms can
+//! interrupt the quorum repeatedly.
 
 use super::intervals::contains;
 use history::fault::Link;
@@ -15,11 +15,11 @@ use history::{Fault, History, Setup};
 pub struct Outages {
     /// There was no quorum.
     pub lost: Vec<(u64, u64)>,
-    /// There was no quorum whenever a flapping fault was in its active half.
+    /// The quorum was lost whenever a flapping fault was switched on.
     pub on_and_off: Vec<(u64, u64)>,
 }
 
-/// Finds the intervals without a steady quorum. There are none if the nodes are unknown.
+/// Finds the intervals without a steady quorum. Returns no intervals if the nodes are unknown.
 pub fn outages(history: &History, faults: &[FaultSpan], end_ns: u64) -> Outages {
     if history.nodes.is_empty() {
         return Outages::default();
@@ -38,15 +38,15 @@ pub fn outages(history: &History, faults: &[FaultSpan], end_ns: u64) -> Outages 
     let mut outages = Outages::default();
     for pair in changes.windows(2) {
         let (from_ns, to_ns) = (pair[0], pair[1]);
-        let in_force: Vec<&Fault> = active
+        let active_faults: Vec<&Fault> = active
             .iter()
             .filter(|(_, interval)| contains(*interval, from_ns))
             .map(|(fault, _)| *fault)
             .collect();
-        if has_quorum(&history.nodes, &history.setup, &in_force, primary) {
+        if has_quorum(&history.nodes, &history.setup, &active_faults, primary) {
             continue;
         }
-        let steady: Vec<&Fault> = in_force
+        let steady: Vec<&Fault> = active_faults
             .into_iter()
             .filter(|fault| fault.flap().is_none())
             .collect();
@@ -75,25 +75,25 @@ fn is_cut(cut: &[Link], one: &str, other: &str) -> bool {
 }
 
 /// Whether there is a quorum, with the fixed primary if there is one.
-fn has_quorum(nodes: &[String], setup: &Setup, in_force: &[&Fault], primary: Option<&String>) -> bool {
-    let quorums = quorums(nodes, setup, in_force);
+fn has_quorum(nodes: &[String], setup: &Setup, active_faults: &[&Fault], primary: Option<&String>) -> bool {
+    let quorums = quorums(nodes, setup, active_faults);
     quorums
         .iter()
         .any(|members| primary.is_none_or(|primary| members.contains(&primary)))
 }
 
 /// Members of the largest quorum.
-pub fn members<'a>(nodes: &'a [String], setup: &Setup, in_force: &[&Fault]) -> Option<Vec<&'a String>> {
-    quorums(nodes, setup, in_force).into_iter().max_by_key(Vec::len)
+pub fn members<'a>(nodes: &'a [String], setup: &Setup, active_faults: &[&Fault]) -> Option<Vec<&'a String>> {
+    quorums(nodes, setup, active_faults).into_iter().max_by_key(Vec::len)
 }
 
-/// All quorums: the running nodes that one of them reaches, if they are enough.
-fn quorums<'a>(nodes: &'a [String], setup: &Setup, in_force: &[&Fault]) -> Vec<Vec<&'a String>> {
-    let is_down = |node: &String| in_force.iter().any(|fault| fault.stopped().contains(node));
-    let are_apart = |a: &str, b: &str| in_force.iter().any(|fault| is_cut(fault.cut(), a, b));
+/// All quorums: for each running node, the running nodes that it reaches, if they are enough.
+fn quorums<'a>(nodes: &'a [String], setup: &Setup, active_faults: &[&Fault]) -> Vec<Vec<&'a String>> {
+    let is_down = |node: &String| active_faults.iter().any(|fault| fault.stopped().contains(node));
+    let are_disconnected = |a: &str, b: &str| active_faults.iter().any(|fault| is_cut(fault.cut(), a, b));
     let running: Vec<&String> = nodes.iter().filter(|node| !is_down(node)).collect();
     let reached = running.iter().map(|node| {
-        let others = running.iter().filter(|other| !are_apart(node, other));
+        let others = running.iter().filter(|other| !are_disconnected(node, other));
         others.copied().collect::<Vec<_>>()
     });
     let groups = setup.quorum(nodes);
@@ -196,7 +196,7 @@ mod tests {
 
     #[test]
     fn a_quorum_is_a_running_node_that_reaches_a_majority_both_ways() {
-        let has_quorum = |in_force: &[&Fault]| has_quorum(&nodes(), &Setup::default(), in_force, None);
+        let has_quorum = |active_faults: &[&Fault]| has_quorum(&nodes(), &Setup::default(), active_faults, None);
         assert!(has_quorum(&[]));
         assert!(has_quorum(&[&kill(&["n1", "n2"])]));
         assert!(!has_quorum(&[&kill(&["n1", "n2"]), &kill(&["n5"])]));
@@ -210,9 +210,9 @@ mod tests {
     }
 
     #[test]
-    fn a_majority_without_the_fixed_primary_is_no_quorum() {
+    fn a_quorum_needs_the_fixed_primary() {
         let nodes = nodes();
-        let has_quorum = |in_force: &[&Fault]| has_quorum(&nodes, &Setup::default(), in_force, nodes.first());
+        let has_quorum = |active_faults: &[&Fault]| has_quorum(&nodes, &Setup::default(), active_faults, nodes.first());
         assert!(has_quorum(&[&kill(&["n2", "n3"])]));
         assert!(!has_quorum(&[&kill(&["n1"])]));
         assert!(!has_quorum(&[&one_way(&["n1", "n2"], &["n3", "n4", "n5"])]));

@@ -7,8 +7,8 @@ use history::{History, Operation, Outcome, Phase};
 /// Recovery of each node after the last fault.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Recovery {
-    /// By node, the time from the start of the recovery phase to its first success, in nanoseconds.
-    /// `None` if it had none. Empty if the run had no recovery phase.
+    /// For each node, the time from the start of the recovery phase to its first success, in nanoseconds;
+    /// `None` if the node had no success. Empty if the run had no recovery phase.
     pub nodes: Vec<(String, Option<u64>)>,
     /// Whether only the primary serves clients. Then one recovered node is enough.
     pub served_by_primary: bool,
@@ -62,10 +62,10 @@ impl Recovery {
 
 /// For each fault, nanoseconds from its end until every kind of operation succeeded; sorted.
 ///
-/// A kind that nobody tried does not count. One that failed to the end counts until its last attempt.
-/// Faults after which nothing succeeded are left out.
+/// A kind that no client tried is ignored. A kind that never succeeded again counts until its last attempt.
+/// Faults after which nothing succeeded are omitted.
 pub fn recoveries(kinds: &[Kind], faults: &[FaultSpan]) -> Vec<u64> {
-    let kinds: Vec<Answers> = kinds.iter().map(Answers::new).collect();
+    let kinds: Vec<KindOutcomes> = kinds.iter().map(KindOutcomes::new).collect();
     let recovered_ns = |healed_ns: u64| {
         let first_ns = kinds
             .iter()
@@ -83,20 +83,20 @@ pub fn recoveries(kinds: &[Kind], faults: &[FaultSpan]) -> Vec<u64> {
     times
 }
 
-/// The operations of one kind, apart by outcome. Both lists have start and end, and are sorted.
-struct Answers {
+/// The operations of one kind, split by outcome. Both lists hold sorted pairs of start and end.
+struct KindOutcomes {
     succeeded: Vec<(u64, u64)>,
     failed: Vec<(u64, u64)>,
 }
 
-impl Answers {
-    fn new(kind: &Kind) -> Answers {
+impl KindOutcomes {
+    fn new(kind: &Kind) -> KindOutcomes {
         let times = |is_answered: bool| {
             let ended = kind.attempts.iter().filter(|attempt| attempt.end_ns != u64::MAX);
             let wanted = ended.filter(|attempt| attempt.is_answered == is_answered);
             wanted.map(|attempt| (attempt.start_ns, attempt.end_ns)).collect()
         };
-        Answers {
+        KindOutcomes {
             succeeded: times(true),
             failed: times(false),
         }
@@ -104,13 +104,14 @@ impl Answers {
 
     /// End of the first success that began after a time.
     fn first_success_ns(&self, after_ns: u64) -> Option<u64> {
-        /// Of so many operations, the first one to end is among those that began first.
+        /// Bound on concurrency: the first operation to end is assumed to be among this many that began
+        /// first.
         const CONCURRENT_MAX: usize = 1_000;
         let later = begun_after(&self.succeeded, after_ns).iter().take(CONCURRENT_MAX);
         later.map(|(_, end_ns)| *end_ns).min()
     }
 
-    /// The time until which operations of this kind failed after another one, if the first did.
+    /// If the first operation of this kind after `after_ns` failed, the time until which the failures lasted.
     fn failed_until_ns(&self, after_ns: u64) -> Option<u64> {
         let (first_failed_ns, _) = *begun_after(&self.failed, after_ns).first()?;
         match begun_after(&self.succeeded, after_ns).first() {
@@ -133,7 +134,8 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// A kind with these operations: start in milliseconds, and whether it succeeded, after 10 ms.
+    /// A kind with operations of 10 ms each. Each pair is the start in milliseconds, and whether the
+    /// operation succeeded.
     fn kind(name: &str, operations: &[(u64, bool)]) -> Kind {
         let attempt = |(start_ms, is_answered): &(u64, bool)| Attempt {
             start_ns: start_ms * MS,
@@ -164,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_that_succeed_do_not_hide_writes_that_do_not() {
+    fn successful_reads_do_not_hide_failing_writes() {
         let reads = kind("read", &[(900, true), (1_020, true), (5_000, true)]);
         let writes = kind(
             "write",

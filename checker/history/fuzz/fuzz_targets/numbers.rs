@@ -1,4 +1,4 @@
-//! Numbers are never rounded: in every format, an integer keeps all of its digits or is refused.
+//! Numbers are never rounded: in every format, an integer keeps all of its digits or is rejected.
 
 #![no_main]
 
@@ -6,7 +6,7 @@ use history::read_bytes;
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
-    // Turns the bytes into an integer. The first one decides the sign.
+    // Turns the bytes into an integer. The first byte decides the sign.
     let Some((sign, rest)) = bytes.split_first() else {
         return;
     };

@@ -1,5 +1,5 @@
-//! Reads any bytes, which must give a history or an error quickly. A history must stay the same
-//! when it is written and read again.
+//! Reads arbitrary bytes, which must quickly give a history or an error. A history must stay the same when it
+//! is written and read again.
 
 #![no_main]
 
@@ -37,7 +37,7 @@ fn to_json_lines(history: &History) -> String {
             Outcome::Info => {}
         }
     }
-    // An empty file is refused, but an empty array is not.
+    // An empty file is rejected, but an empty array is not.
     if text.is_empty() {
         text = "[]".to_owned();
     }

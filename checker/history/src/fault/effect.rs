@@ -4,7 +4,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// What happens to packets. Percentages are of packets.
+/// The effect of a fault on packets. Percentages refer to the number of packets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "does", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum PacketEffect {
@@ -33,8 +33,7 @@ pub enum PacketEffect {
     Reorder {
         /// Reordered packets, in percent.
         percent: u8,
-        /// Number of packets that overtake a reordered one, which waits for them for at most 100
-        /// ms.
+        /// Number of packets that overtake a reordered packet. The reordered packet waits for at most 100 ms.
         gap_packets: u16,
     },
     /// Bits of packets are flipped.
@@ -61,12 +60,12 @@ pub enum PacketEffect {
     },
     /// Packets are held back, and all arrive, in order, when the fault is healed.
     Hold,
-    /// Messages are held back until the fault is healed. TCP's own packets pass, so that connections
-    /// survive. Then one link after another delivers its messages: last the links from the node that
-    /// leads by then, and those from the former primary.
+    /// Messages are held back until the fault is healed. TCP control packets pass, so that connections
+    /// survive. The links then deliver their messages one link after another; the links from the new and the
+    /// former primary come last.
     Late {
-        /// Time between the first messages of two links in milliseconds. The links of a primary also fall
-        /// silent one after another.
+        /// Milliseconds between the releases of two links. The links of a primary are also blocked in steps,
+        /// with the same interval.
         apart_ms: u64,
     },
     /// TCP connections are reset at both ends.
@@ -112,7 +111,7 @@ fn is_first(from: &u64) -> bool {
     *from == 1
 }
 
-/// How a disk misbehaves. Percentages are of system calls.
+/// How a disk misbehaves. Percentages refer to the number of system calls.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize, JsonSchema)]
 #[serde(tag = "does", rename_all = "kebab-case", deny_unknown_fields)]
 pub enum DiskEffect {
@@ -164,7 +163,7 @@ pub enum ClockEffect {
         /// Milliseconds ahead, or behind if negative.
         ms: i64,
     },
-    /// The clock alternates between an offset and the right time.
+    /// The clock alternates between an offset and the correct time.
     Strobe {
         /// Milliseconds ahead, or behind if negative.
         ms: i64,
@@ -173,7 +172,7 @@ pub enum ClockEffect {
     },
     /// The clock runs too fast or too slow.
     Rate {
-        /// Speed per thousand; 1000 is the right speed.
+        /// Speed in thousandths of the correct speed; 1000 is correct.
         per_mille: u64,
     },
 }

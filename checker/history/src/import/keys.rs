@@ -9,7 +9,7 @@ use rustc_hash::FxBuildHasher;
 /// Moves the keys out of the values.
 ///
 /// # Errors
-/// When a value is not such a pair, or a completion has another key than its invocation.
+/// When a value is not a `[key, value]` pair, or the key of a completion differs from its invocation's.
 pub fn split(history: &mut History) -> Result<(), ReadError> {
     let has_key = |operation: &&Operation| !history.keys[operation.key as usize].is_null();
     if let Some(operation) = history.operations.iter().find(has_key) {
@@ -34,7 +34,7 @@ pub fn split(history: &mut History) -> Result<(), ReadError> {
         if operation.outcome == Outcome::Ok {
             let (completed_key, output) = split_pair(operation.output, operation.complete)?;
             if completed_key != key {
-                let problem = "the completion has another key than its invocation";
+                let problem = "the completion has a different key from its invocation";
                 return Err(ReadError::at(operation.complete as usize + 1, problem));
             }
             operation.output = output;

@@ -1,19 +1,19 @@
-//! The order of events in files whose lines contradict their timestamps.
+//! The order of events in files whose line order contradicts their timestamps.
 //!
-//! Real time decides which results are legal. A wrong order therefore gives wrong verdicts both
-//! ways: it can hide a stale read, or report a violation that never happened.
+//! Real time decides which results are legal, so a wrong order can hide a stale read, or report a violation
+//! that never happened.
 
 use crate::{History, NEVER, Operation, ReadError};
 use rustc_hash::FxHashMap;
 use std::time::Duration;
 
-/// Which order of events counts.
+/// Which order of events to use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Order {
-    /// The order of lines; but several logs in a row are sorted by time.
+    /// The order of lines, except that concatenated logs are sorted by time.
     #[default]
     Auto,
-    /// The order of lines, whatever their timestamps.
+    /// The order of lines, ignoring timestamps.
     Lines,
     /// The order of timestamps.
     Time,
@@ -22,23 +22,23 @@ pub enum Order {
 /// How to treat two events with the same timestamp.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum SameTime {
-    /// They happened in the order of their lines.
+    /// The events happened in the order of their lines.
     InOrder,
-    /// Their order is unknown, so operations that touch there overlap.
+    /// The order is unknown, so an operation that ends at that time overlaps an operation that starts then.
     Overlap,
 }
 
-/// An event to be sorted. The order of fields is the order of events.
+/// An event to be sorted. The fields are declared in sort order.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct TimedEvent {
     time_ns: u64,
-    /// Whether it comes after all other events of the same time.
+    /// Whether the event sorts after all other events with the same timestamp.
     is_last: bool,
     event: u32,
     operation: u32,
 }
 
-/// Sorts events by time if `order` requires it. Returns a remark for the user if it did.
+/// Sorts events by time if `order` requires it. Returns a remark for the user if the events were sorted.
 ///
 /// # Errors
 /// When the events have to be sorted by time, but timestamps are missing or contradict each other.
@@ -73,7 +73,8 @@ pub fn sorted_by_time(history: &History) -> Result<History, ReadError> {
     Ok(sorted)
 }
 
-/// Whether new processes begin wherever time goes backwards, as in several logs in a row.
+/// Whether the file looks like concatenated logs: no process has events on both sides of a backward jump in
+/// time.
 fn is_concatenated_logs(history: &History) -> bool {
     let log_of = |event: u32| history.backwards.partition_point(|start| start.event <= event);
     let mut logs: FxHashMap<u32, usize> = FxHashMap::default();
@@ -88,7 +89,7 @@ fn is_concatenated_logs(history: &History) -> bool {
 fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
     if let Some(first) = history.subscriptions.first() {
         let problem = "histories with subscriptions cannot be sorted by time; pass --order lines, or sort \
-                       the lines before";
+                       the lines first";
         return Err(ReadError::at(first.invoke as usize + 1, problem));
     }
     check_times(history)?;
@@ -143,8 +144,8 @@ fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
     Ok(())
 }
 
-/// Refuses a history that cannot be sorted by time: every event needs a timestamp, and those of
-/// each process must not go backwards.
+/// Rejects a history that cannot be sorted by time: every event needs a timestamp, and the timestamps of each
+/// process must not go backwards.
 fn check_times(history: &History) -> Result<(), ReadError> {
     let mut previous_times: FxHashMap<u32, u64> = FxHashMap::default();
     for operation in &history.operations {
@@ -160,7 +161,7 @@ fn check_times(history: &History) -> Result<(), ReadError> {
             } else {
                 continue;
             };
-            // An `info` has no event number of its own.
+            // An `info` completion has no event number.
             let event = if event == NEVER { operation.invoke } else { event };
             let problem = format!("{problem}; pass --order lines if the lines are in the order of events");
             return Err(ReadError::at(event as usize + 1, problem));

@@ -1,7 +1,7 @@
-//! The meaning of the results of updates in files of other programs.
+//! Interprets the results of updates in files of other programs.
 //!
-//! Models expect that the `ok` of an update only acknowledges it. `--map FUNCTION.result=MEANING`
-//! rewrites other results into operations that a model checks:
+//! Models expect that the `ok` of an update only acknowledges the update. `--map FUNCTION.result=MEANING`
+//! rewrites operations with other results into operations that a model can check:
 //!
 //! | meaning | rewrite |
 //! |---|---|
@@ -32,13 +32,13 @@ const SUCCESS_WORDS: [&str; 13] = [
     "swapped",
 ];
 
-/// Whether a word reports success, in any case: `OK`, `applied?`, `[applied]`, `write_ok`.
+/// Whether a word reports success, ignoring case: `OK`, `applied?`, `[applied]`, `write_ok`.
 pub(crate) fn is_success_word(word: &str) -> bool {
     let word = word.trim_matches(['+', '?', '[', ']']).to_ascii_lowercase();
     SUCCESS_WORDS.contains(&word.as_str()) || word.ends_with("_ok")
 }
 
-/// Whether an update was applied, if its result says that and nothing else: `true`, `"OK"`,
+/// Whether an update was applied, for results that only report success or failure: `true`, `"OK"`,
 /// `{"applied": false}`. `None` for all other results.
 pub fn is_applied(result: &Json) -> Option<bool> {
     let of_scalar = |scalar: &Json| match scalar {
@@ -50,16 +50,16 @@ pub fn is_applied(result: &Json) -> Option<bool> {
         return of_scalar(result);
     };
     fields.iter().try_fold(true, |all, (name, value)| {
-        // `{"failed": true}` reports no success.
+        // A true flag means success only under a success word, unlike `{"failed": true}`.
         let is_known = !value.is_boolean() || is_success_word(name);
         Some(of_scalar(value).filter(|_| is_known)? && all)
     })
 }
 
-/// Rewrites the operations of all functions whose result or argument has a meaning in `mapping`.
+/// Applies the `result` and `argument` meanings in `mapping` to all operations.
 ///
 /// # Errors
-/// When a result does not have that meaning.
+/// When a result does not fit its meaning.
 pub(super) fn apply(history: &mut History, mapping: &Mapping) -> Result<(), ReadError> {
     if mapping.is_empty() {
         return Ok(());
@@ -75,7 +75,7 @@ pub(super) fn apply(history: &mut History, mapping: &Mapping) -> Result<(), Read
         if let (Some(meaning), Outcome::Ok) = (result, operation.outcome) {
             let rewritten = match meaning {
                 "none" => Ok(acknowledged(operation)),
-                "applied" => by_flag(history, operation),
+                "applied" => apply_success_flag(history, operation),
                 "previous" => with_previous(history, operation),
                 _ => Err("the meanings of a result are none, applied and previous".to_owned()),
             };
@@ -92,7 +92,7 @@ pub(super) fn apply(history: &mut History, mapping: &Mapping) -> Result<(), Read
 
 fn remove_argument(history: &History, operation: &mut Operation) {
     match (history.function_name(operation), operation.outcome) {
-        // The result has the steps, too.
+        // The result of a transaction repeats its steps.
         ("txn", Outcome::Ok) => operation.input = operation.output,
         ("txn", _) => {}
         ("read" | "get" | "dequeue" | "pop" | "delete-min", _) => operation.input = Value::NULL,
@@ -110,7 +110,7 @@ fn acknowledged(operation: Operation) -> Operation {
     }
 }
 
-fn by_flag(history: &History, operation: Operation) -> Result<Operation, String> {
+fn apply_success_flag(history: &History, operation: Operation) -> Result<Operation, String> {
     let is_applied = match operation.output.as_integer() {
         Some(number @ (0 | 1)) => Some(number == 1),
         _ => is_applied(&history.values.to_json(operation.output)),
@@ -171,7 +171,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn only_a_result_that_says_nothing_else_tells_whether_an_update_was_applied() {
+    fn is_applied_accepts_only_plain_success_or_failure() {
         for (result, expected) in [
             (json!(true), Some(true)),
             (json!("OK"), Some(true)),

@@ -69,8 +69,8 @@ fn concatenated_logs_are_sorted_by_time() {
 }
 
 #[test]
-fn whole_seconds_beside_fractions_are_seconds() {
-    // The second log has the later times, although 7.8 would be less than 9 in another unit.
+fn integer_timestamps_among_decimals_are_seconds() {
+    // If 9 and 11 were read in a smaller unit than 7.8 and 7.9, the order would be different.
     let text = lines(&[
         (0, "invoke", "write", "1", 7),
         (0, "ok", "write", "1", 9),
@@ -112,7 +112,7 @@ fn the_unit_of_times_can_be_given_and_times_can_be_ignored() {
 }
 
 #[test]
-fn integers_since_1970_are_recognised_with_a_remark() {
+fn integer_unix_times_are_detected_with_a_remark() {
     let events = |distance: u64| {
         let time = |number: u64| 1_766_177_000_000 + number * distance;
         lines(&[

@@ -8,7 +8,7 @@ use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 /// Whether a string that contains a number equals that number.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 pub enum Types {
-    /// Refuse a history in which it matters.
+    /// Reject a history that has the same number in both forms.
     #[default]
     Ask,
     /// `"7"` equals 7.
@@ -30,7 +30,7 @@ pub fn unify(history: &mut History, types: Types) -> Result<(), ReadError> {
     Ok(())
 }
 
-/// Refuses a history with a number that also occurs as a string.
+/// Rejects a history with a number that also occurs as a string.
 fn refuse_ambiguous(history: &History) -> Result<(), ReadError> {
     let quoted_numbers =
         |json: &str| -> Vec<String> { tokens(json).filter_map(|token| token.quoted_number()).collect() };
@@ -64,7 +64,7 @@ fn refuse_ambiguous(history: &History) -> Result<(), ReadError> {
             }
         }
     }
-    // A value that is also a key is compared with both kinds of strings.
+    // A value that is also a key is compared with both the quoted keys and the quoted values.
     let mut compared: FxHashSet<(&str, Value)> = FxHashSet::default();
     let of_operations = history.operations.iter().flat_map(|operation| {
         let key = history.keys[operation.key as usize];
@@ -104,7 +104,8 @@ fn refuse_ambiguous(history: &History) -> Result<(), ReadError> {
     Ok(())
 }
 
-/// Whether a quote is followed by a number: much faster than splitting a long list.
+/// Whether any quote is followed by a digit or minus sign. This pre-check is much faster than tokenising a
+/// long list.
 fn may_quote_number(json: &str) -> bool {
     let bytes = json.as_bytes();
     memchr::memchr_iter(b'"', bytes).any(|quote| matches!(bytes.get(quote + 1), Some(b'-' | b'0'..=b'9')))
@@ -147,10 +148,10 @@ fn to_numbers(history: &mut History) {
     }
 }
 
-/// A token of normal JSON text: a string, a number, a word, or one other character.
+/// A token of normalised JSON text: a string, a number, a word, or one other character.
 struct Token<'a> {
     text: &'a str,
-    /// Whether it is the name of a field, which is always a string.
+    /// Whether the token is a field name, which must stay a string.
     is_field_name: bool,
 }
 
@@ -172,7 +173,7 @@ fn starts_like_number(text: &str) -> bool {
     text.starts_with(|first: char| first == '-' || first.is_ascii_digit())
 }
 
-/// Splits a JSON text into tokens. Concatenated, they are the text again.
+/// Splits a JSON text into tokens. Concatenating the tokens gives the original text.
 fn tokens(json: &str) -> impl Iterator<Item = Token<'_>> {
     let mut rest = json;
     std::iter::from_fn(move || {

@@ -1,6 +1,6 @@
 //! The field `value` in the lines of notes, for the writer, the reader and the schema.
 //!
-//! Phases, reasons to stop and steps of faults are their own values; see [`super`].
+//! Phases, stop reasons and fault steps are serialised directly; see [`super`].
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ pub struct Exit {
 pub struct InvalidOutput {
     /// Name of the node.
     pub node: String,
-    /// The first problem in a sentence, with the output.
+    /// A description of the first problem, quoting the output.
     pub problem: String,
 }
 
@@ -25,7 +25,7 @@ pub struct InvalidOutput {
 pub struct Primary {
     /// Names of the nodes that claim the role now; none during an election.
     pub nodes: Vec<String>,
-    /// Name of the node that took over last.
+    /// Name of the node that most recently became primary.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub primary: Option<String>,
 }
@@ -34,7 +34,7 @@ pub struct Primary {
 pub struct PrimaryLog {
     /// Name of the node.
     pub node: String,
-    /// The line.
+    /// The log line.
     pub line: String,
 }
 
@@ -48,7 +48,7 @@ pub struct ClientEnd {
 pub struct ExtraAnswer {
     /// Number of the client.
     pub client: u64,
-    /// The time, in nanoseconds since the run's clock started.
+    /// Start of the unreliable responses, in nanoseconds since the run's clock started.
     #[serde(rename = "since")]
     pub since_ns: u64,
 }

@@ -1,4 +1,4 @@
-//! Pairs each completion with its invocation, and refuses events that contradict each other.
+//! Pairs each completion with its invocation, and rejects events that contradict each other.
 
 mod append;
 mod extra_answers;
@@ -21,7 +21,7 @@ use subscriptions::Unmatched;
 /// Maximum number of events: they are numbered with 32 bits, and [`NEVER`] is reserved.
 const EVENTS_MAX: usize = (u32::MAX - 2) as usize;
 
-/// The history as far as it has been read.
+/// The part of the history that has been read so far.
 pub struct Builder {
     pub history: History,
     keys: FxHashMap<Value, u32>,
@@ -30,22 +30,22 @@ pub struct Builder {
     processes: Processes,
     /// Indices of released operations, to be reused.
     released: Vec<u32>,
-    /// Processes whose first event in this section was an invocation.
+    /// Processes that begin this section with an invocation.
     first_invocations: Vec<u32>,
-    /// Completions whose invocation is in an earlier section.
+    /// Completions of operations that were invoked in an earlier section.
     deferred: Vec<append::Completion>,
     /// Lines about subscriptions.
     unmatched: Unmatched,
     lines: usize,
     pub line: usize,
     times: TimeOrder,
-    /// The unit of timestamps, as far as it is known.
+    /// The unit of timestamps, if known yet.
     pub clock: Clock,
-    /// A field that may be the node, if the events have none.
+    /// A field that may name the node, for a remark if the events have no `node` field.
     pub node_synonym: Option<String>,
 }
 
-/// The state of a process after an operation has ended in this way.
+/// The state of a process after a completion of this type.
 fn state_after(kind: EventType) -> u32 {
     match kind {
         EventType::Info => RETIRED,
@@ -124,7 +124,7 @@ impl Builder {
     /// A builder for a file of about `size` bytes, with timestamps of this clock.
     pub fn new(size: usize, clock: Clock) -> Builder {
         let mut history = History::default();
-        // An operation has two lines of about a hundred bytes. A wrong guess only costs a move.
+        // An operation has two lines of about a hundred bytes. A wrong guess only costs a reallocation.
         history.operations.reserve(size / 200);
         Builder {
             history,
@@ -177,7 +177,8 @@ impl Builder {
         if event.kind == EventType::Invoke {
             return match state {
                 FREE => self.invoke(event, process, number).map(Change::Invoked),
-                // Isolation levels do not depend on it, and Elle's users have such files.
+                // Isolation checks do not need a new process after an `info`, and some files written for Elle
+                // reuse the process.
                 RETIRED if event.f == b"txn" => self.invoke(event, process, number).map(Change::Invoked),
                 RETIRED => Err(Problem::semantic(format!(
                     "process {process} continues after an `info`; its client must take a new process number"
@@ -201,7 +202,7 @@ impl Builder {
         self.next_event().map(drop)
     }
 
-    /// Refuses a completion whose key differs from that of its invocation.
+    /// Checks that a completion has the same key as its invocation.
     pub fn check_key(&self, process: u64, key: Value) -> Result<(), Problem> {
         let state = u32::try_from(process).map_or(FREE, |process| self.processes.get(process));
         // States other than an open operation are larger than any index.
@@ -248,7 +249,7 @@ impl Builder {
         Ok(index)
     }
 
-    /// Stores a completion whose invocation is in an earlier section of the file.
+    /// Stores the completion of an operation that was invoked in an earlier section of the file.
     fn defer_completion(
         &mut self,
         event: &EventRef<'_>,
@@ -270,10 +271,10 @@ impl Builder {
         number: u32,
     ) -> Result<(), Problem> {
         let operation = &mut self.history.operations[index as usize];
-        // The texts of keys are still with the decoder, so the error cannot name them.
+        // The decoder still owns the texts of the keys, so the error cannot name them.
         if is_other_key(self.history.keys[operation.key as usize], event.key) {
             return Err(Problem::semantic(format!(
-                "process {process} completes an operation on another key than that of its invocation; record the \
+                "process {process} completes an operation on a different key from its invocation; record the \
                  key with the invocation"
             )));
         }
@@ -370,7 +371,7 @@ impl Builder {
         Ok(nodes.len() as u16 - 1)
     }
 
-    /// Adds what the decoder of the lines has collected.
+    /// Stores the data that the line decoder has collected.
     pub fn set_summary(&mut self, summary: DecoderSummary) {
         self.history.values = summary.values;
         self.history.torn = summary.torn;
@@ -383,7 +384,7 @@ impl Builder {
     }
 
     pub fn finish(mut self) -> History {
-        self.settle_unit();
+        self.detect_unix_times();
         if let (Some(field), true) = (&self.node_synonym, self.history.nodes.is_empty()) {
             self.history.remarks.push(format!(
                 "The events do not name their nodes; pass --map {field}=node if `{field}` is the node that the client called."

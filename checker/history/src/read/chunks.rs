@@ -86,7 +86,7 @@ impl<'p> Chunks<'p> {
     }
 }
 
-/// Removes the byte-order mark with which some programs begin UTF-8 files.
+/// Removes a leading UTF-8 byte-order mark.
 pub fn strip_byte_order_mark(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }

@@ -1,7 +1,7 @@
-//! Decodes every line of a JSON Lines file and keeps nothing.
+//! Decodes every line of a JSON Lines file and discards the result.
 //!
-//! This is the minimum that any reader has to do. `harness bench` compares the time for reading and
-//! checking a history with it. Only invalid JSON is refused; the real reader is `json_lines`.
+//! This is the minimum work that any reader has to do. `harness bench` uses it as a baseline for the time to
+//! read and check a history. Only invalid JSON is rejected; the real reader is `json_lines`.
 
 use super::chunks::Chunks;
 use super::scan::Scanner;
@@ -83,7 +83,7 @@ mod tests {
     const EVENT: &str = r#"{"index":0,"time":5,"process":0,"type":"invoke","f":"read","value":null}"#;
 
     #[test]
-    fn every_line_is_decoded_whatever_its_layout() {
+    fn lines_of_any_layout_are_decoded() {
         let text = format!("{{\"schema\":\"x\"}}\n{EVENT}\n\n{EVENT}");
         let decoded = decode(&text).unwrap();
         assert_eq!(decoded.fast + decoded.general, 4);

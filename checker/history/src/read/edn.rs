@@ -1,11 +1,11 @@
-//! Reads histories in EDN: maps, one after the other or all in one vector or list.
+//! Reads histories in EDN: a sequence of maps, either bare or all in one vector or list.
 //!
-//! [`extent`] finds the end of each top-level form, so that a file of any size is read form by
-//! form. [`operation`] extracts the fields of an event from a map, and [`value`] converts them to
-//! JSON. All other fields may be anything that Clojure prints.
+//! [`extent`] finds the end of each top-level form, so that a file of any size is read form by form.
+//! [`operation`] extracts the fields of an event from a map, and [`value`] converts them to JSON. All other
+//! fields may be anything that Clojure prints.
 //!
-//! This is our own code because EDN crates build the tree of a whole document, and a history in one vector can be
-//! larger than memory.
+//! The parser is custom because EDN crates build the tree of a whole document, and a history in one vector
+//! can be larger than memory.
 
 pub mod extent;
 mod number;
@@ -24,7 +24,7 @@ pub struct Edn {
     mapping: Mapping,
     /// Number of newlines so far.
     lines: usize,
-    /// The bracket that will close the vector or list around all events, while that is open.
+    /// The expected closing bracket while the vector or list around all events is open.
     closing: Option<u8>,
     /// Whether that vector or list has ended.
     is_closed: bool,
@@ -56,7 +56,7 @@ impl Edn {
             let line = self.lines + 1;
             match rest.first() {
                 None => return Ok(consumed),
-                // A comment whose end is not here yet.
+                // A comment that continues in the next chunk.
                 Some(b';') => return Ok(consumed),
                 Some(bracket) if self.closing == Some(*bracket) => {
                     (self.closing, self.is_closed) = (None, true);

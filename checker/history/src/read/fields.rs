@@ -1,7 +1,6 @@
-//! Splits a JSON line into the fields of an event and any others.
+//! Splits a JSON line into the standard fields of an event and all other fields.
 //!
-//! Values stay JSON text, so numbers of any size are exact, and a missing field differs from one
-//! that is null.
+//! Values stay JSON text, so numbers of any size are exact, and a missing field differs from a null field.
 
 use super::mapping::Mapping;
 use super::names;
@@ -18,10 +17,10 @@ pub const EVENT_FIELDS: [&str; 9] = [
 /// The index of `value` in [`EVENT_FIELDS`].
 pub const VALUE: usize = 6;
 
-/// The field with which a broker announces that it had delivered a message before.
+/// Name of the field that marks a message as redelivered.
 pub const REDELIVERED: &str = "redelivered";
 
-/// Further fields of the events of subscriptions. Completions of operations can have a revision, too.
+/// Additional fields of subscription events. Completions of operations can have a revision, too.
 pub const WATCH_FIELDS: [&str; 3] = ["revision", "previous", "more"];
 
 #[derive(Debug, Default)]
@@ -32,7 +31,7 @@ pub struct Fields<'a> {
     watch: [Option<&'a RawValue>; WATCH_FIELDS.len()],
     /// Whether the line has the field [`REDELIVERED`], and it is true.
     pub is_redelivered: bool,
-    /// A field that was renamed to `value`, although the line has one.
+    /// A field that `--map` renames to `value`, in a line that also has a `value` field.
     second_value: Option<&'a RawValue>,
     /// The unit in the original name of the field `time`.
     time_unit: Option<Unit>,
@@ -70,14 +69,13 @@ impl<'a> Fields<'a> {
             .filter(|json| *json != "null")
     }
 
-    /// Another field that probably is `name`.
+    /// The name of another field that is probably a synonym of `name`.
     pub fn synonym(&self, name: &str) -> Option<&str> {
         let mut others = self.other_names();
         others.find(|other| names::is_synonym(name, other))
     }
 
-    /// What to do if the field `name` is missing, but seems to be there under another name. `None` if
-    /// it does not.
+    /// An error message if the field `name` is missing, but seems to be present under another name.
     pub fn advice(&self, name: &str) -> Option<String> {
         if self.get(name).is_some() || self.synonym(name).is_none() {
             return None;
@@ -92,7 +90,7 @@ impl<'a> Fields<'a> {
         result.map(RawValue::get).or(self.get("value"))
     }
 
-    /// What to do if a further field of an `ok` has a result; see [`names::second_result`].
+    /// An error message if another field of an `ok` holds a result; see [`names::second_result`].
     pub fn second_result(&self, f: &str) -> Option<String> {
         let value = self.value(EventType::Ok).unwrap_or("null");
         let others = self.others.iter().map(|(name, json)| (name.as_ref(), json.get()));
@@ -105,8 +103,8 @@ impl<'a> Fields<'a> {
         self.others.iter().map(|(name, _)| name.as_ref())
     }
 
-    /// The timestamp and the unit in the name of its field, which need not be `time`. Unlike other
-    /// synonyms, it needs no confirmation by the user: the order of lines is known without it.
+    /// The timestamp, and the unit in its field name. Synonyms of `time` are accepted without `--map`, unlike
+    /// other synonyms, because the order of events is known from the lines anyway.
     pub fn time(&self) -> Option<(&'a str, Option<Unit>)> {
         if let Some(time) = self.non_null("time") {
             return Some((time, self.time_unit));
@@ -169,7 +167,7 @@ struct FieldName<'a>(#[serde(borrow)] Cow<'a, str>);
 /// Parses the field [`REDELIVERED`], in JSON or EDN.
 ///
 /// # Errors
-/// When it is no flag.
+/// When the value is not a boolean, 0, 1 or null.
 pub fn is_redelivered(text: &str) -> Result<bool, &'static str> {
     match text {
         "true" | "1" => Ok(true),

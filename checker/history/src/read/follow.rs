@@ -1,7 +1,7 @@
-//! Passes the operations of a history to a [`Follow`]er, one by one, without keeping them.
+//! Streams the operations of a history to a [`Follow`] implementation without keeping them.
 //!
-//! Memory holds only the operations in flight and the names of objects, nodes and functions. A file
-//! may therefore be larger than memory.
+//! Memory holds only the operations in flight and the names of objects, nodes and functions. A file may
+//! therefore be larger than memory.
 
 use super::builder::{Builder, Change, SubscriptionLine};
 use super::chunks::Chunks;
@@ -16,19 +16,19 @@ use std::path::Path;
 
 /// Receives operations as they begin and end.
 pub trait Follow {
-    /// An operation begins. Its outcome and result are not known yet.
+    /// Called when an operation begins. Its outcome and result are not known yet.
     ///
-    /// `names` is the history without its operations: it has the header, if the file has one, and
-    /// the names so far. Return [`ControlFlow::Break`] to stop reading.
+    /// Use `names` only for the header, if the file has one, and for the names read so far. Return
+    /// [`ControlFlow::Break`] to stop reading.
     fn invoked(&mut self, names: &History, operation: &Operation) -> ControlFlow<()>;
 
-    /// An operation completes, also with an unknown outcome. Not called for operations without a
+    /// Called when an operation completes, even with an unknown outcome. Not called for operations without a
     /// completion.
     fn completed(&mut self, names: &History, operation: &Operation) -> ControlFlow<()>;
 }
 
-/// Reads a JSON Lines file without keeping its operations. The returned history has names, but no
-/// operations, and of the notes only the unexpected exits of nodes.
+/// Reads a JSON Lines file without keeping its operations. The returned history has names but no operations,
+/// and its only notes are unexpected exits of nodes.
 ///
 /// # Errors
 /// See [`ReadError`]; also when the file has another format.

@@ -11,12 +11,12 @@ pub enum Format {
     /// Events as EDN maps, one after the other or in one vector: `history.edn` of Jepsen and
     /// Maelstrom, test data of Knossos and Porcupine.
     Edn,
-    /// Lines with process, type, function and value, separated by tabs: Jepsen's `history.txt`, and
-    /// its logs, in which all other lines are ignored.
+    /// Lines with process, type, function and value, separated by tabs: Jepsen's `history.txt` and logs. All
+    /// other lines of a log are ignored.
     JepsenLog,
 }
 
-/// Magic numbers of files that users mistake for a history, and what to do instead.
+/// Magic numbers of files that users mistake for a history, each with a hint.
 const UNSUPPORTED: [(&[u8], &str); 5] = [
     (
         b"JEPSEN",
@@ -32,11 +32,11 @@ const UNSUPPORTED: [(&[u8], &str); 5] = [
 ];
 
 impl Format {
-    /// Detects the format of a file that begins with `head`. Unknown content counts as JSON Lines,
-    /// whose reader explains what is wrong with it.
+    /// Detects the format of a file that begins with `head`. Unknown content counts as JSON Lines, whose
+    /// reader then reports the syntax error.
     ///
     /// # Errors
-    /// When the file has a known format that is not supported. The message has the way out.
+    /// When the file has a known format that is not supported. The message suggests a fix.
     pub fn detect(head: &[u8]) -> Result<Format, String> {
         if let Some((_, hint)) = UNSUPPORTED.iter().find(|(magic, _)| head.starts_with(magic)) {
             return Err((*hint).to_owned());
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn unsupported_formats_are_refused_with_the_way_out() {
+    fn unsupported_formats_are_refused_with_a_hint() {
         let refused = |head: &[u8]| Format::detect(head).unwrap_err();
         assert!(refused(b"JEPSEN\0\0").contains("history.edn"));
         assert!(refused(b"\x1f\x8b\x08\0").contains("gunzip"));

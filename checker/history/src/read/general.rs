@@ -1,5 +1,5 @@
-//! Decodes a JSON line of any layout with serde_json. The fast path in [`super::scan`] leaves to it
-//! all lines that are not written in the usual way. `subscriptions` has those about subscriptions.
+//! Decodes a JSON line of any layout with serde_json. This is the fallback for lines that the fast path in
+//! [`super::scan`] does not recognise. `subscriptions` decodes the lines about subscriptions.
 
 mod subscriptions;
 
@@ -25,7 +25,7 @@ pub struct GeneralDecoder {
     names: FxHashMap<Box<str>, u64>,
     /// Whether the file has a header, and so was written by this project.
     has_header: bool,
-    /// A field that may be the node, if the events have none.
+    /// A field that may name the node, for a remark if the events have no `node` field.
     pub node_synonym: Option<String>,
 }
 
@@ -34,11 +34,11 @@ pub struct LineContext {
     /// Line number, from 1.
     pub line: usize,
     pub is_first: bool,
-    /// Whether any process before it had a number.
+    /// Whether any earlier line had a numeric process.
     pub has_numbers: bool,
 }
 
-/// Functions that return something: without a value, their `ok` would be meaningless.
+/// Functions that return a value. Their `ok` is meaningless without one.
 const FUNCTIONS_WITH_RESULT: [&[u8]; 9] = [
     b"read",
     b"get",
@@ -64,7 +64,7 @@ impl GeneralDecoder {
         }
     }
 
-    /// Whether processes have names. A number then counts as a name, too.
+    /// Whether processes have names. If so, a process number is also treated as a name.
     #[inline]
     pub fn has_names(&self) -> bool {
         !self.names.is_empty()
@@ -116,7 +116,7 @@ impl GeneralDecoder {
             let time = self.time(&fields, sink)?;
             return sink.subscription(process, time, found, context.line);
         }
-        // The content of other events does not matter.
+        // The key and value of `fail` and `info` events do not matter.
         if matches!(kind, EventType::Invoke | EventType::Ok) {
             refuse_synonym(&fields, "value")?;
             refuse_synonym(&fields, "key")?;
@@ -202,8 +202,7 @@ impl GeneralDecoder {
 
     /// Decodes a note. `source` is the name in place of the process number.
     ///
-    /// Returns `None` for notes that only later versions know, and for those of another program's
-    /// nemesis.
+    /// Returns `None` for kinds of note from later versions, and for the events of another tool's nemesis.
     fn note(&self, source: &str, fields: &Fields<'_>) -> Result<Option<Note>, Problem> {
         let f: String = fields.get("f").and_then(parse).unwrap_or_default();
         let value = fields.get("value").unwrap_or("null");
@@ -244,8 +243,8 @@ impl GeneralDecoder {
     }
 }
 
-/// Whether an event has the steps of a transaction as its value, and no function. Elle's users have
-/// such files.
+/// Whether an event has the steps of a transaction as its value, and no function, as in some files written
+/// for Elle.
 fn is_nameless_transaction(fields: &Fields<'_>) -> bool {
     let is_transaction = |value: &str| {
         let start = value.bytes().filter(|byte| !byte.is_ascii_whitespace());
@@ -283,7 +282,7 @@ fn required<'a>(fields: &Fields<'a>, name: &str, line: &[u8]) -> Result<&'a str,
     ))
 }
 
-/// Refuses a line that seems to have a missing field under another name. Its content would
+/// Rejects a line that lacks the field `name`, but seems to have it under another name. That field would
 /// otherwise be ignored silently.
 fn refuse_synonym(fields: &Fields<'_>, name: &str) -> Result<(), Problem> {
     match fields.advice(name) {
@@ -320,8 +319,8 @@ fn header_schema(text: &str) -> Option<String> {
     from_str::<Probe>(text).ok().map(|probe| probe.schema)
 }
 
-/// serde_json's error about the part of a line that begins at `start`, without its own line number, which
-/// is always 1 here.
+/// Converts a serde_json error about the part of a line that begins at `start`. Drops serde_json's line
+/// number, which is always 1 here.
 fn malformed(line: &[u8], start: usize, error: &serde_json::Error) -> Problem {
     let text = error.to_string();
     let message = text.split(" at line ").next().unwrap_or(&text);

@@ -1,8 +1,7 @@
-//! Applies Jepsen's conventions to events, for the EDN and log readers alike.
+//! Applies Jepsen's conventions to events, for both the EDN reader and the log reader.
 //!
-//! Each convention has its own file: [`keys`] for `[key value]` pairs as values, [`clients`] for
-//! processes with names, [`final_reads`] for reads marked as final, and [`drain`] for the operation
-//! that empties a queue.
+//! Each convention has a module: [`keys`] for `[key value]` pairs as values, [`clients`] for named processes,
+//! [`final_reads`] for reads marked as final, and [`drain`] for the operation that empties a queue.
 
 pub mod clients;
 pub mod drain;
@@ -55,14 +54,14 @@ pub struct Event<'a> {
     pub value: Json,
     pub error: Option<Cow<'a, str>>,
     pub node: Option<Cow<'a, str>>,
-    /// A field that may be the node, if that is missing.
+    /// A field that may name the node, if `node` is missing.
     pub node_synonym: Option<String>,
     pub time: Option<Time<'a>>,
     /// Whether the operation is marked as a final read.
     pub is_final: bool,
-    /// Whether values are `[key value]` pairs, if the event says so.
+    /// Whether values are `[key value]` pairs, if the event has the field `:independent?`.
     pub independent: Option<bool>,
-    /// Whether the message of a dequeue was announced as delivered before.
+    /// Whether the message of a dequeue was marked as redelivered.
     pub redelivered: bool,
 }
 
@@ -98,7 +97,7 @@ impl Operations {
             }
             return Ok(());
         };
-        // An event without a time has that of the one before it.
+        // An event without a timestamp inherits the timestamp of the previous event.
         let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.last_ns());
         if event.is_final && event.kind == EventType::Invoke {
             self.final_reads.mark(self.builder.history.events);
@@ -151,7 +150,7 @@ impl Operations {
                 time_ns
             }
         };
-        // 0 stands for no time, unless it is the start of the test.
+        // 0 means a missing timestamp, except at the start of the test.
         Ok(Some(time_ns).filter(|time_ns| *time_ns > 0 || self.builder.last_ns() == 0))
     }
 

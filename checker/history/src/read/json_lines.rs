@@ -14,10 +14,10 @@ use crate::{Header, History, Note, Promises, TornTail, Values};
 /// Receives the content of lines, in their order.
 pub trait Sink {
     fn header(&mut self, header: Header, promises: Promises, setup: crate::Setup);
-    /// Converts an integer timestamp to nanoseconds; `None` if it has another unit than those before
-    /// it.
+    /// Converts an integer timestamp to nanoseconds; `None` if its unit differs from the unit of earlier
+    /// timestamps.
     fn integer_time(&self, time: u64) -> Option<u64>;
-    /// Converts any timestamp to nanoseconds. `named` is the unit in the name of its field.
+    /// Converts any timestamp to nanoseconds. `named` is the unit in the field name, if any.
     fn time(&mut self, text: &str, named: Option<Unit>) -> Result<u64, Problem>;
     /// An operation's event on the given line.
     fn event(&mut self, event: &EventRef<'_>, line: usize) -> Result<(), Problem>;
@@ -29,18 +29,18 @@ pub trait Sink {
         found: SubscriptionLine,
         line: usize,
     ) -> Result<(), Problem>;
-    /// A note at the given time in nanoseconds; `None` for one that only later versions know.
+    /// A note at the given time in nanoseconds; `None` for a note that this version does not recognise.
     fn note(&mut self, time_ns: u64, note: Option<Note>) -> Result<(), Problem>;
 }
 
-/// What a decoder knows at the end of the file.
+/// The data that a decoder has collected by the end of the file.
 pub struct DecoderSummary {
     pub lines: usize,
     /// The text behind the values of events.
     pub values: Values,
     /// The truncated last line, if there was one.
     pub torn: Option<TornTail>,
-    /// A field that may be the node, if the events have none.
+    /// A field that may name the node, for a remark if the events have no `node` field.
     pub node_synonym: Option<String>,
 }
 
@@ -48,7 +48,7 @@ pub struct DecoderSummary {
 pub struct Decoder {
     general: GeneralDecoder,
     scanner: Scanner,
-    /// Whether the scanner can be used. It does not know the mapping.
+    /// Whether the fast scanner can be used. The scanner does not apply the mapping.
     can_scan: bool,
     /// Whether any process so far had a number.
     has_numbers: bool,
@@ -62,7 +62,7 @@ impl Decoder {
         Decoder {
             general: GeneralDecoder::new(mapping),
             scanner: Scanner::new(),
-            can_scan: !mapping.changes_usual_names() && !mapping.names_subscriptions(),
+            can_scan: !mapping.renames_standard_names() && !mapping.renames_to_watch(),
             has_numbers: false,
             lines: 0,
             from_start: true,
@@ -72,8 +72,8 @@ impl Decoder {
     pub fn mid_file(mapping: &Mapping) -> Decoder {
         Decoder {
             from_start: false,
-            // Names of processes cannot be numbered without knowing the names before them. This
-            // makes the decoder refuse them.
+            // Named processes cannot be numbered without the names from earlier sections, so make the decoder
+            // reject them.
             has_numbers: true,
             ..Decoder::new(mapping)
         }
@@ -107,8 +107,8 @@ impl Decoder {
         }
     }
 
-    /// Decodes what follows the last newline: nothing, a whole line, or a truncated one, which is
-    /// returned.
+    /// Decodes the bytes after the last newline, which are empty, a whole line, or a truncated line. Returns
+    /// the truncated line, if any.
     pub fn finish(&mut self, rest: &[u8], sink: &mut impl Sink) -> Result<Option<TornTail>, ReadError> {
         if rest.is_empty() && self.lines == 0 && self.from_start {
             let problem = "the file is empty; a history has one event per line";

@@ -1,5 +1,5 @@
-//! Reads events as Jepsen prints them: process, type, function and value, separated by tabs, and
-//! perhaps an error.
+//! Reads events as Jepsen prints them: process, type, function, value and an optional error, separated by
+//! tabs.
 //!
 //! ```text
 //! INFO  jepsen.util - 3  :invoke  :cas  [3 0]
@@ -8,10 +8,10 @@
 //! 3  :info  :write  4  :timed-out
 //! ```
 //!
-//! The last line is from a `history.txt`, where every line is an event or continues the error of
-//! the one before. The others are from a log or a terminal, where only messages of the loggers
-//! `jepsen.util` and `jepsen.print` are events. Copies are accepted, too: with spaces in place of
-//! tabs, with a container's name before each line, or with colours.
+//! The last line is from a `history.txt`, where every line is an event or continues the error of the previous
+//! line. The other lines are from a log or a terminal, where only messages of the loggers `jepsen.util` and
+//! `jepsen.print` are events. Pasted copies are accepted too: with spaces in place of tabs, with a container
+//! name before each line, or with colour codes.
 
 mod line;
 
@@ -25,8 +25,8 @@ use serde_json::Value as Json;
 use std::borrow::Cow;
 
 const LOGGERS: [&str; 2] = ["jepsen.util", "jepsen.print"];
-/// Number of lines in which the first event of a `history.txt` is searched. Text copied from an
-/// issue may begin with other lines.
+/// The first event of a `history.txt` must be within this many lines. Text copied from an issue may begin
+/// with other lines.
 const FIRST_EVENT_WITHIN: usize = 5;
 
 /// Whether a file that begins with `head` has this format.
@@ -44,7 +44,7 @@ fn has_loggers(head: &[u8]) -> bool {
     if is_plain_event(first) {
         return false;
     }
-    // A JSON file is only a log if it has the field of the logger's name.
+    // A JSON file is only a log if it has the field `logger_name`.
     let is_json = first.trim_ascii_start().starts_with(b"{");
     (!is_json || contains("\"logger_name\"")) && LOGGERS.iter().any(|logger| contains(logger))
 }

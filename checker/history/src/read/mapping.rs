@@ -9,12 +9,12 @@ use crate::subscription::WATCH;
 /// The type of the events that a subscription receives.
 pub const WATCH_EVENT: &str = "event";
 
-/// Pairs of a name in the file and the name to read it as, from `--map THEIRS=OURS`.
+/// Pairs of a name in the file and its replacement, from `--map THEIRS=OURS`.
 ///
-/// `OURS` decides what is renamed: a field (`op=f`), an event type (`call=invoke`), or otherwise a
-/// function (`write-set=add`). The name `none` ignores a field, and `time=ms` is the unit of all
+/// `OURS` determines the kind of name: a field (`op=f`), an event type (`call=invoke`), or otherwise a
+/// function (`write-set=add`). The name `none` ignores a field, and `time=ms` sets the unit of all
 /// timestamps: `ns`, `us`, `ms` or `s`. `write.result=previous`, `cas.result=applied`, `add.result=none` and
-/// `read.argument=none` give the results or arguments of a function a meaning.
+/// `read.argument=none` say how to interpret the results or arguments of a function.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mapping(Vec<(String, String)>);
 
@@ -41,8 +41,8 @@ impl Mapping {
         pair.map(|(_, ours)| ours.as_str())
     }
 
-    /// Whether a field or event type that has its usual name means something else.
-    pub(super) fn changes_usual_names(&self) -> bool {
+    /// Whether the mapping renames a standard field or event type.
+    pub(super) fn renames_standard_names(&self) -> bool {
         self.0.iter().any(|(theirs, ours)| {
             let is_type = |name: &str| EventType::from_name(name).is_some();
             self.field(theirs) != theirs && EVENT_FIELDS.contains(&theirs.as_str())
@@ -69,14 +69,14 @@ impl Mapping {
         EventType::from_name(&name.trim().to_lowercase())
     }
 
-    /// Whether an event type, ignoring case, is that of the events of subscriptions.
+    /// Whether an event type, ignoring case, denotes a subscription event.
     pub(super) fn is_watch_event(&self, name: &str) -> bool {
         let name = self.get(name).unwrap_or(name);
         name.trim().eq_ignore_ascii_case(WATCH_EVENT)
     }
 
-    /// Whether another function than usual subscribes.
-    pub(super) fn names_subscriptions(&self) -> bool {
+    /// Whether the mapping renames some function to `watch`.
+    pub(super) fn renames_to_watch(&self) -> bool {
         self.0.iter().any(|(_, ours)| ours == WATCH)
     }
 
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_new_name_decides_what_is_renamed() {
+    fn the_target_name_selects_field_type_or_function() {
         let mut mapping = Mapping::default();
         for (theirs, ours) in [
             ("op", "f"),
@@ -130,7 +130,7 @@ mod tests {
         );
         assert_eq!(mapping.field("note"), "none");
         assert_eq!(
-            (mapping.time_unit(), mapping.changes_usual_names()),
+            (mapping.time_unit(), mapping.renames_standard_names()),
             (None, false)
         );
         mapping.add("ts", "ms").unwrap();
@@ -140,6 +140,6 @@ mod tests {
         );
         assert!(mapping.add("op", "type").is_err());
         mapping.add("time", "none").unwrap();
-        assert!(mapping.ignores_time() && mapping.changes_usual_names());
+        assert!(mapping.ignores_time() && mapping.renames_standard_names());
     }
 }

@@ -4,13 +4,13 @@ use super::time::Unit;
 use crate::import::{is_applied, is_success_word};
 use serde_json::Value as Json;
 
-/// Fields that must not be there under another name, because they would be ignored silently.
+/// Fields that must have their standard name, because a synonym would be ignored silently.
 pub const REFUSED: [&str; 5] = ["process", "type", "f", "key", "value"];
 
 /// Names of a timestamp, without their unit.
 const TIMES: [&str; 4] = ["time", "timestamp", "ts", "datetime"];
 
-/// The words of a name in lower case: `timeMs`, `time-ms` and `TIME_MS` have the same.
+/// The words of a name in lower case, so that `timeMs`, `time-ms` and `TIME_MS` compare equal.
 fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut is_after_lower = false;
@@ -49,7 +49,7 @@ pub fn is_time(name: &str) -> bool {
     TIMES.contains(&without_unit.concat().as_str())
 }
 
-/// Usual other names of a field, as their [`letters`].
+/// Common synonyms of a field, normalised by [`letters`].
 fn synonyms(field: &str) -> &'static [&'static str] {
     match field {
         "process" => &[
@@ -140,16 +140,15 @@ fn synonyms(field: &str) -> &'static [&'static str] {
     }
 }
 
-/// Whether a field probably is `field` under another name: in another case, abbreviated, or a usual
-/// synonym.
+/// Whether `other` is probably a name for `field`: in different case, abbreviated, or a common synonym.
 pub fn is_synonym(field: &str, other: &str) -> bool {
     let is_match = |name: &&str| letters(other).eq(name.bytes());
     let is_known = [field].iter().chain(synonyms(field)).any(is_match);
     is_known || field == "value" && is_misspelt(&letters(other).collect::<Vec<u8>>(), field.as_bytes())
 }
 
-/// The letters and digits of a name in lower case. `clientId`, `client-id` and `CLIENT_ID` have the
-/// same.
+/// The letters and digits of a name in lower case, so that `clientId`, `client-id` and `CLIENT_ID` compare
+/// equal.
 fn letters(name: &str) -> impl Iterator<Item = u8> {
     let letters = name.bytes().filter(u8::is_ascii_alphanumeric);
     letters.map(|letter| letter.to_ascii_lowercase())
@@ -167,7 +166,7 @@ fn is_misspelt(word: &[u8], correct: &[u8]) -> bool {
     is_rest(0, 1) || is_rest(1, 0) || is_rest(1, 1) || is_swapped
 }
 
-/// Names of fields that hold a result, as their [`letters`].
+/// Names of fields that hold a result, normalised by [`letters`].
 const RESULTS: [&str; 11] = [
     "result",
     "results",
@@ -182,12 +181,12 @@ const RESULTS: [&str; 11] = [
     "previous",
 ];
 
-/// What to do about a further field of an `ok` that has another result than `value`, or denies the
-/// success. `None` for all other fields. `parse` returns the content of the field and that of `value`.
+/// An error message if an extra field of an `ok` holds a result that differs from `value`, or reports a
+/// failure. `None` for all other fields. `parse` returns the contents of the field and of `value`.
 pub fn second_result(f: &str, name: &str, parse: impl FnOnce() -> Option<(Json, Json)>) -> Option<String> {
     let is_one_of = |names: &[&str]| names.iter().any(|known| letters(name).eq(known.bytes()));
     let (is_result, is_status) = (is_one_of(&RESULTS), is_one_of(&["status", "outcome"]));
-    // A read may say so that it found nothing.
+    // A read may use a false success flag to report that it found nothing.
     let is_flag = is_success_word(name) && !matches!(f, "read" | "get" | "dequeue" | "pop" | "delete-min");
     if !is_result && !is_status && !is_flag {
         return None;
@@ -211,8 +210,8 @@ pub fn second_result(f: &str, name: &str, parse: impl FnOnce() -> Option<(Json, 
     ))
 }
 
-/// What to do about fields of an event that are missing, but seem to be there under another name.
-/// `None` if there are none. `others` are the fields that have no meaning.
+/// An error message about the missing fields of an event that seem to be present under other names. `None` if
+/// there are no such fields. `others` are the event's unrecognised fields.
 pub fn advice<'a>(missing: &[&'static str], others: impl Iterator<Item = &'a str> + Clone) -> Option<String> {
     let pairs = missing.iter().filter_map(|field| {
         let other = others.clone().find(|other| is_synonym(field, other))?;

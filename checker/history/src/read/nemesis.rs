@@ -1,14 +1,14 @@
 //! Converts the messages of Jepsen's nemesis to faults, where that is possible without guessing.
 //!
-//! Jepsen writes two lines for each action: one for the request, and one when it is done, which
-//! names the affected nodes. Three kinds of fault are therefore known exactly:
+//! Jepsen writes two lines for each action: a request, and a completion that names the affected nodes. Three
+//! kinds of fault are therefore known exactly:
 //!
 //! - a partition: `[:isolated {"n1" #{"n2"}}]` means that n1 drops packets from n2;
 //! - killed processes: `{"n1" :killed}`;
 //! - paused processes: `{"n1" :paused}`.
 //!
-//! All other messages are ignored. The meaning of `:start`, or the clocks that were bumped, depends
-//! on the code of each test.
+//! All other messages are ignored: the meaning of `:start` or of a clock bump depends on the code of each
+//! test.
 
 use super::jepsen::Event;
 use super::time::Clock;
@@ -20,7 +20,7 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct Nemesis {
     /// Function and time of the request that has not completed yet.
     requested: Option<(String, u64)>,
-    /// The faults in force, with their ids.
+    /// The active faults, with their ids.
     active: Vec<(u32, Fault)>,
     faults: u32,
 }
@@ -86,7 +86,7 @@ fn parse_fault(message: &Json) -> Option<Fault> {
     if let Some([Json::String(word), Json::Object(grudge)]) = message.as_array().map(Vec::as_slice) {
         return (word == "isolated").then(|| parse_partition(grudge)).flatten();
     }
-    if let Some(nodes) = nodes_that_are(message, "killed") {
+    if let Some(nodes) = nodes_in_state(message, "killed") {
         return Some(Fault::Kill {
             nodes,
             power: false,
@@ -94,17 +94,17 @@ fn parse_fault(message: &Json) -> Option<Fault> {
             slow_start: None,
         });
     }
-    nodes_that_are(message, "paused").map(|nodes| Fault::Pause { nodes })
+    nodes_in_state(message, "paused").map(|nodes| Fault::Pause { nodes })
 }
 
-/// Parses a grudge, Jepsen's map from each node to those whose packets it drops. Nodes that drop
-/// packets from the same nodes are on the same side.
+/// Parses a grudge, Jepsen's map from each node to the nodes whose packets it drops. Nodes that drop packets
+/// from the same nodes are on the same side.
 fn parse_partition(grudge: &Map<String, Json>) -> Option<Fault> {
     let mut dropped_by: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
     for (node, senders) in grudge {
         let senders = senders.as_array()?.iter().map(Json::as_str);
         let senders: BTreeSet<&str> = senders.collect::<Option<_>>()?;
-        // Nodes without a grudge of their own are on a side, too.
+        // Nodes without an entry in the grudge are on a side, too.
         for sender in &senders {
             dropped_by.entry(*sender).or_default();
         }
@@ -130,7 +130,7 @@ fn parse_partition(grudge: &Map<String, Json>) -> Option<Fault> {
 }
 
 /// The nodes of a message that maps every node to `state`.
-fn nodes_that_are(message: &Json, state: &str) -> Option<Vec<String>> {
+fn nodes_in_state(message: &Json, state: &str) -> Option<Vec<String>> {
     let nodes = message.as_object().filter(|nodes| !nodes.is_empty())?;
     let is_match = nodes.values().all(|value| value.as_str() == Some(state));
     is_match.then(|| nodes.keys().cloned().collect())
@@ -138,7 +138,7 @@ fn nodes_that_are(message: &Json, state: &str) -> Option<Vec<String>> {
 
 fn is_healed(fault: &Fault, message: &Json) -> bool {
     let all_are = |nodes: &[String], state: &str| {
-        nodes_that_are(message, state).is_some_and(|healed| nodes.iter().all(|node| healed.contains(node)))
+        nodes_in_state(message, state).is_some_and(|healed| nodes.iter().all(|node| healed.contains(node)))
     };
     match fault {
         Fault::Partition { .. } => message.as_str() == Some("network-healed"),

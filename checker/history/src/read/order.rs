@@ -1,14 +1,13 @@
 //! Detects events whose timestamps contradict the order of lines.
 //!
-//! Where one program writes all lines, they are in the order of events. A file that was assembled
-//! from the logs of several clients has them one after the other, and only timestamps tell what
-//! happened first. [`crate::import`] decides which order counts.
+//! If one program writes all lines, the lines are in event order. In a file that concatenates the logs of
+//! several clients, only the timestamps show the order. [`crate::import`] decides which order to use.
 
 use crate::OutOfOrderEvent;
 
 const REPORTED_MAX: usize = 10_000;
 
-/// Compares the time of each event with that of the previous one.
+/// Compares the timestamp of each event with the previous timestamp.
 #[derive(Debug, Default)]
 pub struct TimeOrder {
     first_ns: Option<u64>,

@@ -1,10 +1,9 @@
-//! Reads a long JSON Lines file in sections, each on its own thread.
+//! Reads a long JSON Lines file in sections, one thread per section.
 //!
-//! A section that starts in the middle of the file does not know which operations are in flight.
-//! Its [`Builder`] therefore records which processes start with an invocation and which with a
-//! completion, and [`Builder::append`] matches that against the end of the previous section. If the
-//! sections do not fit together, the file is read again from the beginning by `json_lines`, which
-//! has the error messages.
+//! A section that starts in the middle of the file does not know which operations are in flight. Its
+//! [`Builder`] therefore records which processes start with an invocation and which with a completion, and
+//! [`Builder::append`] matches these against the end of the previous section. If the sections are
+//! inconsistent, `json_lines` reads the file again from the beginning and produces the error message.
 
 use super::builder::Builder;
 use super::chunks::Chunks;
@@ -19,13 +18,13 @@ use std::ops::Range;
 use std::path::Path;
 use std::thread;
 
-/// Minimum size of a section; that much is read in a millisecond.
+/// Minimum size of a section. Reading this much takes about a millisecond.
 const SECTION_BYTES_MIN: u64 = 2 << 20;
-/// Maximum number of threads. More would only wait for memory.
+/// Maximum number of threads. More threads would be limited by memory bandwidth.
 const THREADS_MAX: u64 = 8;
 
-/// Reads a JSON Lines file of `size` bytes. Returns `None` if it is too short to be worth it, or
-/// has to be read from the beginning.
+/// Reads a JSON Lines file of `size` bytes in parallel. Returns `None` if the file is too short to benefit,
+/// or has to be read sequentially.
 ///
 /// # Errors
 /// When the file cannot be read.
@@ -66,7 +65,7 @@ pub fn read_in_sections(
     Ok(builders.and_then(join))
 }
 
-/// Joins the sections into one history; `None` if they do not fit together.
+/// Joins the sections into one history; `None` if they are inconsistent.
 fn join(sections: Vec<Builder>) -> Option<History> {
     let mut sections = sections.into_iter();
     let mut whole = sections.next()?;
@@ -77,7 +76,7 @@ fn join(sections: Vec<Builder>) -> Option<History> {
     Some(whole.finish())
 }
 
-/// Splits a file at ends of lines. The last section has no end, because the file may still grow.
+/// Splits a file at line boundaries. The last section is unbounded, because the file may still grow.
 fn split(path: &Path, size: u64, count: u64) -> std::io::Result<Vec<Range<u64>>> {
     let mut file = BufReader::new(File::open(path)?);
     let mut starts = vec![0];
@@ -98,7 +97,7 @@ fn split(path: &Path, size: u64, count: u64) -> std::io::Result<Vec<Range<u64>>>
         .collect())
 }
 
-/// Reads one section; `None` if anything is wrong in it.
+/// Reads one section; `None` if it contains any error.
 fn read_section(
     path: &Path,
     section: Range<u64>,
@@ -108,7 +107,7 @@ fn read_section(
     let section_size = section.end.min(size) - section.start;
     let clock = Clock::new(mapping);
     let (mut decoder, mut builder) = match section.start {
-        // Allocates for the whole file, because the other sections are appended to it.
+        // Allocate for the whole file, because the other sections are appended to this one.
         0 => (Decoder::new(mapping), Builder::new(size as usize, clock)),
         _ => (
             Decoder::mid_file(mapping),

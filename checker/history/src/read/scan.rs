@@ -5,12 +5,12 @@
 //! {"process": 3, "type": "ok", "f": "cas", "value": [1, 2], "time": 10234}
 //! ```
 //!
-//! Programs write their fields in the same order on every line. The scanner therefore remembers
-//! which field followed which, and confirms each guess by comparing eight bytes. It skips at most
-//! one space wherever writers put one.
+//! Programs write their fields in the same order on every line. The scanner therefore predicts each field
+//! from the previous one, and confirms the prediction by comparing eight bytes. It skips at most one space in
+//! the places where writers usually put one.
 //!
-//! The scanner either understands a line completely or returns `None`. Anything unusual (an escape,
-//! a fraction, an unknown field, a note, a subscription) is left to [`super::general`], which accepts all JSON.
+//! The scanner either parses a line completely or returns `None`. Anything unusual (an escape, a fraction, an
+//! unknown field, a note, a subscription) falls back to [`super::general`], which accepts all JSON.
 
 mod cursor;
 
@@ -19,7 +19,7 @@ use crate::subscription::WATCH;
 use crate::{EventType, Value, Values};
 use cursor::Cursor;
 
-/// An event whose texts are borrowed from its line. Missing keys and values are null.
+/// An event that borrows its texts from its line. Missing keys and values are null.
 #[derive(Debug)]
 pub struct EventRef<'a> {
     pub time: u64,
@@ -30,13 +30,13 @@ pub struct EventRef<'a> {
     pub value: Value,
     pub node: Option<&'a [u8]>,
     pub error: Option<&'a str>,
-    /// Whether the message of a dequeue was announced as delivered before.
+    /// Whether the message of a dequeue was marked as redelivered.
     pub redelivered: bool,
     /// The revision that the operation created or saw.
     pub revision: Option<u64>,
 }
 
-/// The name of a field with its closing quote, in eight bytes to be compared as one integer.
+/// A field name with its closing quote, packed into eight bytes so that it can be compared as one integer.
 struct Name {
     word: u64,
     mask: u64,
@@ -78,7 +78,7 @@ const KEY: usize = 5;
 const VALUE: usize = 6;
 const NODE: usize = 7;
 const ERROR: usize = 8;
-/// Stands for the field before the first one.
+/// Pseudo-field that precedes the first field of a line.
 const START: usize = 9;
 /// Bits of the fields that every event has.
 const REQUIRED: u32 = 1 << PROCESS | 1 << TYPE | 1 << F;
@@ -86,7 +86,7 @@ const REQUIRED: u32 = 1 << PROCESS | 1 << TYPE | 1 << F;
 /// Scans lines, and learns the order of their fields.
 #[derive(Debug)]
 pub struct Scanner {
-    /// For each field, the one that followed it last time.
+    /// For each field, the field that followed it last time.
     next: [usize; 10],
     /// Buffer for the normal form of an array.
     array: Vec<u8>,
@@ -164,7 +164,7 @@ impl Scanner {
         Some((event, bytes.len() - cursor.rest.len()))
     }
 
-    /// Scans a line whose fields are in any order.
+    /// Scans a line with any field order.
     #[inline]
     fn any_order<'a>(&mut self, bytes: &'a [u8], values: &mut Values) -> Option<(EventRef<'a>, usize)> {
         let mut cursor = Cursor { rest: bytes };
@@ -221,7 +221,7 @@ impl Scanner {
         is_plain.then_some((event, bytes.len() - cursor.rest.len()))
     }
 
-    /// Reads the name of a field, and returns its index. `last` is the field before it.
+    /// Reads a field name, and returns its index. `last` is the previous field.
     #[inline]
     fn field(&mut self, cursor: &mut Cursor<'_>, last: usize) -> Option<usize> {
         let word = u64::from_le_bytes(cursor.rest.get(..8)?.try_into().ok()?);
@@ -267,7 +267,7 @@ impl Scanner {
         self.array.clear();
         let mut depth = 0;
         loop {
-            // A value begins here, or an array ends that is empty.
+            // Either a value begins here, or an empty array ends.
             if cursor.rest.first() == Some(&b'[') && depth < DEPTH_MAX {
                 cursor.take();
                 self.array.push(b'[');

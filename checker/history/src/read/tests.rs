@@ -100,7 +100,7 @@ fn garbage_in_the_middle_is_refused_with_its_line() {
 }
 
 #[test]
-fn the_quote_of_a_malformed_line_shows_the_column_as_it_is_written() {
+fn the_excerpt_of_a_malformed_line_includes_the_error_column() {
     let quote_of = |line: &str| {
         let error = error(&ONE_OPERATION.replacen('\n', &format!("\n{line}\n"), 1));
         error[error.find("(column ").expect(&error)..].to_owned()
@@ -119,7 +119,7 @@ fn the_quote_of_a_malformed_line_shows_the_column_as_it_is_written() {
         quote_of(&long("1 2")),
         r#"(column 141); the line is `…ääääääääääääää","value":1 2,"error":"xxxxxxxxxx…`"#
     );
-    // Only the parser of values finds this one.
+    // Only the value parser detects a lone surrogate.
     let half_a_character = quote_of(&long(r#"["\ud800"]"#));
     assert!(
         half_a_character.starts_with("(column 146)") && half_a_character.contains(r#"["\ud800"]"#),
@@ -511,7 +511,7 @@ fn reading_in_sections_gives_the_same_history() {
 }
 
 #[test]
-fn errors_in_the_middle_of_a_long_file_are_the_same_as_when_it_is_read_in_one_piece() {
+fn parallel_and_sequential_reads_report_the_same_errors() {
     let text = long_file();
     let lines: Vec<&str> = text.lines().collect();
     let with_line = |index: usize, line: &str| {

@@ -1,9 +1,9 @@
-//! Timestamps of other recorders, all of a file in one unit.
+//! Converts the timestamps of other recorders. All timestamps of a file must have the same unit.
 //!
-//! Dates, decimals and the magnitude of times since 1970 show the unit, and so does the name of a
-//! field such as `time_ms`. Integers without such a sign are nanoseconds, as Jepsen writes them. A
-//! file may begin with integers and show their unit later: [`Clock::read`] then has the earlier ones
-//! converted. Integers since 1970 are recognised by [`unit_since_1970`], from all of them.
+//! The unit is inferred from dates, from decimals, from the magnitude of Unix times, or from a field name
+//! such as `time_ms`. Integers without such a hint are nanoseconds, as in Jepsen. A file may begin with
+//! integers and reveal the unit later; [`Clock::read`] then converts the earlier timestamps.
+//! [`detect_unix_time_unit`] detects integer Unix times by looking at all timestamps of the file.
 
 use super::mapping::Mapping;
 use super::{Problem, printable};
@@ -19,7 +19,7 @@ pub enum Unit {
 }
 
 /// The years 2010 to 2039, in seconds since 1970.
-const SINCE_1970: (u64, u64) = (1_262_304_000, 2_208_988_799);
+const UNIX_TIME_RANGE: (u64, u64) = (1_262_304_000, 2_208_988_799);
 /// Decimal times above this number, eleven days in seconds, are probably in another unit.
 const SECONDS_MAX: u64 = 1_000_000;
 
@@ -31,7 +31,7 @@ impl Unit {
         Unit::Seconds,
     ];
 
-    /// The unit with this name, which may be `--map time=ms` or the end of `timestamp_ms`.
+    /// Parses a unit name, as in `--map time=ms` or at the end of `timestamp_ms`.
     pub fn from_name(name: &str) -> Option<Unit> {
         match name {
             "ns" | "nano" | "nanos" | "nanoseconds" => Some(Unit::Nanoseconds),
@@ -60,7 +60,7 @@ impl Unit {
         }
     }
 
-    /// The decimal places that become nanoseconds.
+    /// Number of decimal places between this unit and nanoseconds.
     fn places(self) -> usize {
         match self {
             Unit::Nanoseconds => 0,
@@ -74,13 +74,13 @@ impl Unit {
         10u64.pow(self.places() as u32)
     }
 
-    /// The range of times since 1970 in this unit.
+    /// The range of plausible Unix times in this unit.
     fn since_1970(self) -> (u64, u64) {
         let per_second = 1_000_000_000 / self.nanoseconds();
-        (SINCE_1970.0 * per_second, (SINCE_1970.1 + 1) * per_second - 1)
+        (UNIX_TIME_RANGE.0 * per_second, (UNIX_TIME_RANGE.1 + 1) * per_second - 1)
     }
 
-    /// The unit in which a number is a time since 1970.
+    /// The unit that makes a number a plausible Unix time.
     fn of_magnitude(number: u64) -> Option<Unit> {
         let is_match = |unit: &Unit| is_within(number, unit.since_1970());
         Unit::ALL.into_iter().find(is_match)
@@ -105,7 +105,7 @@ impl Scale {
         Scale::Numbers { unit, range }
     }
 
-    /// The scale that a decimal number shows; `None` if it can have several units.
+    /// The scale that a decimal number implies; `None` if its unit is ambiguous.
     fn of_decimal(whole: u64) -> Option<Scale> {
         match Unit::of_magnitude(whole) {
             Some(unit) => Some(Scale::Numbers {
@@ -119,7 +119,7 @@ impl Scale {
         }
     }
 
-    /// The length of the unit; 1 for dates.
+    /// The length of the unit in nanoseconds; 1 for dates.
     pub fn unit_ns(self) -> u64 {
         match self {
             Scale::Numbers { unit, .. } => unit.nanoseconds(),
@@ -127,8 +127,7 @@ impl Scale {
         }
     }
 
-    /// Converts an integer to nanoseconds; `None` if it has another scale. 0 means that there is no
-    /// time.
+    /// Converts an integer to nanoseconds; `None` if it does not fit the scale. 0 means a missing timestamp.
     #[inline]
     pub fn nanoseconds(self, integer: u64) -> Option<u64> {
         match self {
@@ -173,7 +172,7 @@ impl Timestamp {
     }
 }
 
-/// The digits of a positive number in normal form before its point.
+/// The integer part of a positive number in normal form.
 fn whole_part(number: &str) -> Option<u64> {
     match number.split_once('e') {
         Some((_, exponent)) => exponent.starts_with('-').then_some(0),
@@ -193,17 +192,17 @@ fn scaled(number: &str, unit: Unit) -> Option<u64> {
     digits.parse().ok()
 }
 
-/// The scale of a file's timestamps, as far as it is known.
+/// The scale of a file's timestamps, if known yet.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Clock {
-    /// `None` while all timestamps were integers.
+    /// `None` as long as all timestamps have been plain integers.
     scale: Option<Scale>,
     /// Whether an option decided the unit.
     is_given: bool,
 }
 
 impl Clock {
-    /// The clock of a file. `--map time=ms` names its unit.
+    /// The clock of a file, with the unit from `--map time=ms` if that is given.
     pub fn new(mapping: &Mapping) -> Clock {
         Clock::with_unit(mapping.time_unit())
     }
@@ -215,12 +214,12 @@ impl Clock {
         }
     }
 
-    /// Whether only integers without a sign of their unit were read.
+    /// Whether all timestamps so far were integers without a hint of their unit.
     pub fn is_undecided(self) -> bool {
         self.scale.is_none()
     }
 
-    /// Converts an integer; `None` if it has another scale than the timestamps before it.
+    /// Converts an integer to nanoseconds; `None` if it does not fit the scale of the earlier timestamps.
     #[inline]
     pub fn integer(self, time: u64) -> Option<u64> {
         match self.scale {
@@ -229,14 +228,14 @@ impl Clock {
         }
     }
 
-    /// Converts a number or date to nanoseconds; 0 if it stands for no time.
+    /// Converts a number or date to nanoseconds; 0 for a missing timestamp.
     ///
-    /// `named` is the unit that the name of the field contains. If this timestamp is the first to
-    /// show the scale, `convert_earlier` converts all integers before it. It returns false if one of
-    /// them has another scale.
+    /// `named` is the unit in the field name, if any. If this timestamp is the first to reveal the scale,
+    /// `convert_earlier` is called to convert all earlier integers. It returns false if one of them does not
+    /// fit the scale.
     ///
     /// # Errors
-    /// When the text is no timestamp, or has another scale than those before it.
+    /// When the text is not a timestamp, or its scale differs from the scale of earlier timestamps.
     pub fn read(
         &mut self,
         text: &str,
@@ -299,20 +298,19 @@ fn ask_unit(text: &str, reason: &str) -> Problem {
     ))
 }
 
-/// Longest test that integers since 1970 are recognised in.
+/// Integers are only recognised as Unix times if they span at most this many days.
 const DAYS_MAX: u64 = 30;
-/// Average distance between the times of a file, below which they certainly are no nanoseconds:
-/// recorded events are farther apart.
-const APART_NS_MIN: u64 = 10_000;
-/// The same, above which they may be no times since 1970.
-const APART_SECONDS_MAX: u64 = 10;
+/// Timestamps with a smaller average distance cannot be nanoseconds, because recorded events are further
+/// apart.
+const EVENT_DISTANCE_NS_MIN: u64 = 10_000;
+/// Timestamps with a larger average distance, in seconds, might not be Unix times.
+const EVENT_DISTANCE_SECONDS_MAX: u64 = 10;
 
-/// The unit of integers that are times since 1970, and whether that is certain. `None` if they are
-/// nanoseconds, since 1970 or since any other moment.
+/// The unit of integer timestamps that look like Unix times, and whether that unit is certain. `None` if the
+/// timestamps are nanoseconds, since 1970 or since any other moment.
 ///
-/// It is not certain for events so far apart that a clock which began with the computer may have
-/// measured them in nanoseconds.
-pub fn unit_since_1970(times: impl Iterator<Item = u64>) -> Option<(Unit, bool)> {
+/// The unit is uncertain if the timestamps are far enough apart to be nanoseconds since the computer booted.
+pub fn detect_unix_time_unit(times: impl Iterator<Item = u64>) -> Option<(Unit, bool)> {
     let mut times = times.filter(|time| *time > 0);
     let first = times.next()?;
     let unit = Unit::of_magnitude(first).filter(|unit| *unit != Unit::Nanoseconds)?;
@@ -325,7 +323,7 @@ pub fn unit_since_1970(times: impl Iterator<Item = u64>) -> Option<(Unit, bool)>
     }
     let length = most - least;
     let second = 1_000_000_000 / unit.nanoseconds();
-    let is_certain = length / count < APART_NS_MIN.min(APART_SECONDS_MAX * second);
+    let is_certain = length / count < EVENT_DISTANCE_NS_MIN.min(EVENT_DISTANCE_SECONDS_MAX * second);
     (1..=DAYS_MAX * 24 * 60 * 60 * second)
         .contains(&length)
         .then_some((unit, is_certain))
@@ -335,7 +333,7 @@ pub fn unit_since_1970(times: impl Iterator<Item = u64>) -> Option<(Unit, bool)>
 mod tests {
     use super::*;
 
-    /// Reads timestamps one after the other, as a history does.
+    /// Reads a sequence of timestamps, as the history reader does.
     fn read_all(texts: &[&str]) -> Result<Vec<u64>, String> {
         let (mut clock, mut times) = (Clock::default(), Vec::new());
         for text in texts {
@@ -390,7 +388,7 @@ mod tests {
     }
 
     #[test]
-    fn all_timestamps_of_a_file_have_the_unit_that_one_of_them_shows() {
+    fn one_decimal_sets_the_unit_of_all_timestamps() {
         let seconds = |texts: &[&str]| {
             read_all(texts).map(|times| times.iter().map(|time| *time as f64 / 1e9).collect())
         };
@@ -438,8 +436,8 @@ mod tests {
     }
 
     #[test]
-    fn integers_since_1970_are_recognised_by_their_magnitude() {
-        let unit = |times: &[u64]| unit_since_1970(times.iter().copied());
+    fn integer_unix_times_are_detected_by_their_magnitude() {
+        let unit = |times: &[u64]| detect_unix_time_unit(times.iter().copied());
         assert_eq!(
             unit(&[0, 1_766_177_000_123, 1_766_177_000_125]),
             Some((Unit::Milliseconds, true))
@@ -449,7 +447,7 @@ mod tests {
             unit(&[1_766_177_000_123_456, 1_766_177_000_123_999]),
             Some((Unit::Microseconds, true))
         );
-        // In nanoseconds, a program that began 1.5 s ago is as likely.
+        // These could equally be nanoseconds of a program that started 1.5 s ago.
         assert_eq!(
             unit(&[1_500_000_000, 1_500_002_000]),
             Some((Unit::Seconds, false))

@@ -1,30 +1,30 @@
-//! Shortens long values so that readers see where they differ.
+//! Truncates long values so that readers can see where they differ.
 //!
-//! Two lists of a thousand elements that differ in the last one look the same if both are cut after
-//! the first ten.
+//! Two lists of a thousand elements that differ in the last one would look the same if both were truncated
+//! after the first ten.
 
 use super::visible;
 
 /// Number of characters that are shown before the first difference of two texts.
 const CONTEXT_CHARS: usize = 8;
 
-/// Makes a value printable, and cuts it after `chars_max` characters. `others` are the values beside
-/// it in a sentence or table. If one of them begins in the same way, the cut is at the beginning:
+/// Makes a value printable, and truncates it to `chars_max` characters. `others` are the values shown next to
+/// it in a sentence or table. If one of them shares the whole visible prefix, the prefix is elided instead:
 /// `[… 7 same …,1008, 1009]`.
 ///
 /// Values are JSON without spaces, as histories store them, or any other text.
 pub fn beside<'a>(value: &str, others: impl IntoIterator<Item = &'a str>, chars_max: usize) -> String {
-    // Of a short value, nothing is cut.
+    // A short value is not truncated.
     let Some((cut, _)) = value.char_indices().nth(chars_max) else {
         return visible(value, chars_max);
     };
     let others = others.into_iter().filter(|other| *other != value);
-    let others = others.map(|other| (shared_bytes(value, other), other));
+    let others = others.map(|other| (common_prefix_len(value, other), other));
     let Some((shared, other)) = others.max().filter(|(shared, _)| *shared >= cut) else {
         return visible(value, chars_max);
     };
     match value.starts_with('[') {
-        true => without_same_elements(value, other, shared, chars_max),
+        true => elide_common_elements(value, other, shared, chars_max),
         false => {
             let same = &value[..shared];
             let context = same.char_indices().rev().nth(CONTEXT_CHARS - 1);
@@ -34,11 +34,11 @@ pub fn beside<'a>(value: &str, others: impl IntoIterator<Item = &'a str>, chars_
     }
 }
 
-/// A list without the elements that are the same in another one, except for the last of these. Up to
-/// `shared` both texts are the same.
-fn without_same_elements(list: &str, other: &str, shared: usize, chars_max: usize) -> String {
+/// Elides the leading elements that `list` shares with `other`, except for the last shared element. `shared`
+/// is the length of their common prefix in bytes.
+fn elide_common_elements(list: &str, other: &str, shared: usize, chars_max: usize) -> String {
     let ends: Vec<usize> = array_elements(list, 1).map(|(_, end)| end).collect();
-    // An element that ends with the shared text may go on in the other list.
+    // An element that ends with the common prefix may continue in the other list.
     let ends_in_both = matches!(other.as_bytes().get(shared), Some(b',' | b']'));
     let same = ends.partition_point(|end| *end < shared || *end == shared && ends_in_both);
     let Some(hidden) = same.checked_sub(1).filter(|hidden| *hidden > 0) else {
@@ -48,8 +48,8 @@ fn without_same_elements(list: &str, other: &str, shared: usize, chars_max: usiz
     format!("[… {} same …,{shown}", super::count(hidden))
 }
 
-/// Length of the common beginning of two texts.
-fn shared_bytes(one: &str, other: &str) -> usize {
+/// Length of the common prefix of two texts in bytes, rounded down to a character boundary.
+fn common_prefix_len(one: &str, other: &str) -> usize {
     let pairs = one.bytes().zip(other.bytes());
     let shared = pairs.take_while(|(a, b)| a == b).count();
     (0..=shared)
@@ -58,8 +58,8 @@ fn shared_bytes(one: &str, other: &str) -> usize {
         .unwrap_or(0)
 }
 
-/// The elements of a JSON array without spaces, each with the offset just behind it. `from` is the
-/// offset at which the first of them begins.
+/// The elements of a JSON array without spaces, each with its end offset. `from` is the offset of the first
+/// element.
 #[inline]
 pub fn array_elements(array: &str, from: usize) -> impl Iterator<Item = (&str, usize)> {
     let bytes = array.as_bytes();
@@ -92,7 +92,7 @@ pub fn array_elements(array: &str, from: usize) -> impl Iterator<Item = (&str, u
 mod tests {
     use super::*;
 
-    /// The two values beside each other, each of at most 20 characters.
+    /// Formats two values next to each other, with a limit of 20 characters.
     fn pair(one: &str, other: &str) -> [String; 2] {
         [beside(one, [other], 20), beside(other, [one], 20)]
     }
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn long_lists_are_cut_where_they_are_the_same() {
+    fn the_common_prefix_of_long_lists_is_elided() {
         assert_eq!(
             pair(&list(1030, &[2000, 2001]), &list(1030, &[2001])),
             ["[… 29 same …,1030,2000,2001]", "[… 29 same …,1030,2001]"]
@@ -132,7 +132,7 @@ mod tests {
     }
 
     #[test]
-    fn long_texts_are_cut_before_they_differ() {
+    fn the_common_prefix_of_long_texts_is_elided() {
         let [one, other] = ["1", "2"].map(|end| format!("\"{}{end}\"", "ä".repeat(50)));
         assert_eq!(pair(&one, &other), ["…ääääääää1\"", "…ääääääää2\""]);
         let nested = ["1", "2"].map(|end| format!("[\"{}{end}\"]", "a".repeat(50)));

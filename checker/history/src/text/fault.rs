@@ -1,6 +1,6 @@
 //! Descriptions of faults: short texts for reports, logs and the terminal.
 //!
-//! Read next: `partition` for how its nodes are grouped.
+//! Read next: `partition` for how the nodes of a partition are grouped.
 
 mod partition;
 
@@ -86,7 +86,7 @@ pub fn turns(of: &Fault) -> (String, String) {
                 format!("{target} {how} with {}", version(to)),
             );
         }
-        Fault::Kill { .. } | Fault::Terminate { .. } if of.flap().is_some() => "restarted for good",
+        Fault::Kill { .. } | Fault::Terminate { .. } if of.flap().is_some() => "restarted for the last time",
         Fault::Kill { .. } | Fault::Terminate { .. } | Fault::ClientKill { .. } => "restarted",
         Fault::Member { .. } => "joined as a new member",
         _ => "resumed",
@@ -128,7 +128,7 @@ pub fn kind(kind: &str) -> String {
     }
 }
 
-/// Describes the time in which a kind of fault is in force: `during a partition`.
+/// Describes the conditions under a kind of fault: `during a partition`.
 pub fn meanwhile(kind: &str) -> String {
     match kind {
         "kill" => "with a node down".to_owned(),
@@ -144,8 +144,8 @@ pub fn meanwhile(kind: &str) -> String {
     }
 }
 
-/// Counts faults of a kind, of which `power_failures` are power failures: `3 partitions`,
-/// `2 disk faults`, `3 kills (1 power failure among them)`.
+/// Formats a count of faults: `3 partitions`, `2 disk faults`, `3 kills (1 power failure among them)`.
+/// `number` includes the `power_failures`.
 pub fn counted(kind: &str, number: usize, power_failures: usize) -> String {
     match kind {
         "partition" | "pause" | "upgrade" => super::counted(number, kind),
@@ -189,7 +189,7 @@ pub fn action(fault: &Fault) -> String {
     }
 }
 
-/// The name of a version, as users give it.
+/// The user-supplied name of a version, made printable.
 fn version(name: &str) -> String {
     super::visible(name, 40)
 }
@@ -204,7 +204,7 @@ fn target_with_shape(fault: &Fault) -> String {
     }
 }
 
-/// Who still sees whom in a partition without groups.
+/// Describes which nodes remain connected in a bridge or ring partition.
 fn partition_note(fault: &Fault) -> Option<String> {
     match fault {
         Fault::Partition {
@@ -249,7 +249,7 @@ fn client_names(clients: &ClientSet) -> String {
 /// Describes links briefly: `n1 → n2 n3`, `n1 ⇄ n2 n3`, `among n1 n2 n3`,
 /// `on 2 links of n1 n2 n3 n4`.
 fn directions(links: &[Link]) -> String {
-    // A fault of the primary may be skipped because its links lead from that node to itself.
+    // A fault that targets the primary may have no links left, if they all led from that node to itself.
     if links.is_empty() {
         return "on no links".to_owned();
     }
@@ -385,7 +385,7 @@ mod tests {
             turns(&storm),
             (
                 "n1 killed repeatedly (SIGKILL)".to_owned(),
-                "n1 restarted for good".to_owned()
+                "n1 restarted for the last time".to_owned()
             )
         );
     }

@@ -186,7 +186,8 @@ mod tests {
     }
 
     proptest! {
-        /// Integers of any length differ by their last digit, even in decimal notation.
+        /// Integers of any length that differ in their last digit stay distinct, and a zero fraction changes
+        /// nothing.
         #[test]
         fn no_digit_is_lost(digits in "[1-9][0-9]{0,60}", zeros in 0usize..5, last in 0u8..9) {
             let next = format!("{digits}{}", last + 1);

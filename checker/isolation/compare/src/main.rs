@@ -2,8 +2,8 @@
 //!
 //!     cargo run --release -- [TRANSACTIONS] [LEVEL]
 //!
-//! Both check the same files: what a correct store answered, and the same with one read skew in the
-//! middle. Each check runs in a process of its own, which measures itself.
+//! Both crates check the same two files: the history of a correct store, and the same history with one read
+//! skew in the middle. Each check runs in a separate process, which measures itself.
 //!
 //! Read next: `store` for the histories.
 
@@ -43,7 +43,7 @@ fn parse_level(name: &str) -> Result<Level, String> {
     Level::from_name(name).ok_or_else(|| format!("unknown level `{name}`; known are {}", names()))
 }
 
-/// Writes both histories, has each checked by both crates, and prints a table.
+/// Writes both histories, checks each with both crates, and prints a table.
 fn compare(transactions: &str, level: &str) -> Result<(), String> {
     let level = parse_level(level)?;
     let count = transactions.parse().ok().filter(|count| *count >= 2);
@@ -65,8 +65,8 @@ fn compare(transactions: &str, level: &str) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks a file in a process of its own. Prints the result, and returns the seconds of CPU time and
-/// the peak memory in MiB.
+/// Checks a file in a child process. Prints the result, and returns the CPU time in seconds and the peak
+/// memory in MiB.
 fn measure(name: &str, checker: &str, path: &Path, level: Level) -> Result<(f64, f64), String> {
     let program = env::current_exe().map_err(|error| format!("cannot find this program: {error}"))?;
     let output = Command::new(program)
@@ -98,7 +98,7 @@ fn check(checker: &str, path: &str, level: Level) -> Result<(), String> {
             Verdict::Open => "unknown",
         });
     }
-    // As its own program does.
+    // The same steps as in adya's command-line program.
     let text = fs::read_to_string(path).map_err(|error| error.to_string())?;
     let history = adya::History::parse(&text).map_err(|error| error.to_string())?;
     drop(text);
@@ -114,7 +114,7 @@ fn check(checker: &str, path: &str, level: Level) -> Result<(), String> {
     })
 }
 
-/// Prints a verdict, the seconds of CPU time, and the peak memory in MiB of this process until now.
+/// Prints a verdict, and this process's CPU time in seconds and peak memory in MiB so far.
 fn print(verdict: &str) -> Result<(), String> {
     let usage = getrusage(UsageWho::RUSAGE_SELF).map_err(|error| error.to_string())?;
     let times = [usage.user_time(), usage.system_time()];

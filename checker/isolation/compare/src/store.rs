@@ -1,6 +1,6 @@
-//! A simulated store of lists, which satisfies an isolation level and uses the freedom that the level
-//! leaves: stale snapshots, write skew, or reads of several states. It writes the history of its
-//! clients as it goes, so that memory does not depend on the length.
+//! A simulated store of lists that satisfies an isolation level, and produces the anomalies that the level
+//! allows: stale snapshots, write skew, or reads of several states. The store streams its history, so memory
+//! does not depend on the length.
 
 use isolation::Level;
 use rand::{RngExt, SeedableRng};
@@ -56,9 +56,9 @@ struct Step {
 
 struct Transaction {
     steps: Vec<Step>,
-    /// Number of commits before its invocation.
+    /// Number of commits before the transaction's invocation.
     invoked: u64,
-    /// Its steps with their results, once it has committed.
+    /// The steps with their results, once the transaction has committed.
     result: Option<String>,
 }
 
@@ -77,8 +77,8 @@ struct Store<W> {
     output: W,
 }
 
-/// Writes the history of `count` transactions at a level, as JSON Lines. Two more transactions make an
-/// anomaly: one appends to two lists, and another sees only one of the elements.
+/// Writes the history of `count` transactions at a level, as JSON Lines. With `has_anomaly`, two extra
+/// transactions form a read skew: one appends to two lists, and the other sees only one of the elements.
 pub fn write_history(output: impl Write, count: usize, level: Level, has_anomaly: bool) -> io::Result<()> {
     let mut store = Store {
         level,

@@ -1,11 +1,11 @@
-//! Which stores have lost data, whatever their isolation level.
+//! Tests of the detection of lost data, which is independent of the isolation level.
 
 use crate::{DataType, Level, Verdict, check};
 
-/// A transaction: second at which it begins, node, outcome and steps.
+/// A transaction: start time in seconds, node, outcome and steps.
 type Line<'a> = (u64, &'a str, &'a str, &'a str);
 
-/// Sentences about the losses of transactions that follow one another, each by its own process.
+/// The loss messages for sequential transactions, each run by a separate process.
 fn sentences(data: DataType, lines: &[Line<'_>]) -> Vec<String> {
     let mut text = String::new();
     for (process, (second, node, outcome, steps)) in lines.iter().enumerate() {
@@ -57,12 +57,12 @@ fn an_acknowledged_append_that_no_node_shows_in_the_end_is_lost() {
 }
 
 #[test]
-fn an_append_that_one_node_never_shows_is_a_difference() {
+fn an_append_missing_on_one_node_is_a_divergence() {
     let reads = [
         (9, "n2", "ok", r#"[["r","x",[1,2]]]"#),
         (9, "n1", "ok", r#"[["r","x",[1]]]"#),
     ];
-    let differing = ["Nodes differ for good: in the end, n2 had 2 in x, and n1 did not."];
+    let differing = ["Nodes diverged: in the end, n2 had 2 in x, and n1 did not."];
     let lines = |outcome: &'static str, [one, other]: [Line<'static>; 2]| {
         let second = (0, "n1", outcome, r#"[["append","x",2]]"#);
         [APPENDED[1], second, one, other]
@@ -106,14 +106,14 @@ fn a_register_keeps_its_last_write() {
     let current = read("n2", r#"[["r","x",2]]"#);
     assert_eq!(
         with(&[old, current]),
-        ["Nodes differ for good: in the end, n2 had 2 in x, and n1 did not."]
+        ["Nodes diverged: in the end, n2 had 2 in x, and n1 did not."]
     );
     // The write of unknown outcome took effect between the reads, but cannot vanish again.
     let late = read("n1", r#"[["r","x",3]]"#);
     assert!(with(&[current, late]).is_empty());
     assert_eq!(
         with(&[late, current]),
-        ["Nodes differ for good: in the end, n1 had 3 in x, and n2 did not."]
+        ["Nodes diverged: in the end, n1 had 3 in x, and n2 did not."]
     );
 }
 

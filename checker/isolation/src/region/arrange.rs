@@ -1,23 +1,24 @@
-//! Puts the transactions of a region in a plausible order, once the rules conclude nothing more.
+//! Puts the transactions of a region in a plausible order, once the inference rules have reached their fixed
+//! point.
 
 use super::sequence::Sequence;
 use super::{Conclusion, Region};
 use crate::IsLate;
 
-/// Maximum number of times that writes of unknown order are put in a plausible one.
+/// Maximum number of rounds of guessing the order of writes.
 const TRIES_MAX: usize = 100;
 
-/// What to return to after a try.
+/// The state to restore after a wrong guess.
 struct Checkpoint {
     pairs: usize,
     is_before: Vec<Vec<bool>>,
 }
 
 impl Region {
-    /// The members in an order of their commits. No forbidden cycle remains if the order of all
-    /// writes is theirs, unless none was found in time.
+    /// The members in commit order. Ordering all writes this way leaves no forbidden cycle, unless the search
+    /// gave up before it found such an order.
     ///
-    /// Call it after [`Region::contradicts`], and only if that returned false.
+    /// Call this after [`Region::contradicts`], and only if that returned false.
     pub fn order(&mut self, is_late: IsLate<'_>) -> Vec<u32> {
         for _ in 0..TRIES_MAX {
             let guesses = self.guesses();
@@ -30,8 +31,8 @@ impl Region {
         commits.map(|member| self.members[member as usize]).collect()
     }
 
-    /// Decides the first of some guesses, and as many more as are possible with it. Returns false if
-    /// neither the first one nor its opposite is possible.
+    /// Applies the longest consistent prefix of `guesses` that halving finds, or else the opposite of the
+    /// first guess. Returns false if neither the first guess nor its opposite is consistent.
     fn decide(&mut self, guesses: &[Conclusion]) -> bool {
         let checkpoint = self.checkpoint();
         let mut count = guesses.len();
@@ -54,7 +55,7 @@ impl Region {
         is_possible
     }
 
-    /// Adds some orders with all that follows from them. Returns whether there is no contradiction.
+    /// Adds some orders of writes with all their consequences. Returns whether there is no contradiction.
     fn is_possible(&mut self, orders: &[Conclusion]) -> bool {
         for order in orders {
             self.add(*order);
@@ -78,7 +79,7 @@ impl Region {
         self.find_paths();
     }
 
-    /// Orders of neighbouring writes that are not known, as in the most plausible sequence.
+    /// Guesses the unknown orders of adjacent writes from the most plausible sequence.
     fn guesses(&self) -> Vec<Conclusion> {
         let mut position = vec![0; self.members.len()];
         for (index, node) in self.sequence().into_iter().enumerate() {
@@ -87,13 +88,13 @@ impl Region {
             }
         }
         let mut guesses = Vec::new();
-        for (key, loose) in self.keys.iter().enumerate() {
-            let mut order: Vec<usize> = (0..loose.writers.len()).collect();
-            order.sort_unstable_by_key(|writer| position[loose.writers[*writer] as usize]);
+        for (key, unordered) in self.keys.iter().enumerate() {
+            let mut order: Vec<usize> = (0..unordered.writers.len()).collect();
+            order.sort_unstable_by_key(|writer| position[unordered.writers[*writer] as usize]);
             for pair in order.windows(2) {
                 let (first, second) = (pair[0], pair[1]);
-                if !loose.is_before(first, second) {
-                    let time = position[loose.writers[second] as usize];
+                if !unordered.is_before(first, second) {
+                    let time = position[unordered.writers[second] as usize];
                     guesses.push((time, Conclusion { key, first, second }));
                 }
             }
@@ -102,8 +103,8 @@ impl Region {
         guesses.into_iter().map(|(_, guess)| guess).collect()
     }
 
-    /// The nodes in an order that follows the edges, and otherwise the candidate. Where possible, a
-    /// write is not replaced before all that read it have started.
+    /// The nodes in topological order, with ties broken by the candidate order. Where possible, a write is
+    /// not overwritten before all its readers have started.
     fn sequence(&self) -> Vec<u32> {
         Sequence::new(self).nodes(self)
     }

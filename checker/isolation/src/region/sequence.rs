@@ -1,4 +1,4 @@
-//! The order in which a database may most plausibly have run the transactions of a [`Region`].
+//! The most plausible execution order for the transactions of a [`Region`].
 
 use super::Region;
 use std::cmp::Reverse;
@@ -7,14 +7,14 @@ use std::collections::BinaryHeap;
 pub(super) struct Sequence {
     /// For each node, the number of edges from nodes that are not in the order yet.
     missing: Vec<u32>,
-    /// Nodes that may be next, the first of the candidate first.
+    /// Nodes that may come next, prioritised by the candidate order.
     ready: BinaryHeap<Reverse<(u32, u32)>>,
     /// Commits that would replace a write too early.
     waiting: Vec<u32>,
     has_started: Vec<bool>,
     /// For each member, the keys that it wrote, and its index among their writers.
     written: Vec<Vec<(usize, usize)>>,
-    /// For each key, the writer that committed last.
+    /// For each key, the writer that committed most recently.
     latest: Vec<Option<usize>>,
 }
 
@@ -26,8 +26,8 @@ impl Sequence {
             missing[*target as usize] += 1;
         }
         let mut written = vec![Vec::new(); region.members.len()];
-        for (key, loose) in region.keys.iter().enumerate() {
-            for (index, writer) in loose.writers.iter().enumerate() {
+        for (key, unordered) in region.keys.iter().enumerate() {
+            for (index, writer) in unordered.writers.iter().enumerate() {
                 written[*writer as usize].push((key, index));
             }
         }
@@ -52,7 +52,7 @@ impl Sequence {
         self.ready.push(Reverse((rank, node)));
     }
 
-    /// All nodes in order. Their graph must not have a cycle.
+    /// All nodes in topological order. The graph must be acyclic.
     pub fn nodes(mut self, region: &Region) -> Vec<u32> {
         let mut order = Vec::with_capacity(self.missing.len());
         loop {
@@ -62,7 +62,7 @@ impl Sequence {
                     continue;
                 }
                 Some(Reverse((_, node))) => node,
-                // Whatever comes next, some write is replaced too early.
+                // Every remaining choice overwrites some write too early.
                 None => match self.first_waiting(region) {
                     Some(index) => self.waiting.swap_remove(index),
                     None => return order,
@@ -78,7 +78,7 @@ impl Sequence {
         (0..self.waiting.len()).min_by_key(rank)
     }
 
-    /// Whether a commit replaces a write that somebody has yet to read.
+    /// Whether a commit would overwrite a write before all its readers have started.
     fn is_too_early(&self, region: &Region, node: u32) -> bool {
         let member = region.member(node);
         let is_awaited = |(key, _): &(usize, usize)| {
@@ -87,7 +87,7 @@ impl Sequence {
                 readers.any(|reader| *reader as usize != member && !self.has_started[*reader as usize])
             })
         };
-        region.has_overwritten && region.is_commit(node) && self.written[member].iter().any(is_awaited)
+        region.has_rw_edges && region.is_commit(node) && self.written[member].iter().any(is_awaited)
     }
 
     fn place(&mut self, region: &Region, node: u32) {

@@ -114,7 +114,7 @@ fn anomalies_are_explained_in_words() {
         (
             "x+1 & x+2 & x?1.2 & x?2.1",
             DataType::Lists,
-            "T3 read [2,1] from x, but T2 read [1,2]: neither begins with the other.",
+            "T3 read [2,1] from x, but T2 read [1,2]: neither is a prefix of the other.",
         ),
         (
             "x+1 x+2 x?2",
@@ -129,7 +129,7 @@ fn anomalies_are_explained_in_words() {
 }
 
 #[test]
-fn a_history_in_which_nothing_depends_on_anything_is_marked() {
+fn a_history_without_dependencies_is_marked() {
     for (text, has_dependencies) in [("x? & y?", false), ("x+1 & y+1", false), ("x+1 ; x?1", true)] {
         let history = history(&parse(text), DataType::Lists);
         let report = check(&history, DataType::Lists, Level::Serializable).unwrap();

@@ -1,6 +1,6 @@
-//! Verdicts at all levels: for the smallest example of each anomaly, for random histories that are
-//! also decided by trying every order, for long histories of simulated stores, and for public
-//! histories with known verdicts.
+//! Tests the verdicts at all levels: for the smallest example of each anomaly, for random histories that are
+//! also decided by brute force, for long histories of simulated stores, and for public histories with known
+//! verdicts.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 

@@ -1,17 +1,17 @@
-//! Small histories, and the notation in which `anomalies.txt` has them.
+//! Small histories, and the notation that `anomalies.txt` uses for them.
 
 use history::History;
 use isolation::{DataType, Level};
 use serde_json::{Value, json};
 use std::ops::Range;
 
-/// A transaction. The history numbers them in the order in which they begin.
+/// A transaction. The history numbers transactions in invocation order.
 #[derive(Clone, Debug)]
 pub struct Transaction {
     /// `ok`, `fail` or `info`.
     pub outcome: &'static str,
     pub process: usize,
-    /// Its two events, by their index among all.
+    /// The event indices of the invocation and the completion.
     pub events: Range<usize>,
     pub steps: Vec<Step>,
 }
@@ -19,7 +19,7 @@ pub struct Transaction {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Step {
     Write(char, u32),
-    /// The elements of a list; a register has the last one.
+    /// The elements of a list; for a register, the value is the last element.
     Read(char, Vec<u32>),
 }
 
@@ -80,15 +80,15 @@ fn add(transaction: &mut Transaction, word: &str) {
     }
 }
 
-/// The history that a file with these transactions would have.
+/// Builds a history by writing these transactions as JSON Lines and reading them back.
 pub fn history(transactions: &[Transaction], data: DataType) -> History {
     let mut events: Vec<(usize, String)> = Vec::new();
     for transaction in transactions {
-        let mut event = |index: usize, kind: &str, is_answer: bool| {
+        let mut event = |index: usize, kind: &str, is_response: bool| {
             let steps = transaction
                 .steps
                 .iter()
-                .map(|step| step_json(step, data, is_answer));
+                .map(|step| step_json(step, data, is_response));
             let steps: Vec<Value> = steps.collect();
             let line = json!({"process": transaction.process, "type": kind, "f": "txn", "value": steps});
             events.push((index, format!("{line}\n")));
@@ -105,11 +105,11 @@ pub fn history(transactions: &[Transaction], data: DataType) -> History {
     history::read_bytes(text.as_bytes()).unwrap_or_else(|error| panic!("{error}:\n{text}"))
 }
 
-fn step_json(step: &Step, data: DataType, is_answer: bool) -> Value {
+fn step_json(step: &Step, data: DataType, is_response: bool) -> Value {
     match (step, data) {
         (Step::Write(key, value), DataType::Lists) => json!(["append", key, value]),
         (Step::Write(key, value), DataType::Registers) => json!(["w", key, value]),
-        (Step::Read(key, _), _) if !is_answer => json!(["r", key, null]),
+        (Step::Read(key, _), _) if !is_response => json!(["r", key, null]),
         (Step::Read(key, values), DataType::Lists) => json!(["r", key, values]),
         (Step::Read(key, values), DataType::Registers) => json!(["r", key, values.last()]),
     }
@@ -124,12 +124,12 @@ pub fn levels(names: &str) -> Vec<Level> {
     };
     let levels = names.split_whitespace();
     levels
-        .map(|name| level(name).unwrap_or_else(|| panic!("{name} is no level")))
+        .map(|name| level(name).unwrap_or_else(|| panic!("{name} is not a level")))
         .collect()
 }
 
 fn long(base: &str) -> &'static str {
     Level::from_name(base)
-        .unwrap_or_else(|| panic!("{base} is no level"))
+        .unwrap_or_else(|| panic!("{base} is not a level"))
         .name()
 }

@@ -1,14 +1,14 @@
-//! Decides a level by definition: tries every order of the writes, and looks for a forbidden cycle in
-//! each. Only for very small histories.
+//! A brute-force oracle that decides a level by its definition: it tries every order of the writes, and looks
+//! for a forbidden cycle in each. Only for very small histories.
 
 use crate::notation::{Step, Transaction};
 use isolation::{DataType, Level};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A transaction by its index.
+/// Index of a transaction.
 type Number = usize;
 
-/// What the oracle knows about a history.
+/// A history, indexed for the brute-force check.
 pub struct Oracle<'a> {
     transactions: &'a [Transaction],
     data: DataType,
@@ -18,17 +18,17 @@ pub struct Oracle<'a> {
     last_writes: BTreeMap<(char, Number), u32>,
     /// The longest list that was read from each key.
     longest: BTreeMap<char, Vec<u32>>,
-    /// Keys whose lists contradict each other or repeat an element.
+    /// Keys with contradictory lists or duplicate elements.
     contradictory: BTreeSet<char>,
-    /// Transactions of which somebody read a write.
+    /// Transactions with a write that some transaction read.
     seen: BTreeSet<Number>,
-    /// Reads of keys that the transaction had not written: reader, key, and what it saw.
+    /// Reads of keys that the transaction had not written: reader, key and result.
     reads: Vec<(Number, char, Vec<u32>)>,
     /// The weakest levels that single reads break.
     broken: BTreeSet<&'static str>,
 }
 
-/// An edge between two transactions, and whether the second replaced what the first had read.
+/// An edge between two transactions, and whether it is an rw edge.
 type Edge = (Number, Number, bool);
 
 impl<'a> Oracle<'a> {
@@ -62,7 +62,7 @@ impl<'a> Oracle<'a> {
 
     /// Looks for anomalies within one transaction.
     fn examine(&mut self, number: Number, steps: &[Step]) {
-        // What the transaction has to read, and whether there may be something before it.
+        // For each key, the values that a read must end with, and whether other values may precede them.
         let mut expected: BTreeMap<char, (Vec<u32>, bool)> = BTreeMap::new();
         let mut was_read: BTreeSet<(char, u32)> = BTreeSet::new();
         let mut written: BTreeSet<char> = BTreeSet::new();
@@ -102,7 +102,7 @@ impl<'a> Oracle<'a> {
         }
     }
 
-    /// What a read returned: a list, or at most one value.
+    /// The result of a read: a list, or at most one value.
     fn answer(&self, seen: &[u32]) -> Vec<u32> {
         match self.data {
             DataType::Lists => seen.to_vec(),
@@ -110,7 +110,7 @@ impl<'a> Oracle<'a> {
         }
     }
 
-    /// Compares a read with what others did.
+    /// Checks a read against the writes and reads of other transactions.
     fn compare(&mut self, number: Number, key: char, seen: &[u32]) {
         let distinct: BTreeSet<&u32> = seen.iter().collect();
         if distinct.len() < seen.len() {
@@ -173,7 +173,7 @@ impl<'a> Oracle<'a> {
         self.try_orders(level, &committed, &versions, &mut Vec::new())
     }
 
-    /// The writers of a key: those whose order reads tell, and the others.
+    /// The writers of a key, split into writers of known and of unknown order.
     fn versions(&self, key: char, committed: &[Number]) -> (Vec<Number>, Vec<Number>) {
         let longest = self.longest.get(&key).cloned().unwrap_or_default();
         let writer = |value: &u32| self.writers.get(&(key, *value)).copied();
@@ -188,7 +188,7 @@ impl<'a> Oracle<'a> {
         (known.collect(), open.into_iter().collect())
     }
 
-    /// Tries all orders of the open writes of the remaining keys.
+    /// Tries all orders of the unordered writes of the remaining keys.
     fn try_orders(
         &self,
         level: Level,
@@ -210,7 +210,7 @@ impl<'a> Oracle<'a> {
     fn has_cycle(&self, level: Level, committed: &[Number], chosen: &[(char, Vec<Number>)]) -> bool {
         let name = level.name();
         let has_reads = !name.ends_with("read-uncommitted");
-        let has_overwritten = has_reads && !name.ends_with("read-committed");
+        let has_rw_edges = has_reads && !name.ends_with("read-committed");
         let mut edges: Vec<Edge> = Vec::new();
         for (key, order) in chosen {
             edges.extend(order.windows(2).map(|pair| (pair[0], pair[1], false)));
@@ -219,7 +219,7 @@ impl<'a> Oracle<'a> {
                 if has_reads && let Some(last) = next.last {
                     edges.push((last, *reader, false));
                 }
-                if has_overwritten && let Some(next) = next.index.and_then(|index| order.get(index)) {
+                if has_rw_edges && let Some(next) = next.index.and_then(|index| order.get(index)) {
                     edges.push((*reader, *next, true));
                 }
             }
@@ -286,10 +286,9 @@ fn permutations(items: &[Number]) -> Vec<Vec<Number>> {
     all
 }
 
-/// Whether there is a cycle. Under snapshot isolation, one in which two replaced reads follow each
-/// other does not count.
+/// Whether there is a cycle. Under snapshot isolation, a cycle with two consecutive rw edges does not count.
 fn is_cyclic(count: usize, edges: &[Edge], is_snapshot: bool) -> bool {
-    // A node is a transaction, and whether the edge to it was a replaced read.
+    // A node is a transaction plus a flag for whether it was reached by an rw edge.
     let mut edges: Vec<(usize, usize)> = edges
         .iter()
         .filter(|(from, to, _)| from != to)
@@ -299,7 +298,7 @@ fn is_cyclic(count: usize, edges: &[Edge], is_snapshot: bool) -> bool {
             (true, false) => vec![(*from, *to), (*from + count, *to)],
         })
         .collect();
-    // Nodes that nothing leads to are on no cycle.
+    // Repeatedly remove the nodes without incoming edges, which cannot be on a cycle.
     loop {
         let targets: BTreeSet<usize> = edges.iter().map(|(_, to)| *to).collect();
         let before = edges.len();

@@ -1,13 +1,14 @@
-//! Public histories of Elle's and elle-cli's tests get their known verdicts.
+//! Public histories from the tests of Elle and elle-cli get their known verdicts.
 //!
-//! Some are in `tests/histories`. `TRANSACTION_HISTORIES=FOLDER` reads another folder that has a
+//! Some are in `tests/histories`. `TRANSACTION_HISTORIES=DIRECTORY` reads another directory that has a
 //! `verdicts.tsv` with the same columns.
 
 use isolation::{DataType, Level, Verdict, check};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-/// Levels that Elle names, although what they rest on is contradicted itself.
+/// Levels that Elle reports as broken but this crate does not, because Elle's argument relies on a version
+/// order that the history contradicts.
 const DIFFERENCES: [(&str, &str); 1] = [(
     "list-append-anomaly-incompatible-order.json",
     "strong-read-uncommitted",

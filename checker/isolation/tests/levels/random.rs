@@ -1,6 +1,6 @@
-//! Random small histories get the verdict that trying every order gives, at all levels.
+//! Random small histories get the same verdict as from the brute-force oracle, at all levels.
 //!
-//! `CHECKER_RANDOM_HISTORIES=100000` compares more of them, and `CHECKER_RANDOM_SEED=2` others.
+//! `CHECKER_RANDOM_HISTORIES=100000` compares more histories, and `CHECKER_RANDOM_SEED=2` different ones.
 
 use crate::notation::{Step, Transaction, history};
 use crate::oracle::Oracle;
@@ -17,12 +17,12 @@ fn from_environment(name: &str, default: u64) -> u64 {
 /// The state of a store: the elements that were written to each key.
 type State = BTreeMap<char, Vec<u32>>;
 
-/// How much a simulated store gets wrong.
+/// The consistency of a simulated store.
 #[derive(Clone, Copy, PartialEq)]
 enum Store {
     /// Transactions run one at a time, in real time.
     Strict,
-    /// The same at any time, whenever they were called.
+    /// Transactions run one at a time, in an order that ignores real time.
     Late,
     /// Some transactions read an old state.
     Snapshots,
@@ -30,7 +30,7 @@ enum Store {
     Loose,
 }
 
-/// Transactions with their events, but without answers.
+/// Random transactions with their events, but without read results.
 fn transactions(rng: &mut ChaCha8Rng) -> Vec<Transaction> {
     let count = rng.random_range(2..=7);
     let clients = rng.random_range(1..=4);
@@ -90,7 +90,7 @@ fn transactions(rng: &mut ChaCha8Rng) -> Vec<Transaction> {
     transactions
 }
 
-/// Lets a store answer the transactions.
+/// Runs the transactions on a store, and fills in their read results.
 fn answer(transactions: &mut [Transaction], store: Store, rng: &mut ChaCha8Rng) {
     let mut order: Vec<(usize, usize)> = Vec::new();
     for (index, transaction) in transactions.iter().enumerate() {
@@ -139,8 +139,8 @@ fn answer(transactions: &mut [Transaction], store: Store, rng: &mut ChaCha8Rng) 
     }
 }
 
-/// Changes an answer, so that some histories are wrong in other ways too.
-fn spoil(transactions: &mut [Transaction], rng: &mut ChaCha8Rng) {
+/// Corrupts the result of a read, so that some histories also have other anomalies.
+fn corrupt_read(transactions: &mut [Transaction], rng: &mut ChaCha8Rng) {
     let index = rng.random_range(0..transactions.len());
     let steps = &mut transactions[index].steps;
     let step = rng.random_range(0..steps.len());
@@ -151,7 +151,7 @@ fn spoil(transactions: &mut [Transaction], rng: &mut ChaCha8Rng) {
 }
 
 #[test]
-fn every_level_gets_the_verdict_of_trying_all_orders() {
+fn verdicts_match_brute_force_at_every_level() {
     let seed = from_environment("CHECKER_RANDOM_SEED", 20_261_218);
     let mut verdicts: BTreeMap<bool, usize> = BTreeMap::new();
     for number in 0..from_environment("CHECKER_RANDOM_HISTORIES", 2_500) {
@@ -165,7 +165,7 @@ fn every_level_gets_the_verdict_of_trying_all_orders() {
             &mut rng,
         );
         if rng.random_bool(0.1) {
-            spoil(&mut transactions, &mut rng);
+            corrupt_read(&mut transactions, &mut rng);
         }
         let data = if rng.random_bool(0.5) {
             DataType::Lists

@@ -11,11 +11,11 @@ const CLIENTS: usize = 10;
 const KEYS: usize = 5;
 const WRITES_PER_KEY: u32 = 30;
 
-/// The transaction of a client, and whether it has taken effect.
+/// The open transaction of a client, and whether it has taken effect.
 type Open = Option<(usize, bool)>;
 
-/// Runs transactions one at a time, each at some moment between its events. One of a hundred has an
-/// unknown outcome and takes effect or not.
+/// Runs transactions one at a time, each at some moment between its invocation and its completion. One in a
+/// hundred has an unknown outcome, and may or may not take effect.
 fn run(count: usize, rng: &mut ChaCha8Rng) -> Vec<Transaction> {
     let mut state: BTreeMap<char, Vec<u32>> = BTreeMap::new();
     let mut keys: Vec<char> = ('α'..).take(KEYS).collect();
@@ -83,7 +83,7 @@ fn apply(state: &mut BTreeMap<char, Vec<u32>>, steps: &mut [Step]) {
     }
 }
 
-fn judged(transactions: &[Transaction], data: DataType, level: Level) -> Report {
+fn check_transactions(transactions: &[Transaction], data: DataType, level: Level) -> Report {
     check(&history(transactions, data), data, level).unwrap()
 }
 
@@ -91,7 +91,7 @@ fn judged(transactions: &[Transaction], data: DataType, level: Level) -> Report 
 fn a_correct_store_satisfies_every_level_and_the_order_proves_it() {
     for (data, seed) in [(DataType::Lists, 1), (DataType::Registers, 2)] {
         let transactions = run(2_000, &mut ChaCha8Rng::seed_from_u64(seed));
-        let report = judged(&transactions, data, Level::StrictSerializable);
+        let report = check_transactions(&transactions, data, Level::StrictSerializable);
         assert!(report.broken.is_empty(), "{data:?}: {:#?}", report.anomalies);
         assert_eq!(report.verdict, Verdict::Holds, "{data:?}");
         let certain = transactions
@@ -116,7 +116,7 @@ fn one_stale_read_among_thousands_is_found_with_the_transaction_that_it_missed()
         if let Step::Read(_, seen) = &mut transactions[reader].steps[0] {
             seen.clear();
         }
-        let report = judged(&transactions, data, Level::StrictSerializable);
+        let report = check_transactions(&transactions, data, Level::StrictSerializable);
         assert_eq!(report.verdict, Verdict::Broken, "{data:?}");
         assert!(
             report.broken.contains(&Level::StrongSnapshotIsolation),
@@ -124,7 +124,7 @@ fn one_stale_read_among_thousands_is_found_with_the_transaction_that_it_missed()
         );
         assert!(report.held.contains(&Level::StrongReadCommitted), "{data:?}");
         let anomaly = &report.anomalies[0];
-        // The order of writes to a register must be argued from other transactions.
+        // Proving the order of writes to a register takes additional transactions.
         let most = if data == DataType::Lists { 4 } else { 8 };
         let is_small = anomaly.transactions.len() <= most;
         assert!(
@@ -138,7 +138,7 @@ fn one_stale_read_among_thousands_is_found_with_the_transaction_that_it_missed()
 fn a_store_with_stale_reads_everywhere_satisfies_weaker_levels() {
     let mut rng = ChaCha8Rng::seed_from_u64(5);
     let mut transactions = run(1_000, &mut rng);
-    // Every transaction that only reads may read an old state of all its keys: it ran earlier.
+    // A transaction with a single read may return the initial state, as if it had run first.
     for transaction in &mut transactions {
         let mut steps = transaction.steps.iter();
         let is_single = transaction.steps.len() == 1 && steps.all(|step| matches!(step, Step::Read(..)));
@@ -146,7 +146,7 @@ fn a_store_with_stale_reads_everywhere_satisfies_weaker_levels() {
             seen.clear();
         }
     }
-    let report = judged(&transactions, DataType::Lists, Level::Serializable);
+    let report = check_transactions(&transactions, DataType::Lists, Level::Serializable);
     assert_eq!(report.verdict, Verdict::Holds, "{:#?}", report.anomalies.first());
     assert!(report.broken.contains(&Level::StrictSerializable));
 }

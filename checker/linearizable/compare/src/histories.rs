@@ -67,7 +67,7 @@ pub fn random(rng: &mut ChaCha8Rng, count: usize) -> Vec<Call> {
     calls
 }
 
-/// Exchanges the responses of two removals, which often makes the history illegal.
+/// Swaps the responses of two removals, which often makes the history illegal.
 pub fn exchange_responses(calls: &mut [Call], rng: &mut ChaCha8Rng) {
     let removals: Vec<usize> = (0..calls.len())
         .filter(|index| calls[*index].input.is_none())

@@ -1,10 +1,10 @@
-//! Compares `linearizable` with `porcupine-rs` and `todc-utils`: the lengths of the same test, and
-//! the times for the verdicts on the same histories of a queue.
+//! Compares `linearizable` with `porcupine-rs` and `todc-utils`: the lines of code for the same test, and the
+//! time to check the same queue histories.
 //!
-//! `cargo run --release registers` compares `checker` with them instead, on histories of registers.
-//! A further argument selects the rows whose names contain it.
+//! `cargo run --release registers` instead compares `checker` with these crates, on register histories. A
+//! further argument selects the rows whose names contain it.
 //!
-//! All checkers get their histories in their own types before the clock starts, and have to agree.
+//! The histories are converted to each checker's types before the clock starts, and all verdicts must agree.
 //!
 //! Read next: `same_test` for the tests, `histories` for the queues, `registers` for the registers.
 
@@ -23,7 +23,7 @@ use std::hint::black_box;
 use std::time::{Duration, Instant};
 use todc_utils::{History, WGLChecker};
 
-/// Number of measurements, of which the median is printed.
+/// Number of measurements; the median is printed.
 const ROUNDS: usize = 5;
 
 fn main() {
@@ -68,7 +68,7 @@ fn measure(name: &str, drawn: &[Vec<Call>]) {
     let operations: Vec<_> = drawn.iter().map(|calls| for_porcupine(calls)).collect();
     let mut times: [Vec<Duration>; 3] = Default::default();
     for _ in 0..ROUNDS {
-        // The checker consumes them.
+        // `todc-utils` consumes its histories, so build them again in each round.
         let histories = drawn.iter().map(|calls| History::from_actions(for_todc(calls)));
         let histories: Vec<History<todc::Call>> = histories.collect();
         let check = |calls| check_calls(&Queue::<u32>::default(), calls, &Limits::default()).is_legal();

@@ -1,13 +1,13 @@
-//! Measures the verdicts of `checker`, `porcupine-rs` and `todc-utils` on histories of registers.
+//! Measures how long `checker`, `porcupine-rs` and `todc-utils` take to check register histories.
 //!
-//! The first row has all recorded histories of registers in this repository, or those of the folder
-//! `HARNESS_HISTORIES`, which needs a `verdicts.tsv` as in `checker/history/tests/histories`. The
-//! others are generated.
+//! The first row has all recorded register histories in this repository, or in the directory
+//! `HARNESS_HISTORIES`, which needs a `verdicts.tsv` as in `checker/history/tests/histories`. The other rows
+//! are generated.
 //!
-//! The other checkers get the calls that matter in their own types, and `todc-utils`, which has no
-//! keys, each register by itself. `checker` reads the same history as always, and is measured three
-//! times: for the verdict alone, with a verified order or an explained counterexample, and with a
-//! search that does not know that the object is a register.
+//! The other checkers get only the calls that may have taken effect, converted to their types. `todc-utils`
+//! has no keys, so it gets each register separately. `checker` gets the unmodified history, and is measured
+//! three times: for the verdict alone, with a verified order or an explained counterexample, and with the
+//! general search, which does not know that the object is a register.
 //!
 //! Read next: `models` for the registers, `generate` for the histories.
 
@@ -38,7 +38,7 @@ struct Row {
     has_todc: bool,
 }
 
-/// Prints a row for each case whose name contains `filter`.
+/// Prints a row for each case with `filter` in its name.
 pub fn run(filter: &str) {
     println!(
         "{:36} {:>10} {:>12} {:>15} {:>21} {:>21}",
@@ -118,7 +118,7 @@ fn rows() -> Vec<Row> {
     ]
 }
 
-/// The histories of a row in the types of the other searches.
+/// The histories of a row, converted for the general search and the other checkers.
 struct Converted {
     calls: Vec<Vec<Calls<Call, ()>>>,
     operations: Vec<Vec<Operation<KeyedCall>>>,
@@ -162,7 +162,7 @@ fn measure(row: &Row) {
         general_decides &= agree(row, "general search", &verdicts, &general);
         porcupine_decides &= agree(row, "porcupine-rs", &verdicts, &porcupine);
         if row.has_todc {
-            // The checker consumes them.
+            // `todc-utils` consumes its histories, so build them again in each round.
             let keys = |keys: &Vec<Actions>| keys.iter().cloned().map(TodcHistory::from_actions).collect();
             let histories: Vec<Vec<TodcHistory<KeyedCall>>> = converted.actions.iter().map(keys).collect();
             let todc: Verdicts = timed(&mut times[4], || histories.into_iter().map(todc).collect());

@@ -1,5 +1,5 @@
-//! The same test with each checker: four clients of a queue behind a lock. Each file has all that
-//! its test needs, and nothing else.
+//! The same test written for each checker: four clients of a queue behind a lock. Each file contains exactly
+//! the code that its test needs.
 
 pub mod linearizable;
 pub mod porcupine;
@@ -25,7 +25,7 @@ const TESTS: [(&str, &str, Test); 3] = [
     ("todc-utils", include_str!("same_test/todc.rs"), todc::test),
 ];
 
-/// Prints the length of each test, and its failure if the queue returns the newest element.
+/// Prints the line count of each test, and its failure message for a queue that returns the newest element.
 pub fn run() {
     for (name, code, test) in TESTS {
         test(VecDeque::pop_front);

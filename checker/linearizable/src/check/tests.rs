@@ -1,8 +1,8 @@
-//! Random small histories of five objects. Every violation is explained, and every explanation holds
-//! by definition: the test tries all orders, and shares no code with the search.
+//! Tests on random small histories of five objects that every violation is explained, and that every
+//! explanation is correct. The test verifies explanations by brute force, and shares no code with the search.
 //!
-//! `CHECKER_RANDOM_HISTORIES=100000` explains more violations, and `CHECKER_RANDOM_SEED=2` others.
-//! With `--nocapture` the test prints how long that took.
+//! `CHECKER_RANDOM_HISTORIES=100000` explains more violations, and `CHECKER_RANDOM_SEED=2` different ones.
+//! With `--nocapture` the test prints its timings.
 
 use super::*;
 use crate::objects::{Access, Map, Queue, Register, Stack};
@@ -12,7 +12,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeSet, HashSet};
 
-/// A model of one's own, with nothing but the required methods: an account that is never overdrawn.
+/// A user-defined model with only the required methods: an account that is never overdrawn.
 struct Account;
 
 impl SequentialSpec for Account {
@@ -33,8 +33,8 @@ impl SequentialSpec for Account {
     }
 }
 
-/// The states after all legal orders of the calls that completed before the event `end`, with any of
-/// the others that had begun. The call with the number `except` is left out.
+/// The states after all legal orders of the calls that completed before the event `end`, plus any subset of
+/// the calls that were open then. Omits the call with the number `except`.
 fn states_at<S: SequentialSpec>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -71,7 +71,7 @@ fn verify<S: SequentialSpec>(spec: &S, calls: &[CallOf<S>], core: &Core<S>, viol
     assert!(core.calls.iter().all(|call| calls[call.number as usize] == *call));
     let show = |state: &S::State| spec.show_state(state).unwrap_or_else(|| format!("{state:?}"));
 
-    // No order leads to a state in which the last call can return its response.
+    // The last call's response is illegal in every reachable state.
     let last = core.last();
     let states = states_at(spec, &core.calls, last.complete, Some(last.number));
     let fits = |state: &S::State| spec.step(state, &last.input, last.output.as_ref()).is_some();
@@ -94,7 +94,7 @@ fn verify<S: SequentialSpec>(spec: &S, calls: &[CallOf<S>], core: &Core<S>, viol
         );
     }
 
-    // The steps respect real time, and lead from state to state.
+    // The steps respect real time, and each shows the correct state.
     let (end, steps) = violation.steps.split_last().unwrap();
     let order = &core.contradiction.order;
     assert!(end.state.is_none() && steps.len() == order.len());

@@ -7,7 +7,7 @@ use linearizable_core::{Budget, CallOf, Inconclusive, SearchResult, SequentialSp
 use std::collections::HashMap;
 use std::hash::Hash;
 
-/// Searches the calls of each key alone, and merges the orders.
+/// Searches the calls of each key separately, and merges the orders.
 pub(super) fn search_by_key<S: SequentialSpec, K: Eq + Hash>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -25,8 +25,8 @@ pub(super) fn search_by_key<S: SequentialSpec, K: Eq + Hash>(
             |own: Vec<u32>| -> Vec<u32> { own.into_iter().map(|index| indices[index as usize]).collect() };
         match search(spec, &own, budget) {
             SearchResult::Legal { order: own_order } => {
-                // A call can take effect as soon as all calls up to it have been invoked. In the
-                // order of these moments, the parts respect real time together.
+                // A call can take effect as soon as it and all its predecessors in the order have been
+                // invoked. Sorting by this moment gives a merged order that respects real time.
                 let mut moment = 0;
                 for index in own_order {
                     moment = own[index as usize].invoke.max(moment);
@@ -55,7 +55,7 @@ pub(super) fn search_by_key<S: SequentialSpec, K: Eq + Hash>(
     }
 }
 
-/// Groups the indices of the calls by key, in the order in which the keys appear.
+/// Groups the indices of the calls by key, in order of first appearance.
 fn group<'a, C, K: Eq + Hash + 'a>(calls: &'a [C], key: impl Fn(&'a C) -> &'a K) -> Vec<Vec<u32>> {
     let mut groups: Vec<Vec<u32>> = Vec::new();
     let mut group_of: HashMap<&K, usize> = HashMap::new();

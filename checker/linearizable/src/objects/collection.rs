@@ -6,11 +6,11 @@ use linearizable_core::{Call, CallOf, SequentialSpec};
 use std::collections::VecDeque;
 use std::marker::PhantomData;
 
-/// A first-in, first-out queue, which is empty at first: [`Enqueue`], [`Dequeue`].
+/// A first-in, first-out queue, initially empty. Operations: [`Enqueue`], [`Dequeue`].
 #[derive(Clone, Copy, Debug)]
 pub struct Queue<T>(PhantomData<T>);
 
-/// A last-in, first-out stack, which is empty at first: [`Push`], [`Pop`].
+/// A last-in, first-out stack, initially empty. Operations: [`Push`], [`Pop`].
 #[derive(Clone, Copy, Debug)]
 pub struct Stack<T>(PhantomData<T>);
 

@@ -5,7 +5,7 @@ use super::{Response, step};
 use crate::operation::{BuiltIn, Operation};
 use linearizable_core::SequentialSpec;
 
-/// A counter, which is 0 at first: [`Add`], [`FetchAdd`], [`Read`].
+/// A counter, initially 0. Operations: [`Add`], [`FetchAdd`], [`Read`].
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counter;
 

@@ -7,10 +7,10 @@ use linearizable_core::{Budget, CallOf, SearchResult, SequentialSpec};
 use std::collections::BTreeMap;
 use std::marker::PhantomData;
 
-/// An object for each key, all alike at first: [`At`].
+/// A map with one object for each key, all with the same initial state. Operation: [`At`].
 ///
-/// A map whose keys may be missing has registers of options: `Map::new(Register::new(None))`. Its
-/// `insert` and `remove`, which return the old value, are a [`Swap`](crate::Swap).
+/// For a map whose keys may be missing, use registers of options: `Map::new(Register::new(None))`. Record
+/// `insert` and `remove`, which return the old value, as a [`Swap`](crate::Swap).
 #[derive(Clone, Copy, Debug)]
 pub struct Map<K, S> {
     object: S,
@@ -18,7 +18,7 @@ pub struct Map<K, S> {
 }
 
 impl<K, S> Map<K, S> {
-    /// Creates a map whose objects behave like this one.
+    /// Creates a map with `object` as the specification of each key.
     pub fn new(object: S) -> Map<K, S> {
         Map {
             object,
@@ -31,7 +31,7 @@ impl<K, S> Map<K, S> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct At<K, P>(pub K, pub P);
 
-/// Kind of the operations of a map, given that of its objects.
+/// Marker type for the operations of a map. `Kind` is the marker of the inner object's operations.
 #[derive(Debug)]
 pub struct Keyed<Kind>(PhantomData<Kind>);
 

@@ -4,10 +4,10 @@ use super::Response;
 use crate::operation::{BuiltIn, Operation};
 use linearizable_core::SequentialSpec;
 
-/// A lock, which is free at first: [`Lock`], [`TryLock`], [`Unlock`]. Any client may unlock it.
+/// A lock, initially free. Operations: [`Lock`], [`TryLock`], [`Unlock`]. Any client may unlock it.
 ///
-/// Where the tested lock returns a guard, store it: `client.call(Lock, || guard = Some(lock.lock()))`
-/// and `client.call(Unlock, || drop(guard.take()))`.
+/// If the tested lock returns a guard, store the guard: `client.call(Lock, || guard = Some(lock.lock()))` and
+/// `client.call(Unlock, || drop(guard.take()))`.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Mutex;
 
@@ -15,7 +15,7 @@ pub struct Mutex;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Lock;
 
-/// Acquires a [`Mutex`] if it is free; returns whether it was.
+/// Acquires a [`Mutex`] if it is free; returns whether that succeeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct TryLock;
 
@@ -53,7 +53,7 @@ impl SequentialSpec for Mutex {
         matches!(output, Some(Response::Flag(false)))
     }
 
-    /// A lock that is taken makes others wait, and one that is free cannot be released.
+    /// `None` for `Lock` on a held lock, which blocks, and for `Unlock` on a free lock, which is illegal.
     fn answer(&self, is_locked: &bool, input: &Locking) -> Option<Response<()>> {
         match (input, is_locked) {
             (Locking::TryLock, _) => Some(Response::Flag(!is_locked)),

@@ -4,14 +4,14 @@ use super::{Response, Value, dependent, step};
 use crate::operation::{BuiltIn, Operation};
 use linearizable_core::{Call, CallOf, SequentialSpec};
 
-/// A register: [`Read`], [`Write`], [`CompareAndSwap`], [`Swap`].
+/// A register. Operations: [`Read`], [`Write`], [`CompareAndSwap`], [`Swap`].
 #[derive(Clone, Copy, Debug)]
 pub struct Register<T> {
     first: T,
 }
 
 impl<T> Register<T> {
-    /// Creates a register with its first value.
+    /// Creates a register with an initial value.
     pub fn new(first: T) -> Register<T> {
         Register { first }
     }
@@ -25,8 +25,8 @@ pub struct Read;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Write<T>(pub T);
 
-/// Replaces the value of a [`Register`] by the second one if it equals the first; returns whether it
-/// did. `compare_exchange_weak` may refuse without a reason, so it is not this operation.
+/// Sets a [`Register`] to the second value if it holds the first; returns whether that succeeded. Do not use
+/// this for `compare_exchange_weak`, which may fail spuriously.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CompareAndSwap<T>(pub T, pub T);
 

@@ -7,7 +7,7 @@ use linearizable_core::{Budget, CallOf, SearchResult, SequentialSpec};
 use std::collections::BTreeSet;
 use std::marker::PhantomData;
 
-/// A set, which is empty at first: [`Insert`], [`Remove`], [`Contains`].
+/// A set, initially empty. Operations: [`Insert`], [`Remove`], [`Contains`].
 #[derive(Clone, Copy, Debug)]
 pub struct Set<T>(PhantomData<T>);
 
@@ -23,7 +23,7 @@ pub struct Remove<T>(pub T);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Contains<T>(pub T);
 
-/// What a call does with an element.
+/// The kind of operation on a set element.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Membership {
     /// See [`Insert`].

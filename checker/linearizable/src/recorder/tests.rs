@@ -1,4 +1,4 @@
-//! Which outcomes are unknown, and which histories are complete.
+//! Tests which calls get an unknown outcome, and that a check never misses calls.
 
 use super::*;
 use crate::{Queue, Read, Register, Write};
@@ -62,13 +62,13 @@ fn a_completed_call_counts() {
 }
 
 #[test]
-fn no_calls_are_linearizable() {
+fn an_empty_history_is_linearizable() {
     assert_eq!(Recorder::new(Queue::<i32>::default()).check(), Ok(()));
 }
 
 #[test]
 #[should_panic(expected = "clients still in use: 1")]
-fn a_check_refuses_to_miss_calls() {
+fn a_check_panics_while_a_client_exists() {
     let record = Recorder::new(Register::new(0));
     let _client = record.client();
     let _ = record.check();

@@ -1,5 +1,5 @@
-//! Random histories of every built-in object: legal ones stay legal when calls are removed, and a
-//! core is found for the others.
+//! Tests on random histories of every built-in object that legal histories stay legal when calls are removed,
+//! and that illegal histories have a core.
 
 use super::*;
 use crate::objects::{Access, Count, Counter, Locking, Map, Membership, Mutex, Queue, Register, Set, Stack};

@@ -1,13 +1,13 @@
-//! The calls around a contradiction as an SVG drawing.
+//! An SVG drawing of the calls around a contradiction.
 //!
-//! Time runs to the right, from event to event. Every bar is as wide as its text, so its width says
-//! nothing about the duration. Text of the tested code is escaped.
+//! Time runs to the right, from event to event. Every bar is at least as wide as its text, so its width does
+//! not show the duration. Text from the tested code is escaped.
 
 use super::{Step, Violation, show_call};
 use linearizable_core::{CallOf, NEVER, SequentialSpec};
 use std::collections::BTreeMap;
 
-/// Maximum number of calls beside the steps.
+/// Maximum number of calls to draw in addition to the steps.
 const OTHERS_MAX: usize = 40;
 
 /// Sizes in pixels: a character, the distance between events, a lane, a bar, a line of text, and the
@@ -41,7 +41,8 @@ impl Bar {
     }
 }
 
-/// The steps, and the latest other calls that began before the last step completed, by client.
+/// Bars for the steps, and for the latest other calls that began before the last step completed; sorted by
+/// client.
 pub(super) fn bars<S: SequentialSpec>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -86,8 +87,8 @@ pub(super) fn draw(violation: &Violation) -> String {
     let mut drawing = Drawing::default();
     drawing.text(MARGIN, MARGIN + LINE / 2, INK, &heading);
 
-    // The end of the last call of each lane, and its client. A client whose calls overlap needs
-    // several: it went on after a call of unknown outcome.
+    // For each lane, its client and the end of its last call. A client that continued after a call with an
+    // unknown outcome has overlapping calls, and needs several lanes.
     let mut lanes: Vec<(u32, u32)> = Vec::new();
     let top = |lane: usize| MARGIN + 2 * LINE + lane * LANE;
     for bar in bars.iter() {
@@ -131,7 +132,7 @@ fn columns(bars: &[Bar], left: usize) -> BTreeMap<u32, usize> {
     let (mut columns, mut x) = (BTreeMap::new(), left);
     for (event, bar) in events {
         x += GAP;
-        // Only a bar that ends here has begun before.
+        // The start column is only known if this event is the bar's end.
         if let Some(start) = columns.get(&bar.invoked) {
             x = x.max(start + bar.width());
         }
@@ -161,7 +162,7 @@ struct Drawing {
 }
 
 impl Drawing {
-    /// Adds a text that begins at `x`, and whose middle is at `y`.
+    /// Adds a text that begins at `x` and is vertically centred on `y`.
     fn text(&mut self, x: usize, y: usize, color: &str, text: &str) {
         let escaped = text
             .replace('&', "&amp;")

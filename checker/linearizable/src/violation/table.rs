@@ -1,4 +1,4 @@
-//! The layout of the steps: client, call, time line and state.
+//! The layout of the steps: client, call, timeline and state.
 
 use super::Step;
 use std::fmt;
@@ -25,7 +25,7 @@ impl fmt::Display for Table<'_> {
     }
 }
 
-/// Draws the time of a call: `  |---|`. A call of unknown outcome has no end.
+/// Draws the interval of a call: `  |---|`. A call with an unknown outcome has no end.
 fn time_line(step: &Step, columns: usize) -> String {
     let (start, end) = (step.invoked * 2, step.completed.map(|rank| rank * 2));
     let length = end.unwrap_or(columns).saturating_sub(start + 1);

@@ -1,6 +1,6 @@
-//! Examples to copy. Read next: `queue` for a race, `map` for an object with keys, `own_model` for one
-//! that is not built in, and `service` for async code. Proptest generates `programs`, and shuttle
-//! `schedules`.
+//! Examples to copy. Read next: `queue` for a race, `map` for an object with keys, `own_model` for a custom
+//! object, `service` for async code, `programs` for test programs from proptest, and `schedules` for thread
+//! schedules from shuttle.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 

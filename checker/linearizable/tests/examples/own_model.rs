@@ -1,4 +1,4 @@
-//! A model of one's own: an account whose balance never falls below zero.
+//! A custom model: an account that cannot be overdrawn.
 
 use linearizable::{Failure, Recorder, SequentialSpec};
 use std::sync::Mutex;
@@ -6,7 +6,7 @@ use std::thread;
 
 struct Account;
 
-/// Pays in an amount, or pays out a negative one.
+/// Deposits an amount, or withdraws it if negative.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 struct Transfer(i32);
 

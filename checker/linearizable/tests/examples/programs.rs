@@ -1,5 +1,5 @@
-//! Programs that proptest generates: each client has its own list of operations. Proptest shrinks a
-//! program whose calls are not linearizable.
+//! Programs that proptest generates, with one list of operations per client. Proptest shrinks a program that
+//! is not linearizable.
 
 use linearizable::{Insert, Recorder, Remove, Set};
 use proptest::collection::vec;
@@ -16,7 +16,7 @@ fn programs(clients: usize) -> impl Strategy<Value = Program> {
     vec(vec((any::<bool>(), 0..3_u8), 0..6), 1..=clients)
 }
 
-/// Executes a program on a set, whose `insert` may lie that an element is new.
+/// Executes a program on a set. With `lies`, `insert` always reports that the element is new.
 fn test(program: &Program, lies: bool) -> TestCaseResult {
     let (set, record) = (Mutex::new(BTreeSet::new()), Recorder::new(Set::default()));
     thread::scope(|s| {
@@ -49,7 +49,7 @@ proptest! {
 
 #[test]
 fn a_program_that_shows_a_bug_is_shrunk_to_two_operations() {
-    // With one client, a program behaves the same each time, so every step of the shrinking counts.
+    // With one client, a program is deterministic, so shrinking is reliable.
     let result = TestRunner::deterministic().run(&programs(1), |program| test(&program, true));
     let Err(TestError::Fail(failure, program)) = result else {
         panic!("the bug was not found");

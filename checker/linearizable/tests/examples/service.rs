@@ -1,4 +1,4 @@
-//! An async service with a time limit: a call that took too long may take effect later, or never.
+//! An async service with a timeout: a call that timed out may take effect later, or never.
 
 use linearizable::{Read, Recorder, Register, Write, assert_linearizable};
 use std::future::pending;
@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU32, Ordering::SeqCst};
 use std::time::Duration;
 use tokio::time::timeout;
 
-/// A service that stores every value, but never answers for odd ones.
+/// A service that stores every value, but never responds to the write of an odd value.
 #[derive(Default)]
 struct Service {
     value: AtomicU32,
@@ -27,7 +27,7 @@ impl Service {
 }
 
 #[tokio::test]
-async fn a_write_without_an_answer_may_be_read() {
+async fn a_write_that_timed_out_may_be_read() {
     let service = Arc::new(Service::default());
     let record = Recorder::new(Register::new(0));
     let tasks: Vec<_> = (1..=4)

@@ -2,12 +2,12 @@
 
 /// A doubly linked list of indices in ascending order.
 pub struct LinkedIndices {
-    /// For each index the next and the previous one. The last entry stands for both ends.
+    /// The next and the previous index of each index. The last entry is the sentinel for both ends.
     links: Vec<(u32, u32)>,
 }
 
 impl LinkedIndices {
-    /// Creates the list of the indices at which `is_included` yields true.
+    /// Creates a list with each index where `is_included` yields true.
     pub fn new(is_included: impl Iterator<Item = bool>) -> LinkedIndices {
         let is_included: Vec<bool> = is_included.collect();
         let end = is_included.len() as u32;
@@ -33,7 +33,7 @@ impl LinkedIndices {
         self.first() == self.end()
     }
 
-    /// The first index, or one past the largest if the list is empty.
+    /// The first index, or the sentinel index if the list is empty.
     #[inline]
     pub fn first(&self) -> u32 {
         self.after(self.end())
@@ -51,7 +51,7 @@ impl LinkedIndices {
         self.links[after as usize].1 = before;
     }
 
-    /// Undoes the last removal that is not undone yet.
+    /// Undoes a removal. Removals must be undone in reverse order.
     #[inline]
     pub fn restore(&mut self, index: u32) {
         let (after, before) = self.links[index as usize];

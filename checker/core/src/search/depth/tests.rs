@@ -1,5 +1,5 @@
-//! Orders that are found are legal, and legal histories have one. Also tests giving up, and reports
-//! at a limit.
+//! Tests that the search finds an order for each legal history and that the order is legal, that the search
+//! gives up when stuck, and how it reports a limit.
 
 use super::*;
 use crate::search::frontier;
@@ -9,8 +9,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::time::Duration;
 
-/// Reads and writes of some clients on a register. Some never complete, and in half of the
-/// histories the responses are random.
+/// Random reads and writes on a register. Some calls never complete, and in half of the histories the
+/// responses are random.
 fn random_calls(rng: &mut ChaCha8Rng) -> Calls<Option<u8>, u8> {
     let mut calls = Calls::new();
     let (clients, count) = (rng.random_range(1..5), rng.random_range(1..12));
@@ -111,7 +111,7 @@ fn the_search_gives_up_without_progress() {
     let calls = illegal_calls(40);
     let budget = Budget::new(&Limits::default());
     assert_eq!(search(&BYTE_REGISTER, calls.as_slice(), &budget), None);
-    // There are forty rounds with thousands of configurations each, of which it has visited few.
+    // The history has forty rounds with thousands of configurations each; the search must visit few of them.
     let most = calls.as_slice().len() * STEPS_WITHOUT_PROGRESS + 2 * STEPS_PER_CHECK;
     assert!(budget.states() <= most, "{} states", budget.states());
 }
@@ -142,7 +142,7 @@ fn a_time_limit_is_reported_and_a_memory_limit_is_left_to_the_frontier_search() 
 }
 
 #[test]
-fn many_concurrent_reads_cost_no_more_each() {
+fn concurrent_reads_take_linear_time() {
     const READS: usize = 400_000;
     let mut calls = Calls::new();
     let open: Vec<_> = (0..READS).map(|_| calls.invoke(None)).collect();

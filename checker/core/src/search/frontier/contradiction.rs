@@ -1,27 +1,26 @@
-//! The completion at which an illegal history has no legal order left, and the states that are
-//! possible there.
+//! Finds the completion at which an illegal history has no legal order left, and the possible states at that
+//! point.
 //!
-//! This explains a violation of any object, however many calls there are: everything before that
-//! completion has a legal order, but none leads to a state in which the call can return its
-//! response.
+//! This explains a violation for any object and any number of calls: the events before that completion have
+//! legal orders, but no order leads to a state in which the completing call can return its response.
 
 use super::{Configuration, STEPS_PER_CHECK, Search};
 use crate::{Budget, CallOf, Limit, SequentialSpec};
 use rustc_hash::FxHashSet;
 
-/// The completion at which an illegal history has no legal order left.
+/// The first completion that leaves no legal order.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contradiction<T> {
-    /// Index of the call that completes there.
+    /// Index of the completing call.
     pub call: u32,
-    /// Every state that is possible just before, while this call has not taken effect.
+    /// Every state that is possible just before the completion, without the effect of this call.
     pub states: Vec<T>,
     /// A legal order that leads to the first of these states, as indices of the calls.
     pub order: Vec<u32>,
 }
 
-/// Finds where the calls, which are given in the order of their invocations, have no legal order
-/// left; `None` if they have one.
+/// Finds the first completion that leaves no legal order. Returns `None` if the history is legal. The calls
+/// must be in invocation order.
 ///
 /// # Errors
 /// The limit that was reached.
@@ -34,7 +33,7 @@ pub fn contradiction<S: SequentialSpec + ?Sized>(
     let Some(end) = broken_at else {
         return Ok(None);
     };
-    // That completion removed all configurations, so the search is repeated up to there.
+    // That completion removed all configurations, so repeat the search and stop just before it.
     let mut search = Search::new(spec, calls, budget);
     search.place(end)?;
     search.before(search.ends[end]).map(Some)
@@ -100,8 +99,8 @@ mod tests {
         calls
     }
 
-    /// The states after every legal order of the calls that completed before `last`, with any of
-    /// those that were open then.
+    /// The states after every legal order of the calls that completed before `last`, plus any subset of the
+    /// calls that were open then.
     fn states_by_definition(calls: &[RegisterCall], last: usize) -> BTreeSet<u8> {
         let end = calls[last].complete;
         let begun = |index: &usize| *index != last && calls[*index].invoke < end;
@@ -128,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn the_possible_states_are_those_of_all_legal_orders() {
+    fn possible_states_match_brute_force() {
         let mut rng = ChaCha8Rng::seed_from_u64(6);
         let budget = Budget::new(&Limits::default());
         let (mut broken, mut with_choice) = (0, 0);

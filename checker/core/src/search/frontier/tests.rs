@@ -1,5 +1,5 @@
-//! What the search reports at a limit, and how much memory it needs otherwise. Its verdicts are
-//! compared with brute force in `checker/src/random.rs`.
+//! Tests the memory use of the search and its report at a limit. Its verdicts are compared with brute force
+//! in `checker/src/random.rs`.
 
 use super::*;
 use crate::test_register::TestRegister;
@@ -23,8 +23,8 @@ impl SequentialSpec for GrowingSet {
     }
 }
 
-/// Three sequential additions, then `unknown` ones with unknown outcome, then fourteen concurrent
-/// ones. Also returns the event at which the first of the fourteen completes.
+/// Three sequential additions, then `unknown` additions with an unknown outcome, then fourteen concurrent
+/// additions. Also returns the event at which the first of the fourteen completes.
 fn fourteen_concurrent_calls(unknown: u32) -> (Calls<u32, ()>, u32) {
     let mut calls = Calls::new();
     for item in 0..3 {
@@ -43,7 +43,7 @@ fn fourteen_concurrent_calls(unknown: u32) -> (Calls<u32, ()>, u32) {
 }
 
 #[test]
-fn a_search_that_reaches_a_limit_reports_where() {
+fn a_search_that_reaches_a_limit_reports_its_progress() {
     for (unknown, named) in [(0, 14), (2, 16), (22, 20)] {
         let (calls, event) = fourteen_concurrent_calls(unknown);
         let memory = Limits {
@@ -67,7 +67,7 @@ fn a_search_that_reaches_a_limit_reports_where() {
             );
             assert_eq!(unfinished.event, event);
             assert!(unfinished.width > 0);
-            // The calls after the first three, those with unknown outcome first.
+            // Expect the calls after the first three; calls with an unknown outcome are listed first.
             assert_eq!(unfinished.open, (3..3 + named).collect::<Vec<u32>>());
         }
     }
@@ -84,7 +84,7 @@ fn memory_and_configurations_grow_as_expected() {
         (64..=1024).contains(&each),
         "{each} bytes for each of {sets} sets"
     );
-    // Each is reached by at most fourteen calls.
+    // Each configuration is reached by at most fourteen calls.
     let states = budget.states();
     assert!((sets - 1..=sets * 14).contains(&states), "{states} states");
 }
@@ -107,7 +107,7 @@ fn paths_without_configurations_are_freed() {
         panic!("the history is legal");
     };
     assert_eq!(order.len(), calls.as_slice().len());
-    // A round has about two hundred configurations, of which one is kept, and seven calls.
+    // A round has seven calls and about two hundred configurations; one configuration is kept.
     let each = budget.peak_bytes() / ROUNDS;
     assert!(each < 7 * 100, "{each} bytes a round");
 }
@@ -131,7 +131,7 @@ fn sequential_calls_are_decided() {
 }
 
 #[test]
-fn many_concurrent_reads_cost_no_more_each() {
+fn concurrent_reads_take_linear_time() {
     const READS: usize = 400_000;
     let mut calls = Calls::new();
     let open: Vec<_> = (0..READS).map(|_| calls.invoke(None)).collect();

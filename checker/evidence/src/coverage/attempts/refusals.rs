@@ -1,18 +1,18 @@
-//! Refusals that show no lack of progress: a lock that somebody holds cannot be acquired, however
-//! well the system works. Some systems refuse at once, others let the client wait until it gives up.
+//! Lock refusals that do not indicate a lack of progress: even a healthy system cannot grant a lock that is
+//! held. Some systems refuse at once, others let the client wait until it times out.
 
 use history::{History, Operation, Outcome};
 
-/// What is known about a lock.
+/// The known state of a lock.
 #[derive(Clone, Copy, Default)]
 struct Lock {
-    /// The time until which somebody may hold it.
+    /// The time until which a client may hold the lock.
     held_until_ns: Option<u64>,
-    /// Whether somebody holds it, and has not begun to release it.
+    /// Whether a client certainly holds the lock, and has not begun to release it.
     is_held: bool,
 }
 
-/// Whether each operation was refused because a lock was held, or may have been.
+/// For each operation, whether it was refused because the lock was, or may have been, held.
 pub fn of_held_locks(history: &History) -> Vec<bool> {
     let is_job = crate::counts_jobs(history);
     let mut locks = vec![Lock::default(); history.keys.len()];
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_lock_that_may_be_held_is_rightly_refused() {
+    fn a_refusal_is_ignored_only_if_the_lock_may_be_held() {
         let steps = [
             (0, "acquire", "ok"),
             (1, "acquire", "fail"),
@@ -74,7 +74,7 @@ mod tests {
         let history = history::read_bytes(text.join("\n").as_bytes()).unwrap();
         let refusals = of_held_locks(&history);
         assert_eq!(refusals[..6], [false, true, false, false, false, true]);
-        // Without an answer, only a lock that is certainly held explains why.
+        // An unknown outcome counts as a refusal only if the lock was certainly held.
         assert_eq!(refusals[6..], [false, false, false, true]);
     }
 }

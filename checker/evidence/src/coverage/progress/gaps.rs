@@ -1,11 +1,11 @@
-//! Long times without a success in the whole main phase, also without faults: while a majority is up
-//! and connected and no fault begins or ends, no kind of operation may stop succeeding for good.
+//! Gaps: long periods without a success in the whole main phase, with or without faults. While a majority is
+//! up and connected and no fault begins or ends, every kind of operation must keep succeeding.
 //!
-//! A system may elect a new leader at any time, so a failover is always allowed. Attempts prove a gap
-//! only if each node of the majority was asked several times, since some systems serve on a single
-//! node, and only while clients kept asking.
+//! A system may elect a new leader at any time, so a failover is always allowed. Some systems serve clients
+//! on a single node, so failed attempts prove a gap only if each node of the majority received several
+//! requests, and only for as long as clients kept sending requests.
 //!
-//! A gap can last until the final operations: while the nodes recover, clients still read and update.
+//! A gap can last until the final operations, because clients still read and update while the nodes recover.
 
 use super::super::attempts::{Attempt, Kind};
 use super::spans::{Span, steady_spans};
@@ -16,22 +16,22 @@ use history::{History, Phase};
 /// Name for all kinds of operation together.
 pub const ANY: &str = "operation";
 
-/// Least time that a failover may take, whatever the system declares.
+/// The failover time that is always allowed, even if the system declares a shorter one.
 const FAILOVER_NS_MIN: u64 = 4_000_000_000;
-/// A gap has to be longer than a failover by this.
+/// A gap must exceed the failover time by this margin.
 const BEYOND_FAILOVER_NS: u64 = 2_000_000_000;
-/// A gap that is so many times as long as it has to be does not look as if it will end.
+/// An ongoing gap counts as permanent once it reaches this multiple of the minimum gap length.
 const FINAL_FACTOR: u64 = 2;
-/// Attempts that prove a gap: in all, and through each node.
+/// Failed attempts needed to prove a gap: in total, and through each node.
 const ATTEMPTS_MIN: usize = 10;
 const ATTEMPTS_PER_NODE_MIN: usize = 3;
-/// Clients that pause for longer than this begin another gap.
+/// If clients send no requests for longer than this, the gap is split in two.
 const PAUSE_NS_MAX: u64 = 2_000_000_000;
 
-/// Finds all gaps. Returns them with the number of kinds that were judged: 0 if there may be a gap that
-/// too few attempts prove.
+/// Returns the number of kinds that were judged, and all gaps. The number is 0 if there is a suspected gap
+/// with too few attempts to prove it.
 ///
-/// If all kinds stopped at about the same time, there is only one gap, of [`ANY`] operation.
+/// If all kinds stopped at about the same time, there is only one gap, of the kind [`ANY`].
 pub fn find(
     history: &History,
     faults: &[FaultSpan],
@@ -63,7 +63,7 @@ pub fn find(
         gaps.extend(proven);
         doubtful += unproven;
     }
-    // Most of the gap is explained by the one of all kinds.
+    // Drop a gap of one kind if an overlapping gap of all kinds is at least three quarters as long.
     gaps.retain(|gap| {
         let explains = |any: &Stall| gap.overlaps(any) && any.lasted_ns / 3 >= gap.lasted_ns / 4;
         !of_any.iter().any(explains)
@@ -96,7 +96,7 @@ struct Failure {
     start_ns: u64,
     until_ns: u64,
     node: u16,
-    answers: usize,
+    successes: usize,
 }
 
 struct Search<'a> {
@@ -113,11 +113,11 @@ impl Search<'_> {
         spans.any(|span| begun_in(&kind.attempts, span).len() >= ATTEMPTS_MIN)
     }
 
-    /// The gaps of a kind, and the number of those that too few attempts prove.
+    /// The proven gaps of a kind, and the number of suspected gaps with too few attempts.
     fn gaps(&self, kind: &Kind) -> (Vec<Stall>, usize) {
         let answered = kind.attempts.iter().filter(|attempt| attempt.is_answered);
-        let mut answers_ns: Vec<u64> = answered.map(|attempt| attempt.end_ns).collect();
-        answers_ns.sort_unstable();
+        let mut successes_ns: Vec<u64> = answered.map(|attempt| attempt.end_ns).collect();
+        successes_ns.sort_unstable();
         let (mut gaps, mut doubtful) = (Vec::new(), 0);
         for span in &self.spans {
             let begun = begun_in(&kind.attempts, span).iter();
@@ -125,13 +125,13 @@ impl Search<'_> {
                 !attempt.is_answered && attempt.end_ns != u64::MAX && span.contains_node(attempt.node)
             });
             let failures: Vec<Failure> = failed
-                .map(|attempt| self.failure(attempt, span, &answers_ns))
+                .map(|attempt| self.failure(attempt, span, &successes_ns))
                 .collect();
-            for unanswered in failures.chunk_by(|one, next| one.answers == next.answers) {
+            for unanswered in failures.chunk_by(|one, next| one.successes == next.successes) {
                 let proven: Vec<Stall> = unanswered
                     .chunk_by(|one, next| next.start_ns <= one.until_ns.saturating_add(PAUSE_NS_MAX))
-                    .filter(|failures| self.is_long(failures) && self.suffice(failures, span))
-                    .map(|failures| self.stall(&kind.name, failures, span, answers_ns.len()))
+                    .filter(|failures| self.is_long(failures) && self.has_enough_attempts(failures, span))
+                    .map(|failures| self.stall(&kind.name, failures, span, successes_ns.len()))
                     .collect();
                 doubtful += usize::from(proven.is_empty() && self.is_long(unanswered));
                 gaps.extend(proven);
@@ -140,14 +140,15 @@ impl Search<'_> {
         (gaps, doubtful)
     }
 
-    fn failure(&self, attempt: &Attempt, span: &Span, answers_ns: &[u64]) -> Failure {
-        let answers = answers_ns.partition_point(|answer_ns| *answer_ns <= attempt.start_ns);
-        // A client that notices its timeout late was not running, and neither was the system perhaps.
+    fn failure(&self, attempt: &Attempt, span: &Span, successes_ns: &[u64]) -> Failure {
+        let successes = successes_ns.partition_point(|success_ns| *success_ns <= attempt.start_ns);
+        // A client that notices its timeout late was not being scheduled, and perhaps the system was not
+        // either.
         let gave_up_ns = attempt
             .end_ns
             .min(attempt.start_ns.saturating_add(self.timeout_ns));
         // After the main phase, the system may take the whole recovery time.
-        let until_ns = match answers_ns.get(answers) {
+        let until_ns = match successes_ns.get(successes) {
             Some(next_ns) => gave_up_ns.min(*next_ns).min(self.main_end_ns),
             None => gave_up_ns,
         };
@@ -155,7 +156,7 @@ impl Search<'_> {
             start_ns: attempt.start_ns,
             until_ns: until_ns.min(span.end_ns),
             node: attempt.node,
-            answers,
+            successes,
         }
     }
 
@@ -164,10 +165,10 @@ impl Search<'_> {
         to_ns - from_ns >= self.limit_ns
     }
 
-    /// The gap between failures of a kind that was answered `answers` times in all.
-    fn stall(&self, kind: &str, failures: &[Failure], span: &Span, answers: usize) -> Stall {
+    /// Builds the stall for a series of failures. `successes` is the total number of successes of this kind.
+    fn stall(&self, kind: &str, failures: &[Failure], span: &Span, successes: usize) -> Stall {
         let (from_ns, to_ns) = interval(failures);
-        let goes_on = failures.iter().any(|failure| failure.answers == answers);
+        let is_ongoing = failures.iter().any(|failure| failure.successes == successes);
         Stall {
             function: kind.to_owned(),
             begun: failures.len(),
@@ -177,12 +178,12 @@ impl Search<'_> {
             spans: 1,
             nodes: span.names(&self.history.nodes),
             includes_failover: true,
-            is_final: goes_on && to_ns - from_ns >= self.limit_ns.saturating_mul(FINAL_FACTOR),
+            is_final: is_ongoing && to_ns - from_ns >= self.limit_ns.saturating_mul(FINAL_FACTOR),
         }
     }
 
-    /// Whether enough attempts failed, and enough through each node that could have served.
-    fn suffice(&self, failures: &[Failure], span: &Span) -> bool {
+    /// Whether enough attempts failed, both in total and through each node that could have served clients.
+    fn has_enough_attempts(&self, failures: &[Failure], span: &Span) -> bool {
         let through = |node: u16| failures.iter().filter(|failure| failure.node == node).count();
         let nodes = (0u16..).take(self.history.nodes.len());
         failures.len() >= ATTEMPTS_MIN
@@ -197,7 +198,7 @@ impl Search<'_> {
     }
 }
 
-/// Start of the first failure, and the time until which some failure proves a gap.
+/// The interval that the failures prove to be a gap, from the start of the first failure.
 fn interval(failures: &[Failure]) -> (u64, u64) {
     let from_ns = failures.first().map_or(0, |first| first.start_ns);
     let until_ns = failures.iter().map(|failure| failure.until_ns);

@@ -1,14 +1,14 @@
-//! Spans in which the same majority of nodes was up and fully connected while a fault was in force; and
-//! those between two changes of the faults, also without any.
+//! Finds the spans in which the same majority of nodes was up and fully connected while a fault was active.
+//! Also finds the steady spans between two changes (starts or ends of faults), with or without an active
+//! fault.
 //!
-//! Between two changes of the faults, the largest connected majorities are found. A majority lasts
-//! as long as all its nodes stay up and connected, across changes that do not affect it. If the system
-//! has a fixed primary, only majorities with it count. If only the primary serves, a majority may rightly
-//! refuse all operations while a node outside of it leads another, overlapping majority.
+//! The search finds the largest connected majorities between each two changes. A majority lasts as long as
+//! all its nodes stay up and connected, across changes that do not affect it. If the system has a fixed
+//! primary, only majorities that contain the primary count. If only the primary serves clients, a majority
+//! may correctly refuse all operations while a node outside it leads another, overlapping majority.
 //!
-//! If the system declares how long a failover may take, that time after each change is cut off. It
-//! starts again with every change: the leader may be gone, and a returning node may call an
-//! election.
+//! If the system declares a failover time, that time is excluded after every change: the leader may be gone,
+//! and a returning node may call an election.
 
 use super::super::intervals::{self, contains, flapping};
 use history::History;
@@ -16,7 +16,7 @@ use history::timeline::{FaultSpan, exits, explain_exit};
 
 /// Largest number of nodes that fits into a [`NodeSet`]. Larger clusters have no spans.
 const NODES_MAX: usize = 128;
-/// Limits of the search for majorities. Up to nine nodes it is complete.
+/// Limits on the search for majorities. The search is exhaustive for up to nine nodes.
 const SETS_MAX: usize = 128;
 const STEPS_MAX: usize = 4096;
 
@@ -26,8 +26,8 @@ type NodeSet = u128;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Span {
     majority: NodeSet,
-    /// If only the primary serves: the nodes that reached a majority at some time of the span. Any of them
-    /// may be the primary, also one outside of `majority`.
+    /// If only the primary serves clients: the nodes that could reach a majority at some time during the
+    /// span. Any of these nodes may be the primary, even a node outside `majority`.
     possible_primaries: NodeSet,
     pub start_ns: u64,
     pub end_ns: u64,
@@ -70,9 +70,9 @@ impl Span {
 /// Decides which sets of nodes can serve.
 struct Quorum {
     nodes: usize,
-    /// The roles, or all nodes, each with the number of its nodes that such a set needs.
+    /// The nodes of each role (or all nodes, without roles), with the number of them that a quorum needs.
     groups: Vec<(NodeSet, usize)>,
-    /// Nodes that every such set needs: the fixed primary, if there is one.
+    /// Nodes that every quorum needs: the fixed primary, if there is one.
     needed: NodeSet,
 }
 
@@ -95,7 +95,7 @@ impl Quorum {
         }
     }
 
-    /// Whether a set is a majority, with the nodes that it needs.
+    /// Whether a set is a majority and contains all required nodes.
     fn has(&self, set: NodeSet) -> bool {
         let has_enough = |(group, needed): &(NodeSet, usize)| (set & group).count_ones() as usize >= *needed;
         self.groups.iter().all(has_enough) && is_subset(self.needed, set)
@@ -112,7 +112,7 @@ struct OpenSpan {
 /// Nodes and links that may not work during an interval.
 struct Disruption {
     down: NodeSet,
-    /// Pairs of nodes, with one bit in each set.
+    /// Cut links, as pairs of sets with one node each.
     cut: Vec<(NodeSet, NodeSet)>,
     interval: (u64, u64),
 }
@@ -126,12 +126,12 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
     }
     let disruptions = disruptions(history, faults);
     let of_system = faults.iter().filter(|span| !span.fault.is_of_clients());
-    let in_force: Vec<(u64, u64)> = of_system.filter_map(in_full_force).collect();
-    let changes = changes(&disruptions, &in_force, main_ns);
+    let active_intervals: Vec<(u64, u64)> = of_system.filter_map(fully_active_ns).collect();
+    let changes = changes(&disruptions, &active_intervals, main_ns);
     let mut open: Vec<OpenSpan> = Vec::new();
     let mut spans = Vec::new();
     for now_ns in changes.iter().copied() {
-        let is_judged = now_ns < main_ns.1 && in_force.iter().any(|interval| contains(*interval, now_ns));
+        let is_judged = now_ns < main_ns.1 && active_intervals.iter().any(|interval| contains(*interval, now_ns));
         let majorities = match is_judged {
             true => connected_majorities(quorum, &disruptions, now_ns),
             false => Vec::new(),
@@ -147,7 +147,7 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
                 majority,
                 since_ns: now_ns,
             });
-            // What remains of older majorities may still be one.
+            // The intersection with an older majority may still be a majority.
             next.extend(open.iter().map(|span| OpenSpan {
                 majority: span.majority & majority,
                 ..*span
@@ -174,9 +174,9 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
     spans
 }
 
-/// Finds the spans of `within_ns` in which a majority was up and connected, no fault began or ended,
-/// and none of clients or a flapping one was in force. If there are several majorities, a span has
-/// the nodes of all of them. Spans shorter than `shortest_ns` are left out.
+/// Finds the spans of `within_ns` in which a majority was up and connected, no fault began or ended, and no
+/// client fault or flapping fault was active. If there are several majorities, the span contains their union.
+/// Spans shorter than `shortest_ns` are omitted.
 pub fn steady_spans(
     history: &History,
     faults: &[FaultSpan],
@@ -188,11 +188,11 @@ pub fn steady_spans(
         return Vec::new();
     }
     let disruptions = disruptions(history, faults);
-    let in_force: Vec<(u64, u64)> = faults.iter().filter_map(in_full_force).collect();
+    let active_intervals: Vec<(u64, u64)> = faults.iter().filter_map(fully_active_ns).collect();
     let mut unsteady = flapping(faults);
     let of_clients = faults.iter().filter(|span| span.fault.is_of_clients());
     unsteady.extend(of_clients.filter_map(|span| span.active_ns(u64::MAX)));
-    let changes = changes(&disruptions, &in_force, within_ns);
+    let changes = changes(&disruptions, &active_intervals, within_ns);
     let span = |pair: &[u64]| {
         let (start_ns, end_ns) = (pair[0], pair[1]);
         let majorities = connected_majorities(quorum, &disruptions, start_ns);
@@ -204,13 +204,13 @@ pub fn steady_spans(
     long_enough.filter_map(span).collect()
 }
 
-/// Times at which a fault begins or ends, or a node exits, with both ends of the interval around them.
-fn changes(disruptions: &[Disruption], in_force: &[(u64, u64)], within_ns: (u64, u64)) -> Vec<u64> {
+/// The times of all fault starts, fault ends and node exits, plus both ends of `within_ns`.
+fn changes(disruptions: &[Disruption], active_intervals: &[(u64, u64)], within_ns: (u64, u64)) -> Vec<u64> {
     let disrupted = disruptions.iter().map(|disruption| disruption.interval);
-    intervals::changes(disrupted.chain(in_force.iter().copied()), within_ns)
+    intervals::changes(disrupted.chain(active_intervals.iter().copied()), within_ns)
 }
 
-/// Cuts off the time of a failover after each change, and leaves out times with flapping faults.
+/// Removes the failover time after each change, and the intervals with flapping faults.
 fn after_failover(
     spans: &[Span],
     changes: &[u64],
@@ -233,23 +233,23 @@ fn after_failover(
             majority: span.majority,
             since_ns: start_ns,
         });
-        // Here, a subset of another majority is no longer older than it.
+        // All these spans now start at the same time, so a subset of another majority is redundant.
         let largest = largest(covering.collect(), quorum).into_iter();
         remaining.extend(largest.map(|span| Span::new(span.majority, start_ns, end_ns)));
     }
     remaining
 }
 
-/// Interval from the installation of a fault until healing begins. Operations that succeed later
-/// may owe it to a node that is on its way back.
-fn in_full_force(span: &FaultSpan) -> Option<(u64, u64)> {
+/// Interval from the installation of a fault until healing begins. Later operations may succeed only because
+/// a node is already recovering.
+fn fully_active_ns(span: &FaultSpan) -> Option<(u64, u64)> {
     let (start_ns, end_ns) = span.active_ns(u64::MAX)?;
     let healing_ns = span.healing_ns.unwrap_or(end_ns);
     Some((start_ns, end_ns.min(healing_ns).max(start_ns)))
 }
 
-/// Disruptions by faults, from the first attempt to install one until it is healed, and by nodes
-/// that exited by themselves.
+/// Disruptions by faults, from the first attempt to install a fault until it is healed, and by nodes that
+/// exited unexpectedly.
 fn disruptions(history: &History, faults: &[FaultSpan]) -> Vec<Disruption> {
     let bit_of = |name: &str| {
         let index = history.nodes.iter().position(|node| node == name);
@@ -260,7 +260,7 @@ fn disruptions(history: &History, faults: &[FaultSpan]) -> Vec<Disruption> {
         let fault = &span.fault;
         let down = fault.stopped().iter().chain(fault.degraded_nodes());
         let down = down.map(|node| bit_of(node));
-        // A node that is cut off from the clients serves none. Clients are no node, so their bit is
+        // A node that is cut off from the clients counts as down. The clients are not a node, so their bit is
         // 0.
         let ends = fault.cut().iter().map(|(a, b)| (bit_of(a), bit_of(b)));
         let without_clients = ends.filter(|(a, b)| *a == 0 || *b == 0).map(|(a, b)| a | b);
@@ -304,19 +304,20 @@ fn connectivity(nodes: usize, disruptions: &[Disruption], now_ns: u64) -> (NodeS
     (up, unreachable)
 }
 
-/// The nodes that are up and connected to a majority, whose members need not reach each other.
+/// The running nodes that are connected to a majority. The members of that majority need not reach each
+/// other.
 fn nodes_reaching_a_majority(quorum: &Quorum, disruptions: &[Disruption], now_ns: u64) -> NodeSet {
     let (up, unreachable) = connectivity(quorum.nodes, disruptions, now_ns);
     let reaching = (0..quorum.nodes).filter(|node| quorum.has(up & !unreachable[*node]));
     reaching.fold(0, |set, node| set | bit(node)) & up
 }
 
-/// The largest majorities whose nodes are all up, with every pair connected.
+/// The largest fully connected majorities of running nodes.
 fn connected_majorities(quorum: &Quorum, disruptions: &[Disruption], now_ns: u64) -> Vec<NodeSet> {
     let nodes = quorum.nodes;
     let (up, unreachable) = connectivity(nodes, disruptions, now_ns);
-    // While a set contains a disconnected pair, either one node leaves it, or all that this node
-    // cannot reach.
+    // While a set contains a disconnected pair, branch: remove either one node of the pair, or all nodes that
+    // this node cannot reach.
     let mut found: Vec<NodeSet> = Vec::new();
     let mut candidates = vec![up];
     for _ in 0..STEPS_MAX {
@@ -333,7 +334,7 @@ fn connected_majorities(quorum: &Quorum, disruptions: &[Disruption], now_ns: u64
     found
 }
 
-/// Drops sets that are no majority, and subsets of others that are at least as old.
+/// Drops sets that are not a majority, and subsets of other sets that are at least as old.
 fn largest(mut spans: Vec<OpenSpan>, quorum: &Quorum) -> Vec<OpenSpan> {
     spans.sort_by_key(|span| (span.since_ns, std::cmp::Reverse(span.majority.count_ones())));
     let mut kept: Vec<OpenSpan> = Vec::new();

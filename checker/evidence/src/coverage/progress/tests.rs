@@ -5,8 +5,8 @@ use serde_json::json;
 
 const SECOND: u64 = 1_000_000_000;
 
-/// A run with a main phase of 20 s. Two clients of each of five nodes invoke an operation every 50
-/// ms, a `propose` and a `read`. The test decides about the outcomes.
+/// A run with a main phase of 20 s. Each of five nodes has two clients, which invoke a `propose` and a `read`
+/// every 50 ms. The test chooses the outcomes.
 struct Run {
     notes: Vec<(u64, Note)>,
     invokes_every_ms: u64,
@@ -186,7 +186,7 @@ fn an_open_operation_may_yet_succeed() {
 }
 
 #[test]
-fn success_after_the_fault_is_no_progress_under_it() {
+fn success_after_a_fault_does_not_count_as_progress() {
     let run = Run::new().fault(&halves(), 2_000, 5_100);
     let completed_after = |after_ms| {
         run.judge_outcomes(|ms, node, f| match (ms, node, f) {
@@ -269,7 +269,7 @@ fn a_majority_is_not_judged_during_a_failover() {
     let progress = run.judge(stalls_until(5_900));
     assert_eq!((progress.judged, progress.stalls.len()), (2, 0));
     assert_eq!(run.judge(stalls_until(8_000)).stalls, [], "late progress counts");
-    // A longer stall is reported with the time of the failover.
+    // A longer stall is reported including the failover time.
     let stalls = run.judge(stalls_until(12_000)).stalls;
     assert_eq!((stalls.len(), stalls[0].from_ns), (1, 2 * SECOND));
     assert_eq!(
@@ -294,7 +294,7 @@ fn spans_shorter_than_a_failover_are_not_judged_together_either() {
     };
     assert_eq!(short(Run::new(), 1_900).stalls.len(), 2);
     assert_eq!(short(Run::with_failover(2_000), 1_900).judged, 0);
-    // 400 ms remain of each, which is too short for a span. 900 ms are enough.
+    // 400 ms of each fault remain, which is too short for a span. 900 ms are enough.
     assert_eq!(short(Run::with_failover(2_000), 2_400).judged, 0);
     let stalls = short(Run::with_failover(2_000), 2_900).stalls;
     assert_eq!((stalls[0].spans, stalls[0].lasted_ns), (5, 4_500_000_000));
@@ -359,7 +359,7 @@ fn a_few_short_spans_are_not_judged() {
     for second in [1, 3, 5] {
         run = run.kill(1, second * 1_000, second * 1_000 + 900);
     }
-    // They last 2.7 s in total. Spans of 400 ms do not count at all.
+    // The spans last 2.7 s in total. Spans of 400 ms do not count at all.
     assert_eq!(run.judge(|_, _, _| false).judged, 0);
     let mut run = Run::new();
     for number in 0..20 {

@@ -4,7 +4,7 @@ use super::processes::{FREE, RETIRED, UNSEEN};
 use super::{Builder, EventRef};
 use crate::{EventType, History, Operation, TornTail, Value};
 
-/// A completion whose invocation is in an earlier section.
+/// The completion of an operation that was invoked in an earlier section.
 pub struct Completion {
     process: u32,
     kind: EventType,
@@ -12,12 +12,12 @@ pub struct Completion {
     pub(super) time: u64,
     key: Value,
     value: Value,
-    /// Index into the functions of its own section.
+    /// Index into the function table of the completion's section.
     f: u8,
     error: Option<Box<str>>,
     redelivered: bool,
     revision: Option<u64>,
-    /// Event number within its own section.
+    /// Event number within the completion's section.
     number: u32,
 }
 
@@ -39,8 +39,8 @@ impl Completion {
 }
 
 impl Builder {
-    /// Appends the next section of the file. Returns `None` if it does not fit to the end of this
-    /// one; the builder must not be used afterwards.
+    /// Appends the next section of the file. Returns `None` if that section is inconsistent with the end of
+    /// this one; the builder must not be used afterwards.
     pub fn append(&mut self, next: Builder) -> Option<()> {
         let (operations, events) = (self.history.operations.len() as u32, self.history.events);
         let total = events.checked_add(next.history.events)?;
@@ -115,7 +115,7 @@ impl Builder {
     }
 }
 
-/// For each index into the tables of the appended section, the index into the merged tables.
+/// Maps indices into the tables of the appended section to indices into the merged tables.
 pub struct Indices {
     keys: Vec<u32>,
     nodes: Vec<u16>,
@@ -124,7 +124,7 @@ pub struct Indices {
 }
 
 impl Indices {
-    /// Adds the names and values of `next` to those of `builder`; `None` if they become too many.
+    /// Adds the names and values of `next` to the tables of `builder`; `None` if a table overflows.
     fn merge(builder: &mut Builder, next: &History) -> Option<Indices> {
         let values: Vec<Value> = next
             .values

@@ -1,15 +1,14 @@
-//! The outcomes that are unknown because a system sent more answers than it got requests
+//! Marks outcomes as unknown where a system sent more responses than it received requests
 //! ([`Note::ExtraAnswer`]).
 
 use crate::{History, Note, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
 const REASON: &str =
-    "a connection had more answers than requests, so this answer may belong to an earlier request";
+    "a connection had more responses than requests, so this response may belong to an earlier request";
 
-/// Makes these outcomes unknown.
 pub fn apply(history: &mut History) {
-    // By client, the times between which its answers may be wrong, in the order of their ends.
+    // For each client, the intervals of unreliable responses, sorted by end.
     let mut spans: FxHashMap<u64, Vec<(u64, u64)>> = FxHashMap::default();
     for (until_ns, note) in &history.notes {
         if let Note::ExtraAnswer { client, since_ns } = note {
@@ -19,8 +18,8 @@ pub fn apply(history: &mut History) {
     if spans.is_empty() {
         return;
     }
-    // A span may contain earlier ones. Their starts become its own, so that the first one that has not
-    // ended by some time also has the earliest start.
+    // An interval may contain earlier ones. Extend the earlier intervals back to its start, so that the first
+    // interval that has not ended by some time also has the earliest start.
     for spans in spans.values_mut() {
         let mut earliest_ns = u64::MAX;
         for (since_ns, _) in spans.iter_mut().rev() {
@@ -50,8 +49,8 @@ pub fn apply(history: &mut History) {
 mod tests {
     use crate::Outcome::{self, Info, Ok};
 
-    /// Outcomes of reads that client 0 completed at 10, 20, 30, ..., with these extra answers: the time
-    /// since which others may be wrong, and that of the note.
+    /// Outcomes of the reads that client 0 completed at 10, 20, 30, ..., given these extra responses. Each
+    /// pair is the start of the unreliable responses and the time of the note.
     fn outcomes(extra: &[(u64, u64)]) -> Vec<Outcome> {
         let mut lines = Vec::new();
         for end in (10..=60).step_by(10) {
@@ -80,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_since_a_time_are_unknown_until_the_extra_one_was_found() {
+    fn responses_before_an_extra_response_become_unknown() {
         assert_eq!(outcomes(&[]), [Ok; 6]);
         assert_eq!(outcomes(&[(15, 31)]), [Ok, Info, Info, Ok, Ok, Ok]);
         assert_eq!(outcomes(&[(22, 22)]), [Ok; 6], "the only answer was right");

@@ -7,10 +7,10 @@ use rustc_hash::FxHashMap;
 pub const FREE: u32 = u32::MAX;
 /// The process has ended with an `info`, and may not continue.
 pub const RETIRED: u32 = u32::MAX - 1;
-/// The process had no event yet in this section of the file, so its state depends on earlier ones.
+/// The process has had no event in this section of the file yet, so its state depends on earlier sections.
 pub const UNSEEN: u32 = u32::MAX - 2;
 
-/// Smaller process numbers are indices into a plain table, of at most 16 MiB.
+/// Process numbers below this index a plain table of at most 16 MiB; larger numbers use a hash map.
 const DENSE_MAX: usize = 4 << 20;
 
 #[derive(Debug)]
@@ -54,7 +54,7 @@ impl Processes {
         self.dense[index] = state;
     }
 
-    /// Every process whose state is not the initial one, with its state.
+    /// Every process that has left the initial state, with its current state.
     pub fn changed(&self) -> impl Iterator<Item = (u32, u32)> {
         let dense = (0u32..).zip(self.dense.iter().copied());
         let sparse = self.sparse.iter().map(|(process, state)| (*process, *state));

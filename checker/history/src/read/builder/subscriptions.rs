@@ -1,7 +1,7 @@
-//! Subscriptions and their events, as they are read.
+//! Collects the lines about subscriptions, and matches events to their subscriptions.
 //!
-//! An event names only its process. Which subscription it belongs to is known once the whole file has
-//! been read, because the file may be read in sections.
+//! An event names only its process. Because the file may be read in sections, the matching happens after the
+//! whole file has been read.
 
 use super::Builder;
 use super::append::Indices;
@@ -18,7 +18,7 @@ pub enum Line {
         from: Option<u64>,
         node: Option<String>,
     },
-    /// The client was told something. Its subscription and its event number are filled in later.
+    /// The client received an event. Its subscription and its event number are filled in later.
     Event(WatchEvent),
     /// The subscription ends.
     End {
@@ -35,8 +35,8 @@ struct End {
     error: Option<Box<str>>,
 }
 
-/// A line that has not been matched yet. Until then, an event has the number of its process in place of
-/// that of its subscription.
+/// A line that has not been matched yet. Until it is matched, the `subscription` field of an event holds the
+/// process number.
 enum Pending {
     // Boxed, since nearly all lines are events, which are smaller.
     Begin(Box<Subscription>),
@@ -44,7 +44,7 @@ enum Pending {
     End(End),
 }
 
-/// The pending lines of a file or a section in their order, each with its line number.
+/// The pending lines of a file or a section, in file order and with their line numbers.
 #[derive(Default)]
 pub struct Unmatched(Vec<(usize, Pending)>);
 
@@ -92,12 +92,13 @@ impl Builder {
     /// Finds the subscription of each event.
     ///
     /// # Errors
-    /// When a process is told something without having subscribed, or subscribes twice at a time.
+    /// When a process receives an event or ends a subscription without having subscribed, or subscribes while
+    /// its previous subscription is open.
     pub fn match_subscriptions(&mut self) -> Result<(), ReadError> {
         let Unmatched(lines) = std::mem::take(&mut self.unmatched);
         let (subscriptions, events) = (&mut self.history.subscriptions, &mut self.history.watch_events);
         events.reserve(lines.len());
-        // By process, the number of its subscription.
+        // The number of each process's open subscription.
         let mut open: FxHashMap<u32, u32> = FxHashMap::default();
         for (line, pending) in lines {
             let refuse = |process: u32, what: &str| ReadError::at(line, format!("process {process} {what}"));

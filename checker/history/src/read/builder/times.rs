@@ -2,11 +2,11 @@
 
 use super::Builder;
 use crate::read::Problem;
-use crate::read::time::{Scale, Unit, unit_since_1970};
+use crate::read::time::{Scale, Unit, detect_unix_time_unit};
 
 impl Builder {
-    /// Converts a timestamp to nanoseconds, and those before it if it is the first to show their
-    /// unit. `named` is the unit in the name of its field.
+    /// Converts a timestamp to nanoseconds. If it is the first timestamp that reveals the unit, also converts
+    /// all earlier timestamps. `named` is the unit in the field name, if any.
     pub fn read_time(&mut self, text: &str, named: Option<Unit>) -> Result<u64, Problem> {
         let mut clock = self.clock;
         let time_ns = clock.read(text, named, |scale| self.convert_times(scale));
@@ -14,8 +14,8 @@ impl Builder {
         time_ns
     }
 
-    /// Recognises times since 1970 in a file that only has integers.
-    pub(super) fn settle_unit(&mut self) {
+    /// Detects Unix times in a file with only integer timestamps.
+    pub(super) fn detect_unix_times(&mut self) {
         if self.history.header.is_some() || !self.clock.is_undecided() {
             return;
         }
@@ -23,7 +23,7 @@ impl Builder {
             let end_ns = Some(operation.end_ns).filter(|end_ns| *end_ns != u64::MAX);
             [Some(operation.start_ns), end_ns].into_iter().flatten()
         });
-        let Some((unit, is_certain)) = unit_since_1970(times) else {
+        let Some((unit, is_certain)) = detect_unix_time_unit(times) else {
             return;
         };
         let remark = match is_certain {
@@ -43,7 +43,7 @@ impl Builder {
         self.history.remarks.push(remark);
     }
 
-    /// Converts all times so far, which are integers. Returns false if one of them has another scale.
+    /// Converts all timestamps read so far, which are integers. Returns false if one does not fit the scale.
     fn convert_times(&mut self, scale: Scale) -> bool {
         let mut all_fit = true;
         let mut convert = |time: &mut u64| match scale.nanoseconds(*time) {

@@ -35,14 +35,14 @@ impl SyntaxError {
         Problem::in_column(line, column, format!("is not EDN: {}", self.message))
     }
 
-    /// Number of lines in `text` before the one that has the error.
+    /// Number of lines in `text` before the line with the error.
     pub fn lines_before(&self, text: &[u8]) -> usize {
         memchr::memchr_iter(b'\n', &text[..self.offset]).count()
     }
 }
 
-/// The length of the white space, commas and comments at the beginning. A comment without its end
-/// only counts if these are the last bytes.
+/// The length of the leading white space, commas and comments. An unterminated comment only counts in the
+/// last chunk.
 pub fn blank_length(bytes: &[u8], is_last: bool) -> usize {
     let mut at = 0;
     while let Some(byte) = bytes.get(at) {
@@ -129,7 +129,7 @@ impl Extent {
             if depth > 0 {
                 continue;
             }
-            // A word at the end of the bytes may continue in the next ones.
+            // A word at the end of the chunk may continue in the next chunk.
             if at == bytes.len() && !is_last && !matches!(bytes[at - 1], b']' | b')' | b'}' | b'"') {
                 return Ok(None);
             }

@@ -1,12 +1,11 @@
-//! Converts EDN numbers to JSON without rounding. Those too large for a machine become strings.
+//! Converts EDN numbers to JSON without rounding. Numbers that do not fit into 64 bits become strings.
 
 use serde_json::{Number, Value as Json};
 
 /// Converts a word to a JSON number; `None` if it is not a valid number.
 ///
-/// Integers of up to 64 bits and floating-point numbers become JSON numbers. Ratios (`1/3`) and
-/// decimals (`1.5M`) become their text. So do integers of more than 64 bits, always with the suffix
-/// `N`.
+/// Integers of up to 64 bits and floating-point numbers become JSON numbers. Ratios (`1/3`) and decimals
+/// (`1.5M`) become strings. Integers of more than 64 bits also become strings, always with the suffix `N`.
 pub fn parse(word: &str) -> Option<Json> {
     let unsigned = word.strip_prefix(['+', '-']).unwrap_or(word);
     let sign = if word.starts_with('-') { "-" } else { "" };
@@ -48,7 +47,7 @@ fn integer(sign: &str, digits: &str) -> Json {
     }
 }
 
-/// A floating-point number if one has exactly the value `decimal`, or else the text.
+/// A JSON number if `decimal` survives a round trip through `f64`, or else the text as a string.
 fn floating(sign: &str, unsigned: &str, decimal: &Decimal) -> Json {
     let nearest: Option<f64> = unsigned.parse().ok();
     let exact = nearest.filter(|number| {

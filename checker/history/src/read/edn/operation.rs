@@ -16,9 +16,9 @@ const EXAMPLE: &str = "an operation is a map such as {:process 0, :type :invoke,
 
 /// Why a form is not an event.
 pub enum EventError {
-    /// It is not valid EDN.
+    /// The form is not valid EDN.
     Syntax(SyntaxError),
-    /// It is valid EDN, but a field is missing or invalid.
+    /// The form is valid EDN, but a field is missing or invalid.
     Invalid(String),
 }
 
@@ -37,14 +37,14 @@ impl EventError {
 struct Fields<'a> {
     /// In the order of [`EVENT_FIELDS`].
     known: [Option<Field<'a>>; EVENT_FIELDS.len()],
-    /// A field that was renamed to `value`, although the event has one.
+    /// A field that `--map` renames to `value`, in an event that also has a `value` field.
     second_value: Option<Field<'a>>,
     /// The unit in the original name of the field `time`.
     time_unit: Option<Unit>,
     is_final: bool,
     independent: Option<bool>,
     is_redelivered: bool,
-    /// All others, without their colons.
+    /// All other fields, with the colons removed from their names.
     others: Vec<(Cow<'a, str>, Field<'a>)>,
 }
 
@@ -64,7 +64,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Refuses an event that seems to have a missing field under another name.
+    /// Rejects an event that lacks the field `name`, but seems to have it under another name.
     fn refuse_synonym(&self, name: &str) -> Result<(), EventError> {
         if self.get(name).is_some() || self.synonym(name).is_none() {
             return Ok(());
@@ -77,7 +77,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Another field that probably is `name`.
+    /// The name of another field that is probably a synonym of `name`.
     fn synonym(&self, name: &str) -> Option<&str> {
         let mut others = self.others.iter().map(|(name, _)| name.as_ref());
         others.find(|other| names::is_synonym(name, other))
@@ -99,8 +99,8 @@ struct Field<'a> {
 }
 
 impl Field<'_> {
-    /// Whether this is a list of steps such as `[:append 1 5]`. Elle's users have files in which the
-    /// events of transactions have no function.
+    /// Whether this is a list of steps such as `[:append 1 5]`. In some files written for Elle, the events of
+    /// transactions have no function.
     fn is_transaction(self) -> bool {
         let start = self.text.bytes().filter(|byte| !extent::is_blank(*byte));
         start.take(3).eq(*b"[[:")
@@ -122,7 +122,7 @@ pub fn parse<'a>(form: &'a str, mapping: &Mapping) -> Result<Event<'a>, EventErr
         && fields.synonym("f").is_none()
         && fields.get("value").is_some_and(Field::is_transaction);
     let process = match fields.get("process") {
-        // A transaction after the other, by a single client.
+        // Without processes, a single client runs the transactions sequentially.
         None if is_nameless_transaction && fields.synonym("process").is_none() => ProcessId::Number(0),
         _ => parse_process(fields.required("process")?.text)?,
     };

@@ -1,11 +1,11 @@
-//! Converts EDN values to JSON, in which a history stores them.
+//! Converts EDN values to JSON, the format in which a history stores values.
 //!
-//! Strings, booleans, nil and [numbers](super::number) stay what they are. Keywords and symbols
-//! become strings without their colon, vectors and lists arrays, sets sorted arrays, maps objects,
-//! and tagged values their content. What JSON cannot express (ratios, characters, infinities)
-//! becomes its EDN text. Equal EDN becomes equal JSON.
+//! Strings, booleans, nil and [numbers](super::number) map to their JSON counterparts. Keywords and symbols
+//! become strings without a colon, vectors and lists become arrays, sets become sorted arrays, maps become
+//! objects, and tagged values lose their tag. Values that JSON cannot express (ratios, characters,
+//! infinities) become strings with their EDN text. Equal EDN becomes equal JSON.
 //!
-//! The parser accepts what Clojure prints, which is more than EDN allows: `\b` and `\u001b` in
+//! The parser accepts everything that Clojure prints, which is more than EDN allows: `\b` and `\u001b` in
 //! strings, `##Inf`, `5N`, `#"regex"`, and `#<Object@1f>` of versions before 1.7.
 
 use super::extent::{self, SyntaxError};
@@ -218,8 +218,8 @@ fn parse_escape(text: &str) -> Option<(Cow<'static, str>, usize)> {
     Some((known.into(), 1))
 }
 
-/// Parses `u001b`, or a surrogate pair of two such escapes. Half a pair is not a character, and
-/// stays as it is written.
+/// Parses `u001b`, or a surrogate pair of two such escapes. A lone surrogate is not a character, and is kept
+/// as written.
 fn parse_unicode_escape(text: &str) -> Option<(Cow<'static, str>, usize)> {
     let unit = |text: &str| {
         let digits = text.strip_prefix('u')?.get(..4)?;

@@ -8,10 +8,11 @@ use super::{intern, refuse_synonym, text_field};
 use crate::subscription::{WATCH, WatchEvent, WatchEventKind};
 use crate::{EventType, Value, Values};
 
-/// The argument of a subscription. Other fields belong to later versions.
+/// The argument of a subscription. Other fields are ignored, for forward compatibility.
 #[derive(serde::Deserialize)]
 struct Argument {
-    /// The first revision of which the client wants to hear. Without it or with 0, changes from now on.
+    /// The first revision that the client requests. If absent or 0, the subscription starts at the current
+    /// revision.
     #[serde(default)]
     from: u64,
 }
@@ -27,7 +28,7 @@ pub fn begin_or_end(
     if kind != EventType::Invoke {
         if kind == EventType::Ok && value.is_some() {
             return Err(Problem::semantic(format!(
-                "a completed `{WATCH}` has a value; record each of its events on a line of its own, with the type \
+                "a completed `{WATCH}` has a value; record each of its events on a separate line, with the type \
                  `event`"
             )));
         }
@@ -79,7 +80,7 @@ pub fn event(
         return Err(Problem::semantic("the event of a write has no field `value`"));
     }
     let revision = revision(fields);
-    // Without it, nothing shows the place of the event among the changes.
+    // Without a revision, the event cannot be placed among the changes.
     if revision.is_none() && (kind != WatchEventKind::Subscribed || fields.watch_field("revision").is_some())
     {
         return Err(Problem::semantic(
@@ -101,7 +102,8 @@ pub fn event(
     }))
 }
 
-/// The revision of a line: a number, also as a string. Other fields of that name mean something else.
+/// The revision of a line, given as a number or a numeric string. A `revision` field with other content is
+/// assumed to mean something else.
 pub fn revision(fields: &Fields<'_>) -> Option<u64> {
     let json = fields.watch_field("revision")?;
     parse::<u64>(json).or_else(|| parse::<String>(json)?.parse().ok())

@@ -1,5 +1,5 @@
-//! Numbers processes that have names. Jepsen only names processes that are not clients, but other
-//! tests name their clients.
+//! Assigns numbers to named processes. Jepsen only names processes that are not clients, but other tools name
+//! their clients.
 
 use super::ProcessId;
 use crate::EventType;
@@ -14,15 +14,15 @@ pub struct Clients {
     names: FxHashMap<Box<str>, u64>,
     /// New numbers for the numbers that first occurred after a name.
     renumbered: FxHashMap<u64, u64>,
-    /// The smallest number that is larger than all so far.
+    /// One more than the largest number so far.
     next: u64,
     /// The number of the first client with a name. Smaller numbers need no renumbering.
     first_named: u64,
 }
 
 impl Clients {
-    /// The number of a process; `None` if it is not a client. A process with a name is a client
-    /// from its first invocation on.
+    /// The number of a process; `None` if it is not a client. A named process counts as a client from its
+    /// first invocation on.
     pub fn number(&mut self, process: &ProcessId<'_>, kind: EventType) -> Option<u64> {
         match process {
             ProcessId::Number(number) if self.names.is_empty() || *number < self.first_named => {

@@ -1,15 +1,14 @@
-//! Expands the operation `drain` of Jepsen's queue tests: one client dequeues until the queue is
-//! empty, and returns the list.
+//! Expands the `drain` operation of Jepsen's queue tests, in which one client dequeues until the queue is
+//! empty and returns the list.
 //!
-//! A drain is not a single step of a queue. It therefore becomes as many `dequeue` operations, in
-//! the order of the list. If other operations overlap with the drain, the order of the dequeues
-//! among them is unknown, and each may take effect at any time of the drain. The queue is empty
-//! after the last drain.
+//! A drain is not atomic, so it becomes one `dequeue` per element, in the order of the list. If other
+//! operations overlap the drain, their interleaving with the dequeues is unknown, and each dequeue may take
+//! effect at any time during the drain. The queue is empty after the last drain.
 
 use crate::{History, NEVER, Operation, Outcome, Value};
 use rustc_hash::FxHashMap;
 
-/// The functions of a queue with drains. With any others, `drain` may mean something else.
+/// The functions of a queue with drains. If a history has other functions, `drain` may mean something else.
 const QUEUE_FUNCTIONS: [&str; 3] = ["enqueue", "dequeue", "drain"];
 /// Maximum number of dequeues for all drains of unknown outcome together.
 const UNKNOWN_DEQUEUES_MAX: usize = 1 << 20;
@@ -17,8 +16,8 @@ const UNKNOWN_DEQUEUES_MAX: usize = 1 << 20;
 /// Outcomes and results of the dequeues that make up one drain.
 type Dequeues = Vec<(Outcome, Value)>;
 
-/// The place of a new event: the number of the original event it belongs to, and its rank among the
-/// new events there.
+/// The position of a new event: the number of the original event that it derives from, and its rank among the
+/// new events with that number.
 type Position = (u32, u32);
 
 /// An operation of the expanded history, before its events get their new numbers.
@@ -29,7 +28,7 @@ struct Expanded {
     complete: Position,
 }
 
-/// Replaces every `drain` by dequeues. A history stays as it is if it is not about a queue, or if a
+/// Replaces every `drain` by dequeues. Leaves the history unchanged if it is not a queue history, or if a
 /// drain returns something other than a list.
 pub fn expand(history: &mut History) {
     let Some(drain) = history.function("drain") else {
@@ -68,18 +67,18 @@ pub fn expand(history: &mut History) {
     rename(history, drain);
 }
 
-/// Replaces each drain by its dequeues. `drains` has them by the index of the drain.
+/// Replaces each drain by its dequeues, which `drains` holds under the index of the drain.
 fn expand_operations(history: &History, drains: &FxHashMap<usize, Dequeues>) -> Vec<Expanded> {
     let mut events: Vec<u32> = Vec::with_capacity(2 * history.operations.len());
     for operation in &history.operations {
         events.extend([operation.invoke, operation.complete]);
     }
     events.sort_unstable();
-    // Whether any other event happened between the two.
+    // Whether any other event happened between the two events.
     let is_busy = |from: u32, until: u32| {
         events.partition_point(|event| *event <= from) < events.partition_point(|event| *event < until)
     };
-    // Overlapping dequeues need a process of their own.
+    // Each overlapping dequeue needs a separate process.
     let processes = history.operations.iter().map(|operation| operation.process);
     let mut next_process = processes.max().map_or(0, |process| process.saturating_add(1));
     let mut expanded = Vec::with_capacity(history.operations.len());
@@ -99,7 +98,7 @@ fn expand_operations(history: &History, drains: &FxHashMap<usize, Dequeues>) -> 
                 0 => (operation.invoke, 0),
                 // All dequeues start with the drain.
                 _ if overlaps => (operation.invoke, rank),
-                // Each dequeue starts after the one before it.
+                // Each dequeue starts after the previous one completes.
                 _ => (operation.complete, 2 * rank - 1),
             };
             let mut process = operation.process;
@@ -136,7 +135,7 @@ fn renumber_events(operations: &mut [Expanded]) -> u32 {
     events.sort_unstable();
     let mut next = 0u32;
     for ((original, _), index, is_completion) in events {
-        // No event gets a smaller number than before, so that notes keep their place among them.
+        // Event numbers never decrease, so that notes keep their place among the events.
         let number = original.max(next);
         next = number + 1;
         let operation = &mut operations[index].operation;
@@ -195,7 +194,7 @@ fn find_dequeues(history: &mut History, drain: u8) -> Option<FxHashMap<usize, De
     for (index, dequeues) in &mut drains {
         let operation = &history.operations[*index];
         match operation.outcome {
-            // It may have dequeued all missing elements.
+            // The drain may have dequeued all missing elements.
             Outcome::Info => {
                 let count = missing.get(&operation.key).copied().unwrap_or_default().max(1);
                 unknown += count;

@@ -1,8 +1,7 @@
 //! Finds the reads that are marked as final (`:final? true`).
 //!
-//! Maelstrom marks reads that begin after the system had time to converge. Eventually consistent
-//! objects are judged by those alone. The first marked read therefore begins the final phase of the
-//! history.
+//! Maelstrom marks reads that begin after the system had time to converge. Eventually consistent objects are
+//! checked by these reads alone, so the first marked read begins the final phase of the history.
 
 use crate::{History, NEVER, Note, Phase};
 
@@ -16,7 +15,7 @@ impl FinalReads {
         self.first.get_or_insert(event);
     }
 
-    /// Adds a note to the complete history where its final phase begins.
+    /// Adds a note for the start of the final phase to the complete history.
     pub fn finish(self, history: &mut History) {
         let Some(event) = self.first else { return };
         if history.end_ns() == 0 {

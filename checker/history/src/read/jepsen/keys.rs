@@ -1,8 +1,8 @@
-//! Splits values of the form `[key value]`, which tests of many independent objects write in place
-//! of the value.
+//! Splits values of the form `[key value]`, which tests of many independent objects write in place of the
+//! value.
 //!
-//! The file does not tell whether it has such pairs. The first operation decides, as
-//! [`Independent::detect`] describes, and later ones that do not match are refused.
+//! A file usually does not declare whether it has such pairs. The first operation decides, as
+//! [`Independent::detect`] describes, and later operations that do not match are rejected.
 
 use super::super::{Problem, printable};
 use crate::EventType;
@@ -15,9 +15,9 @@ pub enum Independent {
     /// Decide by the first operation of a client, as in [`Independent::detect`].
     #[default]
     Auto,
-    /// They are pairs.
+    /// Values are pairs.
     Yes,
-    /// They are not, even if they look like pairs.
+    /// Values are not pairs, even if they look like pairs.
     No,
 }
 
@@ -30,7 +30,7 @@ impl Independent {
     /// `cas [1 2]`. A test of several begins with `read [7 nil]`, `write [7 3]`, `cas [7 [1 2]]` or
     /// `cas [7 1 2]`.
     pub fn detect(f: &str, argument: &Json) -> bool {
-        // Their arguments are lists of logs.
+        // The arguments of these functions are lists of logs.
         if matches!(f, "assign" | "subscribe" | "debug-topic-partitions") {
             return false;
         }
@@ -46,7 +46,7 @@ impl Independent {
 #[derive(Debug)]
 pub struct Keys {
     independent: Independent,
-    /// The line whose operation decided `independent`; 0 if the options or the file did.
+    /// Line of the operation that decided `independent`; 0 if an option or a mark in the file decided it.
     decided_on_line: usize,
 }
 
@@ -58,7 +58,8 @@ impl Keys {
         }
     }
 
-    /// Applies a mark in the file. An explicit option and an earlier decision take precedence.
+    /// Applies an `:independent?` mark from the file. An explicit option or an earlier decision takes
+    /// precedence.
     pub fn set_independent(&mut self, independent: bool) {
         if self.independent == Independent::Auto {
             self.independent = if independent {

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 const TYPES: [&[u8]; 4] = [b":invoke", b":ok", b":fail", b":info"];
 const DAY_MS: u64 = 24 * 60 * 60 * 1000;
 
-/// Removes the colours of a terminal, except inside strings.
+/// Removes ANSI colour codes, except inside strings.
 pub fn strip_colours(line: &[u8]) -> Cow<'_, [u8]> {
     if memchr::memchr(0x1b, line).is_none() {
         return Cow::Borrowed(line);
@@ -29,7 +29,7 @@ pub fn strip_colours(line: &[u8]) -> Cow<'_, [u8]> {
     Cow::Owned(plain)
 }
 
-/// Whether the next character of a string is escaped, given those before it.
+/// Whether the next character of a string is escaped, given the preceding characters.
 fn is_escaped(before: &[u8]) -> bool {
     before.iter().rev().take_while(|byte| **byte == b'\\').count() % 2 == 1
 }
@@ -95,7 +95,7 @@ fn words(text: &[u8]) -> impl Iterator<Item = (usize, &[u8])> {
     words.filter(|(_, word)| !word.is_empty())
 }
 
-/// The fields of an event, as far as the line has them.
+/// The fields of an event. Trailing fields may be missing.
 pub struct Fields<'a> {
     pub process: &'a str,
     pub kind: Option<&'a str>,
@@ -105,7 +105,7 @@ pub struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// Splits an event at its tabs, or at the spaces that have replaced them in a copy.
+    /// Splits an event at its tabs, or at the spaces that replace the tabs in a pasted copy.
     pub fn parse(text: &'a str) -> Fields<'a> {
         let text = text.trim_start();
         let has_tabs = text
@@ -129,7 +129,7 @@ impl<'a> Fields<'a> {
             (!word.is_empty()).then_some(word)
         };
         let (process, kind, f) = (word().unwrap_or_default(), word(), word());
-        // A value may contain spaces, so it ends where its form does.
+        // A value may contain spaces, so find the end of its EDN form.
         let length = match Extent::find(rest.as_bytes(), true) {
             Ok(Some(extent)) if !extent.is_discarded => extent.length,
             _ => rest.len(),
@@ -146,8 +146,8 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// Converts the times of day in a log to times since its first event. All fields are in
-/// milliseconds since midnight before the first event.
+/// Converts the times of day in a log to times since the first event. All fields are in milliseconds since
+/// the last midnight before the first event.
 #[derive(Debug, Default)]
 pub struct Clock {
     first_ms: Option<u64>,
@@ -155,13 +155,13 @@ pub struct Clock {
 }
 
 impl Clock {
-    /// Nanoseconds since the first event that had a time; `None` if the text before the logger's
-    /// name has none.
+    /// Nanoseconds since the first event with a timestamp; `None` if the text before the logger name has no
+    /// timestamp.
     pub fn time_ns(&mut self, before_logger: &[u8]) -> Option<u64> {
         let time_ms = parse_time_of_day(before_logger)?;
         let mut now_ms = self.now_ms / DAY_MS * DAY_MS + time_ms;
-        // Lines of several threads may be slightly out of order. A step back by half a day is
-        // midnight.
+        // Lines of several threads may be slightly out of order. Only a jump back by more than half a day
+        // means that midnight has passed.
         if now_ms + DAY_MS / 2 < self.now_ms {
             now_ms += DAY_MS;
         }

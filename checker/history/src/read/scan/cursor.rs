@@ -1,10 +1,11 @@
-//! Reads the tokens of a JSON line as long as they are simple.
+//! Reads the simple tokens of a JSON line, and gives up on anything else.
 
 use crate::EventType;
 
-/// The remaining bytes. Functions that return `None` may have consumed some of them.
+/// The remaining bytes of the input. A method that returns `None` may have consumed some bytes.
 ///
-/// Its methods are inlined, and other functions get a copy, so that it stays in registers.
+/// The methods are inlined, and functions that are not inlined get a copy, so that the cursor stays in
+/// registers.
 pub struct Cursor<'a> {
     pub rest: &'a [u8],
 }
@@ -46,7 +47,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// An unsigned integer. Refuses numbers with a fraction or exponent.
+    /// An unsigned integer. Rejects numbers with a fraction or exponent.
     #[inline(always)]
     pub fn number(&mut self) -> Option<u64> {
         let number = self.digits()?;
@@ -73,7 +74,7 @@ impl<'a> Cursor<'a> {
         Some(number)
     }
 
-    /// The content of a string without escapes and control characters. It is not checked for UTF-8.
+    /// The content of a string that has no escapes or control characters. Does not validate UTF-8.
     #[inline(always)]
     pub fn plain_string(&mut self) -> Option<&'a [u8]> {
         let inner = self.rest.strip_prefix(b"\"")?;
@@ -89,8 +90,8 @@ impl<'a> Cursor<'a> {
         Some(&inner[..end])
     }
 
-    /// Null, a boolean, a string or an integer. Returns its text, which is in normal form already,
-    /// and the value of an integer.
+    /// Null, a boolean, a string or an integer. Returns the text, which is already in normal form, and for an
+    /// integer also its value.
     #[inline]
     pub fn scalar(&mut self) -> Option<(&'a [u8], Option<i64>)> {
         let whole = self.rest;

@@ -1,4 +1,4 @@
-//! Descriptions of partitions: groups of nodes or, without groups, which nodes see each other.
+//! Descriptions of partitions: the groups of nodes or, without disjoint groups, which nodes remain connected.
 
 use super::directions;
 use crate::fault::Link;
@@ -25,7 +25,7 @@ pub fn target(shape: &str, sides: &[Vec<String>], cut: &[Link]) -> String {
     }
 }
 
-/// Who still sees whom, if the groups do not tell.
+/// Describes which nodes remain connected, if the groups alone do not show that.
 pub fn note(shape: &str, sides: &[Vec<String>], cut: &[Link]) -> Option<String> {
     match Form::new(shape, sides, cut) {
         Form::Groups | Form::Links => None,
@@ -37,13 +37,13 @@ pub fn note(shape: &str, sides: &[Vec<String>], cut: &[Link]) -> Option<String> 
 
 /// How the nodes of a partition are connected.
 enum Form {
-    /// No group sees another.
+    /// Groups that are all cut off from each other.
     Groups,
-    /// The second of three groups is a node that sees the two others.
+    /// Three groups, where the second is a single node that is connected to both others.
     Bridge,
-    /// The nodes are a ring, in which each sees so many nodes on either side.
+    /// A ring; each node reaches this many nodes on either side.
     Ring(usize),
-    /// Neither of these: some links are cut.
+    /// Any other set of cut links.
     Links,
 }
 
@@ -109,13 +109,13 @@ mod tests {
         assert_eq!(fault(&ring), format!("partition {described}"));
         assert_eq!(beginning(&ring), format!("cut {described}"));
         assert_eq!(ending(&ring), "heal n3 n1 n5 n2 n4 (majorities-ring)");
-        // Without one of its links it is no ring.
+        // With one cut link fewer, the partition is not a ring.
         let other = partition("majorities-ring", &sides, &cut[1..]);
         assert_eq!(fault(&other), "partition on 8 links of n1 n2 n3 n4 n5");
     }
 
     #[test]
-    fn the_middle_of_a_bridge_is_no_group() {
+    fn the_bridge_node_is_not_shown_as_a_group() {
         let sides: [&[&str]; 3] = [&["n1", "n2"], &["n3"], &["n4", "n5"]];
         let cut = [("n1", "n4"), ("n1", "n5"), ("n2", "n4"), ("n2", "n5")];
         let bridge = partition("bridge", &sides, &cut);
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn nodes_that_see_no_other_are_groups() {
+    fn isolated_nodes_are_shown_as_groups() {
         let sides: [&[&str]; 3] = [&["n1"], &["n2"], &["n3"]];
         let cut = [("n1", "n2"), ("n1", "n3"), ("n2", "n3")];
         assert_eq!(

@@ -1,4 +1,4 @@
-//! Registers as each checker describes them, and histories in the types of each.
+//! The register model for each checker, and conversions of histories to each checker's types.
 
 use checker::{Calls, SequentialSpec};
 use history::{History, NEVER, Outcome, Value, Values};
@@ -11,7 +11,7 @@ use todc_utils::{Action, Specification};
 pub enum Call {
     Read(Value),
     Write(Value),
-    /// A compare-and-set that found the first value.
+    /// A successful compare-and-set.
     Cas(Value, Value),
     /// A compare-and-set of unknown outcome.
     UnknownCas(Value, Value),
@@ -72,7 +72,7 @@ impl Specification for KeyedCall {
     }
 }
 
-/// A register that the checker does not know, as a user would describe it.
+/// A user-defined register model, which gets no specialised algorithm.
 pub struct CustomRegister;
 
 impl SequentialSpec for CustomRegister {

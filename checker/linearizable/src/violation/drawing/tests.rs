@@ -56,7 +56,7 @@ fn text_never_becomes_markup() {
 }
 
 #[test]
-fn overlapping_calls_of_one_client_have_lanes_of_their_own() {
+fn overlapping_calls_of_one_client_have_separate_lanes() {
     let violation = violation(0, |one, _| {
         for value in [1, 2] {
             assert_eq!(one.try_call(Write(value), || Err("no answer")), Err("no answer"));

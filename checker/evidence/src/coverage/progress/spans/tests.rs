@@ -34,7 +34,7 @@ fn cut(pairs: &[(u32, u32)]) -> Fault {
     }
 }
 
-/// Adds a fault with the times of its request, installation, begin of healing, and end of healing.
+/// Adds a fault with the times of its request, installation, start of healing, and end of healing.
 fn add(history: &mut History, fault: &Fault, times_ns: [u64; 4]) {
     let id = history.notes.len() as u32;
     for (time_ns, step) in times_ns.into_iter().zip([Requested, Installed, Healing, Healed]) {
@@ -97,7 +97,7 @@ fn a_fault_counts_while_it_is_installed_and_healed() {
 }
 
 #[test]
-fn a_node_that_exited_by_itself_is_down() {
+fn a_crashed_node_counts_as_down() {
     let mut history = history(3);
     add(&mut history, &kill(3), [10, 10, 50, 50]);
     let (node, status) = ("n1".to_owned(), "exit status 1".to_owned());
@@ -146,14 +146,14 @@ fn large_and_odd_clusters_take_bounded_time() {
 
 #[test]
 fn a_span_ends_when_healing_begins() {
-    // From 60 on, n3 restarts and may answer before the fault counts as healed.
+    // From 60 on, n3 restarts and may respond before the fault counts as healed.
     let mut history = history(3);
     add(&mut history, &kill(3), [10, 10, 60, 80]);
     assert_eq!(found(&history), ["n1 n2: 10-60"]);
 }
 
 #[test]
-fn a_majority_that_is_cut_off_from_the_clients_serves_nobody() {
+fn a_majority_cut_off_from_the_clients_has_no_span() {
     let mut history = history(3);
     let mut cut = cut(&[(1, 2), (1, 3)]);
     if let Fault::Partition { cut, .. } = &mut cut {

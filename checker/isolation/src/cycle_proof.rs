@@ -1,7 +1,7 @@
-//! Why each transaction of a violation must come before the next, in a circle.
+//! The proof of a violation: a cycle in which each transaction must come before the next.
 //!
-//! Everything is derived once more, from the texts of these transactions alone, by trying all pairs.
-//! If no circle follows, there is no violation to report.
+//! All dependencies are derived again from the texts of these transactions alone, by comparing all pairs. If
+//! they form no cycle, no violation is reported.
 
 use crate::level::{Base, Order};
 use crate::link::Link;
@@ -10,18 +10,19 @@ use crate::transactions::{NONE, Transactions};
 use crate::{DataType, EdgeKind, IsLate, Level};
 use rustc_hash::FxHashMap;
 
-/// An argument about at most this many transactions is quick, so it is finished even after the time limit.
+/// A proof with at most this many transactions is cheap, so it is completed even after the time limit.
 const QUICK_MAX: usize = 16;
 
-/// Two writes to one key whose order reads do not show: the member and the value of both.
+/// Two writes of unknown order to one key, each as a member index and a value.
 #[derive(Clone, Copy)]
-struct OpenPair<'h> {
+struct UnorderedPair<'h> {
     key: &'h str,
     first: (usize, &'h str),
     second: (usize, &'h str),
 }
 
-/// A link between two nodes; as in [`crate::graph`], a start and its commit can be one node.
+/// A link between two nodes. As in [`crate::graph`], the start and the commit of a transaction can be one
+/// node.
 struct Edge<'h> {
     link: Link<'h>,
     tail: usize,
@@ -32,9 +33,9 @@ struct Edge<'h> {
 #[derive(Clone, Copy)]
 struct Reached {
     cost: u32,
-    /// The node before it; the node itself if the search began there.
+    /// The previous node on the path; the node itself for the source.
     from: usize,
-    /// The edge in between. There is none from the start of a transaction to its commit.
+    /// The edge from the previous node. `None` from the start of a transaction to its commit.
     edge: Option<usize>,
 }
 
@@ -44,28 +45,28 @@ struct LongestList<'h> {
     elements: Vec<&'h str>,
 }
 
-/// The transactions and all that follows from them so far.
-pub(crate) struct Argument<'t, 'h> {
+/// The transactions of a proof, and the dependencies derived so far.
+pub(crate) struct CycleProof<'t, 'h> {
     transactions: &'t Transactions<'h>,
     level: Level,
     members: Vec<Record<'h>>,
-    /// By number of the key.
+    /// The longest list of each key, by key number.
     lists: FxHashMap<u32, LongestList<'h>>,
     edges: Vec<Edge<'h>>,
     known: FxHashMap<(usize, usize, EdgeKind, &'h str), usize>,
-    open: Vec<OpenPair<'h>>,
+    open: Vec<UnorderedPair<'h>>,
     is_late: IsLate<'t>,
 }
 
-impl<'t, 'h> Argument<'t, 'h> {
+impl<'t, 'h> CycleProof<'t, 'h> {
     pub fn new(
         transactions: &'t Transactions<'h>,
         level: Level,
         core: &[u32],
         is_late: IsLate<'t>,
-    ) -> Option<Argument<'t, 'h>> {
+    ) -> Option<CycleProof<'t, 'h>> {
         let members = core.iter().map(|number| Record::new(transactions, *number));
-        let mut argument = Argument {
+        let mut proof = CycleProof {
             transactions,
             level,
             members: members.collect::<Option<_>>()?,
@@ -75,22 +76,22 @@ impl<'t, 'h> Argument<'t, 'h> {
             open: Vec::new(),
             is_late,
         };
-        argument.read_lists()?;
+        proof.read_lists()?;
         for one in 0..core.len() {
-            if argument.must_stop() {
+            if proof.must_stop() {
                 return None;
             }
             for other in (0..core.len()).filter(|other| *other != one) {
-                argument.compare_times(one, other);
-                argument.compare_reads(one, other);
-                argument.compare_writes(one, other);
+                proof.compare_times(one, other);
+                proof.compare_reads(one, other);
+                proof.compare_writes(one, other);
             }
         }
-        Some(argument)
+        Some(proof)
     }
 
-    /// The links of a forbidden cycle: the one that is easiest to follow. `None` if there is none, or if
-    /// the time limit was reached first.
+    /// The links of the forbidden cycle that is easiest to follow. `None` if there is no cycle, or if the
+    /// time limit was reached first.
     pub fn cycle(mut self) -> Option<Vec<Link<'h>>> {
         loop {
             if let Some(cycle) = self.cheapest_cycle() {
@@ -132,7 +133,7 @@ impl<'t, 'h> Argument<'t, 'h> {
         Some(())
     }
 
-    fn has_overwritten(&self) -> bool {
+    fn has_rw_edges(&self) -> bool {
         !matches!(self.level.base(), Base::Writes | Base::Reads)
     }
 
@@ -147,7 +148,7 @@ impl<'t, 'h> Argument<'t, 'h> {
         }
     }
 
-    /// Whether no order can be derived from a key.
+    /// Whether the step's key has no reliable version order.
     fn is_contradictory(&self, step: &RecordStep<'_>) -> bool {
         self.transactions.keys[step.key_number as usize].is_contradictory
     }
@@ -156,7 +157,7 @@ impl<'t, 'h> Argument<'t, 'h> {
         Link::new(self.members[from].number, self.members[to].number, kind)
     }
 
-    /// Adds a link between two members, unless an easier one is known.
+    /// Adds a link between two members, unless an equivalent link is at least as cheap.
     fn add(&mut self, from: usize, to: usize, link: Link<'h>) {
         let (tail, head) = match link.kind {
             EdgeKind::Overwritten => (self.start(from), self.commit(to)),
@@ -192,7 +193,8 @@ impl<'t, 'h> Argument<'t, 'h> {
         }
     }
 
-    /// What the second transaction saw of the first one, and the first one not of the second.
+    /// Adds the links from `one` to `other` that reads show: `other` read a write of `one` (wr), or `one`
+    /// missed a write of `other` (rw).
     fn compare_reads(&mut self, one: usize, other: usize) {
         let data = self.transactions.data;
         let (writer, reader) = (&self.members[one], &self.members[other]);
@@ -208,11 +210,11 @@ impl<'t, 'h> Argument<'t, 'h> {
                 }
             }
         }
-        if self.has_overwritten() {
+        if self.has_rw_edges() {
             let (reader, writer) = (writer, reader);
-            // A register with a value may have been read after the write.
-            let is_telling = |read: &&RecordStep<'h>| data == DataType::Lists || read.values.is_empty();
-            for read in reader.reads().filter(is_clear).filter(is_telling) {
+            // Only an empty register proves that the read missed the write; any other value may be newer.
+            let can_show_missed_write = |read: &&RecordStep<'h>| data == DataType::Lists || read.values.is_empty();
+            for read in reader.reads().filter(is_clear).filter(can_show_missed_write) {
                 let is_missed = |write: &&RecordStep<'h>| {
                     write.key == read.key && !read.values.contains(&write.values[0])
                 };
@@ -228,7 +230,8 @@ impl<'t, 'h> Argument<'t, 'h> {
         }
     }
 
-    /// Which of two transactions wrote a key first, if a read shows it.
+    /// Adds the ww links from `one` to `other` that a read shows, and records the pairs of writes of unknown
+    /// order.
     fn compare_writes(&mut self, one: usize, other: usize) {
         let data = self.transactions.data;
         let (mut links, mut open) = (Vec::new(), Vec::new());
@@ -242,12 +245,13 @@ impl<'t, 'h> Argument<'t, 'h> {
                 let list = self.lists.get(&first.key_number);
                 let index = |value: &str| list?.elements.iter().position(|element| *element == value);
                 match (index(replaced), index(value)) {
-                    (None, None) => open.push(OpenPair {
+                    (None, None) => open.push(UnorderedPair {
                         key: first.key,
                         first: (one, replaced),
                         second: (other, value),
                     }),
-                    // What the longest list does not have came after it.
+                    // An element that is not in the longest list was appended after all elements in that
+                    // list.
                     (Some(before), after) if after.is_none_or(|after| before < after) => {
                         let mut link = self.link(one, other, EdgeKind::Written);
                         (link.key, link.value, link.replaced) = (first.key, value, replaced);
@@ -264,9 +268,9 @@ impl<'t, 'h> Argument<'t, 'h> {
         }
     }
 
-    /// The orders of writes that follow from the paths so far.
-    fn conclusions(&self) -> Vec<(OpenPair<'h>, Link<'h>)> {
-        let is_known = |pair: &OpenPair<'h>| {
+    /// The orders of writes that follow from the paths found so far.
+    fn conclusions(&self) -> Vec<(UnorderedPair<'h>, Link<'h>)> {
+        let is_known = |pair: &UnorderedPair<'h>| {
             let key = (pair.first.0, pair.second.0, EdgeKind::Written, pair.key);
             self.known.contains_key(&key)
         };
@@ -276,8 +280,9 @@ impl<'t, 'h> Argument<'t, 'h> {
         conclusions.collect()
     }
 
-    /// Why the first of two writes came first, if the opposite would close a forbidden cycle.
-    fn conclusion(&self, pair: &OpenPair<'h>) -> Option<Link<'h>> {
+    /// A link that proves that the first of two writes came first, if the opposite order would close a
+    /// forbidden cycle.
+    fn conclusion(&self, pair: &UnorderedPair<'h>) -> Option<Link<'h>> {
         let ((one, replaced), (other, value)) = (pair.first, pair.second);
         let mut link = self.link(one, other, EdgeKind::Written);
         (link.key, link.value, link.replaced) = (pair.key, value, replaced);
@@ -286,7 +291,7 @@ impl<'t, 'h> Argument<'t, 'h> {
             link.because = path;
             return Some(link);
         }
-        if !self.has_overwritten() || self.transactions.data == DataType::Lists {
+        if !self.has_rw_edges() || self.transactions.data == DataType::Lists {
             return None;
         }
         let paths = self.paths(self.commit(one));
@@ -305,10 +310,11 @@ impl<'t, 'h> Argument<'t, 'h> {
         Some(link)
     }
 
-    /// Adds a conclusion. Who read the first value of a register came before the second one.
-    fn conclude(&mut self, pair: OpenPair<'h>, link: Link<'h>) {
+    /// Adds a derived order of two writes. For a register, every reader of the first value then precedes the
+    /// second writer.
+    fn conclude(&mut self, pair: UnorderedPair<'h>, link: Link<'h>) {
         let ((one, replaced), (other, value)) = (pair.first, pair.second);
-        if self.has_overwritten() && self.transactions.data == DataType::Registers {
+        if self.has_rw_edges() && self.transactions.data == DataType::Registers {
             let readers: Vec<usize> = self.readers(pair.key, replaced).collect();
             for reader in readers.into_iter().filter(|reader| *reader != other) {
                 let mut missed = self.link(reader, other, EdgeKind::Overwritten);
@@ -331,7 +337,7 @@ impl<'t, 'h> Argument<'t, 'h> {
             .map(|(index, _)| index)
     }
 
-    /// The easiest path from a node to each other one.
+    /// The cheapest path from a node to every other node.
     fn paths(&self, source: usize) -> Vec<Option<Reached>> {
         let mut reached = vec![None; 2 * self.members.len()];
         reached[source] = Some(Reached {

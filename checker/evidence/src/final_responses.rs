@@ -1,22 +1,22 @@
-//! How many of the final operations were answered, and which objects and nodes answered none.
+//! How many final operations got a response, and which objects and nodes did not respond at all.
 
 use crate::{finished, operations};
 use history::text::{count, counted, names};
 use history::{History, Operation, Outcome};
 
-/// An object is silent if at least so many of its final operations timed out, and none was answered.
-/// A single one may have had bad luck.
+/// An object is silent if at least this many of its final operations timed out, and none got a response. A
+/// single timeout may be bad luck.
 const TIMEOUTS_MIN: usize = 2;
 
 #[derive(Debug)]
-pub(crate) struct FinalAnswers {
+pub(crate) struct FinalResponses {
     pub operations: usize,
     pub answered: usize,
-    /// Names of the nodes that answered none of theirs.
+    /// Names of the nodes that responded to none of their final operations.
     pub silent_nodes: Vec<String>,
-    /// Objects whose final operations all timed out, as indices into [`History::keys`].
+    /// Objects with only timeouts in the final phase, as indices into [`History::keys`].
     pub silent_objects: Vec<u32>,
-    /// `final read`, or `final operation` if some of them do more.
+    /// `final read`, or `final operation` if some final operations are not reads.
     pub noun: &'static str,
 }
 
@@ -26,7 +26,7 @@ struct Tally {
     answered: usize,
     refused: usize,
     timed_out: usize,
-    /// Those that were open when the time for all of them was over.
+    /// Operations that were still open at the deadline of the final phase.
     cut_off: usize,
 }
 
@@ -44,15 +44,15 @@ impl Tally {
         self.answered + self.refused + self.timed_out + self.cut_off
     }
 
-    /// Whether nothing but the operations' timeouts is known.
+    /// Whether enough operations timed out, and none succeeded or was refused.
     fn is_silence(&self) -> bool {
         self.timed_out >= TIMEOUTS_MIN && self.answered + self.refused == 0
     }
 }
 
-impl FinalAnswers {
+impl FinalResponses {
     /// Counts the final operations. `None` if the run did not get that far.
-    pub fn new(history: &History) -> Option<FinalAnswers> {
+    pub fn new(history: &History) -> Option<FinalResponses> {
         let from_ns = finished::final_ops_ns(history)?;
         let mut all = Tally::default();
         let mut objects = vec![Tally::default(); history.keys.len()];
@@ -71,7 +71,7 @@ impl FinalAnswers {
         let nodes = history.nodes.iter().zip(&nodes);
         let silent_nodes = nodes.filter(|(_, tally)| tally.total() > 0 && tally.answered == 0);
         let silent_objects = (0..).zip(&objects).filter(|(_, tally)| tally.is_silence());
-        Some(FinalAnswers {
+        Some(FinalResponses {
             operations: all.total(),
             answered: all.answered,
             silent_nodes: silent_nodes.map(|(name, _)| name.clone()).collect(),
