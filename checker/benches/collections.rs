@@ -1,8 +1,8 @@
-//! Measures checks of queues, stacks, priority queues and locks, from file to verdict, compared
-//! with only reading the same file.
+//! Measures checks of queues, stacks, priority queues and locks, from file to verdict, compared with only
+//! reading the same file.
 //!
-//! Ten clients run half a million operations (a million events); `CHECKER_BENCH_OPERATIONS` sets
-//! another number. An argument selects the cases whose names contain it.
+//! Ten clients run half a million operations (a million events); `CHECKER_BENCH_OPERATIONS` sets another
+//! number. An argument filters the cases by a substring of their names.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
@@ -17,12 +17,12 @@ use std::time::{Duration, Instant};
 
 const CLIENTS: usize = 10;
 
-/// Properties of a history.
+/// Parameters of a generated history.
 #[derive(Clone, Copy)]
 struct Case {
     name: &'static str,
     model: Model,
-    /// Number of different values. By default each operation has its own.
+    /// Number of distinct values. `None` gives each operation a unique value.
     values: Option<u64>,
     /// Share of operations with an unknown outcome, in thousandths.
     unknown_permille: u32,
@@ -30,8 +30,8 @@ struct Case {
     wrong: bool,
 }
 
-/// A pending operation: whether it adds, its value, and the response once it has taken effect. The
-/// response to a failed operation has no text.
+/// A pending operation: whether it adds, its value, and its response once it has taken effect. The inner
+/// `None` means that the operation failed.
 type Pending = (bool, u64, Option<Option<String>>);
 
 /// The object that the clients use.

@@ -18,8 +18,8 @@ use std::time::{Duration, Instant};
 const CLIENTS: usize = 10;
 const OPERATIONS_PER_DECREE: u64 = 12;
 
-/// Writes a valid history of ten clients, with a new decree every twelve operations. One operation
-/// in a hundred has an unknown outcome, and one in a hundred fails.
+/// Writes a valid history of ten clients, with a new decree (consensus instance) every twelve operations. 1%
+/// of the operations have an unknown outcome, and 1% fail.
 fn generate(path: &Path, operations: u64) {
     let header = Header {
         schema: history::SCHEMA.into(),
@@ -157,7 +157,7 @@ fn main() {
     generate(&path, operations);
     let size = std::fs::metadata(&path).unwrap().len();
     println!("{operations} operations, {:.0} MB", size as f64 / 1e6);
-    // In turns, so that other load of the machine affects both. The fastest passes are compared.
+    // Alternate the two measurements, so that background load affects both. The fastest passes are compared.
     let (mut read, mut verdict) = (Duration::MAX, Duration::MAX);
     for _ in 0..3 {
         let read_only = || read_file(&path).unwrap().operations.len();

@@ -20,11 +20,10 @@ const CLIENTS: u64 = 10;
 /// Number of reads of the whole object.
 const READS: u64 = 50;
 
-/// The operations of the clients.
 struct Workload {
     model: Model,
     update: &'static str,
-    /// Whether the argument of an update is its number.
+    /// Whether each update has its sequence number as its argument.
     is_numbered: bool,
     has_reads: bool,
 }
@@ -59,7 +58,7 @@ fn history(workload: &Workload, is_stale: bool) -> History {
         match pending[client] {
             None if next < OPERATIONS => {
                 line(process[client], "invoke", workload.update, &value(next));
-                // It takes effect at once, or never.
+                // The update takes effect immediately or never.
                 let takes_effect = rng.random_bool(0.95);
                 if takes_effect {
                     effective.push(next);

@@ -1,9 +1,9 @@
 //! Measures checks of registers, from operations in memory to the verdict with its proof.
 //!
-//! `cargo bench -p checker --bench register` prints a line for each case: values, clients, unknown
-//! outcomes in thousandths, registers, and whether reads near the end are wrong.
-//! `CHECKER_BENCH_OPERATIONS` sets the number of operations (default: 500,000, which are a million
-//! events). An argument selects the cases whose names contain it.
+//! `cargo bench -p checker --bench register` prints a line for each case: values, clients, unknown outcomes
+//! in thousandths, registers, and whether reads near the end are wrong. `CHECKER_BENCH_OPERATIONS` sets the
+//! number of operations (default: 500,000, which are a million events). An argument filters the cases by a
+//! substring of their names.
 
 #![expect(clippy::unwrap_used, reason = "a benchmark may panic")]
 
@@ -19,13 +19,12 @@ fn peak_memory_mib() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));
     let peak = line.and_then(|line| line.split_whitespace().next()?.parse::<u64>().ok());
-    // Resets the peak. Where the kernel refuses, the peak is that of the whole process.
+    // Reset the peak. If the kernel refuses, the peak covers the whole life of the process.
     std::fs::write("/proc/self/clear_refs", "5").unwrap_or_default();
     peak.unwrap_or(0) / 1024
 }
 
-/// Processor time of this process in seconds. Unlike elapsed time, it ignores the load of the
-/// machine.
+/// CPU time of this process in seconds. Unlike wall-clock time, it does not depend on background load.
 fn processor_s() -> f64 {
     let stat = std::fs::read_to_string("/proc/self/stat").unwrap_or_default();
     let fields = stat.rsplit(") ").next().unwrap_or_default().split(' ');

@@ -1,4 +1,4 @@
-//! Subscriptions to a store with 1,000 keys: a million events, read from their file and checked.
+//! Measures reading and checking a history of a million subscription events on a store with 1,000 keys.
 //!
 //! `cargo bench -p checker --bench watches`
 
@@ -13,7 +13,7 @@ const EVENTS: u64 = 1_000_000;
 const SUBSCRIBERS: u64 = 10;
 const KEYS: u64 = 1_000;
 
-/// Each change reaches all subscribers.
+/// Generates a history that delivers every change to every subscriber.
 fn history() -> String {
     let mut lines = String::new();
     let mut index = 0;

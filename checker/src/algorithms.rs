@@ -1,4 +1,4 @@
-//! The choice of an algorithm, and a count of the objects that each one decided.
+//! Selects the checking algorithm, and counts the objects that each algorithm decided.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -8,8 +8,8 @@ pub enum Algorithm {
     /// The fastest known algorithm for the model and its operations.
     #[default]
     Best,
-    /// The general search ([`crate::search::frontier`]), for a second opinion. It may reach a limit
-    /// where the fastest algorithm does not.
+    /// The general search ([`crate::search::frontier`]), as a cross-check. It may reach a limit where the
+    /// fastest algorithm does not.
     Search,
 }
 

@@ -1,8 +1,8 @@
 //! The result of a check: the verdict, the counts, and a counterexample for each violation.
 //!
-//! Later versions may add fields to these types. Programs that only read them still compile then.
+//! Later versions may add fields to these types, which does not break programs that only read them.
 //!
-//! Read next: [`crate::proof::explain`] for how a [`Violation`] is made.
+//! Read next: [`crate::proof::explain`] for how a [`Violation`] is built.
 
 use crate::consistency::RemainingGuarantees;
 use crate::elements::ElementSummary;
@@ -35,16 +35,16 @@ pub struct Analysis {
     pub verdict: Verdict,
     /// Number of objects by verdict.
     pub keys: KeyCounts,
-    /// One violation per invalid object: the worst first (see [`Severity`](crate::Severity)), then
-    /// the smallest core, then those that contradict real time, which are easier to follow, then the
-    /// earliest. At most [`Analysis::VIOLATIONS_MAX`] are explained; `keys.invalid` counts all.
+    /// One violation per invalid object, sorted by [`Severity`](crate::Severity) (worst first), then by core
+    /// size. Ties go to real-time contradictions, which are easier to follow, then to the earliest violation.
+    /// At most [`Analysis::VIOLATIONS_MAX`] are explained; `keys.invalid` counts all.
     pub violations: Vec<Violation>,
     /// All invalid keys as indices of `History::keys`, in the order of their violations.
     pub invalid_keys: Vec<u32>,
-    /// All invalid objects by kind of violation: the worst kind first, then the most frequent. Objects
-    /// that were neither explained nor lost data are left out.
+    /// The invalid objects, grouped by kind of violation: the worst kind first, then the most frequent. An
+    /// object is included only if its violation was explained or it lost data.
     pub findings: Vec<Finding>,
-    /// The objects without a verdict, and how far their searches came.
+    /// The objects without a verdict, with the progress of their searches.
     pub undecided: Vec<Undecided>,
     /// The isolation levels of the history, if it was checked for them.
     pub isolation: Option<IsolationLevels>,
@@ -52,16 +52,16 @@ pub struct Analysis {
     pub stats: Stats,
     /// Limits that applied.
     pub limits: Limits,
-    /// Summary of the elements, for objects that hold any.
+    /// Summary of the elements, for objects that hold elements, such as sets and queues.
     pub census: Option<ElementSummary>,
 }
 
-/// An object whose search reached a limit, and how far it had come.
+/// The progress of a search that reached a limit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Undecided {
     /// Index of the object in `History::keys`.
     pub key: u32,
-    /// The limit.
+    /// The limit that was reached.
     pub limit: Limit,
     /// Number of completed operations that the search had placed.
     pub placed: usize,
@@ -71,8 +71,8 @@ pub struct Undecided {
     pub event: u32,
     /// Number of configurations at that event.
     pub width: usize,
-    /// Numbers of the operations that were open at that event and multiplied the configurations;
-    /// those with unknown outcome come first.
+    /// Indices of the operations that were pending at that event and multiplied the configurations.
+    /// Operations with an unknown outcome come first.
     pub suspects: Vec<u32>,
     /// Samples of the search, at most [`crate::profile::SAMPLES_MAX`]. The last was taken at the
     /// limit.
@@ -82,16 +82,16 @@ pub struct Undecided {
 impl Analysis {
     /// Maximum number of violations that are explained.
     pub const VIOLATIONS_MAX: usize = 100;
-    /// Number of violations for which weaker consistency models are checked.
+    /// Maximum number of violations that are also checked against weaker consistency models.
     pub const WEAKER_MAX: usize = 5;
 
-    /// Whether the check lasted until its time limit. Only then, or if shrinking ended with
-    /// [`ShrinkEnd::Time`], can the analysis depend on the speed of the machine.
+    /// Whether the check reached its time limit. The analysis can depend on the speed of the machine only in
+    /// that case, or if shrinking ended with [`ShrinkEnd::Time`].
     pub fn reached_time_limit(&self) -> bool {
         self.limits.time.is_some_and(|time| self.stats.took >= time)
     }
 
-    /// An analysis with these counts, and without violations so far.
+    /// Creates an analysis with the given counts and no violations.
     pub(crate) fn new(model: Model, keys: KeyCounts, stats: Stats, limits: Limits) -> Analysis {
         Analysis {
             model,
@@ -144,8 +144,7 @@ impl KeyCounts {
 /// Cost of a check.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Stats {
-    /// Name of the algorithm. If there were several, each with the number of objects that it
-    /// decided.
+    /// Name of the algorithm. If several were used, lists each with the number of objects that it decided.
     pub algorithm: String,
     /// Number of operations of the largest object.
     pub largest_key_ops: usize,
@@ -198,59 +197,59 @@ pub struct Violation {
     pub shrink: Shrink,
     /// Weaker consistency models that the object still satisfies; empty if they were not checked.
     pub still: RemainingGuarantees,
-    /// States from which the core is impossible. `None` if the core is impossible whatever the other
-    /// operations did.
+    /// For a local counterexample, the possible states that the core contradicts. `None` if the core is
+    /// impossible regardless of the other operations.
     pub possible: Option<PossibleStates>,
-    /// For a broken promise about events: what the subscription received, beside the changes.
+    /// For a violation in a subscription: the received events next to the changes in the store.
     pub stream: Option<Stream>,
 }
 
-/// What a subscription received around a violation, beside the changes that it was about.
+/// The events that a subscription received around a violation, next to the changes in the store.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Stream {
     /// Index in `History::subscriptions`.
     pub subscription: u32,
-    /// The subscription in words: "client 7 watched x through n2 from revision 41".
+    /// Description of the subscription: "client 7 watched x through n2 from revision 41".
     pub about: String,
-    /// The changes in the order of their revisions, and progress notes.
+    /// The changes in revision order, and progress notes.
     pub rows: Vec<StreamRow>,
 }
 
-/// A change, and its event.
+/// A change in the store, and the events that reported it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StreamRow {
-    /// The revision; 0 if there is none.
+    /// The revision; 0 if unknown.
     pub revision: u64,
-    /// The change in words: "x = 9", "x deleted".
+    /// Description of the change: "x = 9", "x deleted".
     pub change: String,
     /// The operation that made the change, as an index in `History::operations`, if it is known.
     pub written_by: Option<u32>,
-    /// When its events arrived, in nanoseconds on the run's clock; empty if none did.
+    /// Arrival times of the events for this change, in nanoseconds on the run's clock; empty if none arrived.
     pub received_ns: Vec<u64>,
     /// Whether the violation is about this change.
     pub is_problem: bool,
 }
 
-/// The states that an object can have had at one moment, given the operations before it.
+/// The states that an object may have had at one point in the history, given the earlier operations.
 ///
-/// If values repeat, hardly any operation can be relaxed: another one can stand in for it. Then the
-/// possible states at a moment contradict a few operations after it.
+/// If values repeat, hardly any operation can be relaxed, because another operation can replace it. The
+/// counterexample then shows that a few later operations contradict all possible states at this point.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PossibleStates {
-    /// Event of the moment. The states are those right before it.
+    /// Index of the event. The states are the possible states immediately before it.
     pub event: u32,
     /// Time of that event in nanoseconds; `None` if the history has no times.
     pub at_ns: Option<u64>,
-    /// Texts of the states; at most [`PossibleStates::LISTED_MAX`], and none if they have no text.
+    /// The states as text, at most [`PossibleStates::LISTED_MAX`]. Empty if the states cannot be printed.
     pub states: Vec<String>,
     /// Number of possible states.
     pub count: usize,
-    /// Numbers of the operations outside the core that may have changed the object since then.
+    /// Indices of the operations outside the core that may have changed the object since that event.
     pub updates: Vec<u32>,
-    /// Event from which on the operations determine the states, whatever happened before; 0 if all
-    /// operations do.
+    /// The operations from this event on determine the states, regardless of earlier operations. 0 if the
+    /// whole history is needed.
     pub since: u32,
-    /// Justification in a sentence.
+    /// A sentence that justifies the states.
     pub sentence: String,
 }
 
@@ -278,11 +277,11 @@ pub struct Reason {
     pub from: usize,
     /// The operation that must come later; equal to `from` if the operation contradicts itself.
     pub to: usize,
-    /// What forces this order.
+    /// The reason for this order.
     pub kind: ReasonKind,
-    /// Sentence with the letters of the operations. Real time states a fact: "A comes before B: A
-    /// completed 386 ms before B began." A value implies an order: "B must come before A: B
-    /// returned its own value, so nothing had been decided."
+    /// Sentence that refers to operations by their letters. For real time, it states a fact: "A comes before
+    /// B: A completed 386 ms before B began." For a value, it states the implied order: "B must come before
+    /// A: B returned its own value, so nothing had been decided."
     pub sentence: String,
     /// The parts of `sentence`; joined, they are the sentence.
     pub spans: Vec<Span>,
@@ -290,7 +289,7 @@ pub struct Reason {
     pub short: String,
 }
 
-/// What forces one operation to come before another.
+/// The reason why one operation must come before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ReasonKind {
@@ -299,7 +298,7 @@ pub enum ReasonKind {
         /// Time between the two, in nanoseconds.
         gap_ns: u64,
     },
-    /// The values that the operations returned.
+    /// The returned values are only possible in this order.
     Value,
 }
 
@@ -308,12 +307,12 @@ pub enum ReasonKind {
 pub struct BrokenOrder {
     /// Indices of the core, first to last.
     pub order: Vec<usize>,
-    /// Index in the core of the operation at which the order breaks.
+    /// Core index of the first operation that is illegal in this order.
     pub fails_at: usize,
     /// Response that the operation would have had to return there. `None` if there are several, or
     /// if the order does not break at a response.
     pub must: Option<String>,
-    /// Response that it returned. `None` if the order does not break at a response.
+    /// The actual response. `None` if the order does not break at a response.
     pub was: Option<String>,
     /// Sentence: "B must return 17 here, but returned 42."
     pub sentence: String,
@@ -326,14 +325,14 @@ pub struct BrokenOrder {
 pub struct Frontier {
     /// Operations of the prefix as indices of the core, first to last.
     pub order: Vec<usize>,
-    /// State of the object after each of them, as text; `None` if it has no text. Several states
-    /// are possible if other updates may have taken effect in between: `1 or 2`.
+    /// State of the object after each operation of the prefix; `None` if the state cannot be printed. Several
+    /// states are possible if other updates may have taken effect in between: `1 or 2`.
     pub states: Vec<Option<String>>,
     /// For each remaining operation, the prefix followed by it, and why that order breaks.
     pub next: Vec<BrokenOrder>,
 }
 
-/// How the operations outside the core were relaxed. Relaxing can only make a history more legal.
+/// How the operations outside the core were relaxed. Relaxing never makes a legal history illegal.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Relaxation {
     /// Reads that were removed, since they change nothing.
@@ -357,10 +356,9 @@ pub struct Shrink {
     pub took: Duration,
     /// Whether relaxing any further operation of the core would make the rest legal.
     pub minimal: bool,
-    /// Reason why shrinking stopped before that was known.
+    /// The reason why shrinking stopped before minimality was established.
     pub ended_early: Option<ShrinkEnd>,
-    /// Whether the independent checker has confirmed, by trying all of them, that no order is
-    /// legal.
+    /// Whether the independent checker has tried all orders and confirmed that none is legal.
     pub verified: bool,
 }
 

@@ -1,14 +1,14 @@
-//! Models that are defined by the anomalies that they forbid, so they need no search.
+//! Models that are defined by a list of forbidden anomalies, and therefore need no search.
 //!
-//! They are weaker than linearizability: Maelstrom's workloads `echo`, `kafka` and
-//! `txn-rw-register`, and Jepsen's `total-queue` and `bank`. Each anomaly is a violation of its
-//! own, with the few operations that show it. A history without anomalies is valid by definition.
+//! These models are weaker than linearizability: Maelstrom's workloads `echo`, `kafka` and `txn-rw-register`,
+//! and Jepsen's `total-queue` and `bank`. Each anomaly is reported as a separate violation, with the few
+//! operations that show it. A history without anomalies is valid by definition.
 //!
-//! A queue whose broker promises less than first in, first out is checked in the same way, because
-//! no legal order explains a message that was delivered twice.
+//! A queue with weaker guarantees than FIFO is checked in the same way, because no legal order explains a
+//! message that was delivered twice.
 //!
-//! Read next: `echo` for the smallest model, `watches` for subscriptions, `total_queue` for queues, `logs` for Kafka-style logs,
-//! `transactions` for isolation levels of registers.
+//! Read next: `echo` for the smallest model, `watches` for subscriptions, `total_queue` for queues, `logs`
+//! for Kafka-style logs, `transactions` for isolation levels of registers.
 
 mod bank;
 mod delivery_order;
@@ -40,8 +40,8 @@ pub(crate) struct Anomaly {
     pub operations: Vec<u32>,
 }
 
-/// The model and the options that decide. A queue that promises less than its model is a total queue
-/// with these promises, and promises that were not given are filled in.
+/// Returns the effective model and settings. Fills in defaults for missing promises, and turns a queue with
+/// weaker promises than its model into a total queue with those promises.
 pub(crate) fn resolve(model: Model, options: &Settings) -> (Model, Settings) {
     let given = options.promises.clone();
     let (redelivery, order) = match (model, given.redelivery) {
@@ -88,7 +88,7 @@ pub(crate) fn response_problem(history: &History, model: Model) -> ResponseProbl
             Box::new(move |operation| isolation::response_problem(history, operation, data))
         }
         Model::ReadUncommitted | Model::ReadCommitted => transactions::response_problem(history),
-        // Whatever an echo or a dequeue returns shows something.
+        // No response of an echo or a dequeue is malformed: an unexpected value is an anomaly.
         _ => Box::new(|_| None),
     }
 }
@@ -163,7 +163,7 @@ fn key(history: &History, anomaly: &Anomaly) -> u32 {
     history.operations[anomaly.operations[0] as usize].key
 }
 
-/// Explains an anomaly. `others` is the number of further ones of its kind.
+/// Turns an anomaly into a violation. `others` is the number of further anomalies of the same kind.
 pub(crate) fn violation(history: &History, anomaly: Anomaly, others: usize) -> Violation {
     let key = key(history, &anomaly);
     let mut operations = anomaly.operations;
@@ -194,12 +194,13 @@ fn through(history: &History, number: u32) -> String {
     format::through(history, &history.operations[number as usize])
 }
 
-/// Formats a text of the system under test as a marked value.
+/// Formats a string from the system under test as a marked value.
 pub(crate) fn marked(text: &str) -> String {
     sentence::value(&format::plain(text))
 }
 
-/// Formats two texts of one sentence, so that readers see where long ones differ.
+/// Formats two strings for the same sentence. Long strings are shortened so that their difference stays
+/// visible.
 fn marked_pair(one: &str, other: &str) -> [String; 2] {
     [(one, other), (other, one)].map(|(text, other)| sentence::value(&format::plain_beside(text, [other])))
 }

@@ -1,7 +1,7 @@
-//! Operations as the search sees them: input, output, and the events between which they ran.
+//! Operations in the form that the search uses: input, output, invocation event and completion event.
 //!
-//! [`Calls`] records a history of one object by hand, for [`check_calls`] and [`explain()`].
-//! Histories from files become [`Call`]s in `history_model`.
+//! [`Calls`] builds the history of one object in code, for [`check_calls`] and [`explain()`]. `history_model`
+//! converts histories from files to [`Call`]s.
 
 use crate::proof::{self, format::Subject};
 use crate::{Budget, Limit, Limits, SearchResult, SequentialSpec, Violation};
@@ -9,16 +9,16 @@ use crate::{Budget, Limit, Limits, SearchResult, SequentialSpec, Violation};
 #[doc(inline)]
 pub use linearizable_core::call::*;
 
-// A completion that never happened has the same number in histories and in the search.
+// Histories and the search must use the same sentinel for a missing completion.
 const _: () = assert!(history::NEVER == linearizable_core::NEVER);
 
-/// Copies of the calls, or of their numbers, at these indices.
+/// Clones the elements at `indices`.
 pub(crate) fn select<T: Clone>(all: &[T], indices: &[u32]) -> Vec<T> {
     indices.iter().map(|index| all[*index as usize].clone()).collect()
 }
 
-/// The same call with unknown outcome. Unlike a relaxed one, it keeps its invocation.
-pub(crate) fn unanswered<I: Clone, O: Clone>(call: &Call<I, O>) -> Call<I, O> {
+/// The same call with an unknown outcome. Unlike a relaxed call, it keeps its invocation.
+pub(crate) fn with_unknown_outcome<I: Clone, O: Clone>(call: &Call<I, O>) -> Call<I, O> {
     Call {
         invoke: call.invoke,
         ..call.clone().relaxed()
@@ -27,8 +27,8 @@ pub(crate) fn unanswered<I: Clone, O: Clone>(call: &Call<I, O>) -> Call<I, O> {
 
 /// Runs one of many searches that share a budget.
 ///
-/// A search reports its steps and checks the limits only now and then, and a short one never does. So this
-/// charges for reading the calls, and checks the limits first.
+/// A search reports its steps and checks the limits only periodically, so a short search never does. This
+/// function therefore charges the budget for reading the calls, and checks the limits first.
 pub(crate) fn metered_search<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -42,7 +42,8 @@ pub(crate) fn metered_search<S: SequentialSpec + ?Sized>(
     }
 }
 
-/// Explains why the calls of one object have no legal order, if that is so and no limit ends it.
+/// Explains why the calls of one object have no legal order. Returns `None` if they have one, or if a limit
+/// is reached.
 pub fn explain<S: SequentialSpec>(
     spec: &S,
     calls: &Calls<S::Input, S::Output>,

@@ -1,31 +1,27 @@
-//! Weaker consistency models that a history still satisfies although it is not linearizable.
+//! Weaker consistency models that a history may still satisfy although it is not linearizable.
 //!
-//! They tell how bad a violation is. Each is checked on one object alone. As everywhere in this
-//! crate, an operation with unknown outcome may take effect at any time after its invocation, or
-//! never. A *read* is an operation that leaves the object unchanged; an *update* is any other. A
-//! *client* is a process of the history, which continues as another process after an unknown
-//! outcome.
+//! They indicate how severe a violation is. Each model is checked per object. As everywhere in this crate, an
+//! operation with an unknown outcome may take effect at any time after its invocation, or never. A *read* is
+//! an operation that leaves the object unchanged; every other operation is an *update*. A *client* is a
+//! process of the history, which continues as a new process after an unknown outcome.
 //!
-//! * **Sequential consistency** (Lamport, 1979): some order explains every response and keeps each
-//!   client's operations in the order in which it invoked them. Real time between clients is
-//!   ignored.
-//! * **Ordered sequential consistency** (Lev-Ari and others, 2017; the guarantee of ZooKeeper): the
-//!   same, and updates respect real time among themselves. So only reads are stale, and no client
+//! * **Sequential consistency** (Lamport, 1979): some order explains every response and keeps each client's
+//!   operations in invocation order. Real time between clients is ignored.
+//! * **Ordered sequential consistency** (Lev-Ari et al., 2017; ZooKeeper's guarantee): sequential
+//!   consistency, and updates also respect real time among themselves. Only reads can be stale, and no client
 //!   goes back in time.
-//! * **Regularity** (Lamport, 1986; for several writers the "weak regularity" of Shao and others,
-//!   2011): each read, alone with all updates, is linearizable. It returned a current or concurrent
-//!   value, but two reads may disagree on the order of updates.
-//! * **k-atomicity** (Aiyer and others, 2005): some order respects real time in which each read
-//!   returns what one of the last k states gives, including the current one. k = 1 is
-//!   linearizability.
-//! * **Δ-atomicity** (Golab and others, 2011): the history is linearizable if the invocation of
-//!   every read is moved back by t. The result is the smallest such t, in nanoseconds.
+//! * **Regularity** (Lamport, 1986; for several writers the "weak regularity" of Shao et al., 2011): each
+//!   single read together with all updates is linearizable. A read returns a current or concurrent value, but
+//!   two reads may disagree on the order of updates.
+//! * **k-atomicity** (Aiyer et al., 2005): in some order that respects real time, each read observes one of
+//!   the last k states, including the current state. k = 1 is linearizability.
+//! * **Δ-atomicity** (Golab et al., 2011): the history is linearizable if the invocation of every read is
+//!   moved back by t. The result is the smallest such t, in nanoseconds.
 //!
-//! Each check is bounded in steps; beyond that its result is [`Answer::Unknown`], never a
-//! guess. In a long history, only the calls around the contradiction are checked, and the result
-//! says how many.
+//! Each check has a step limit. At the limit, the result is [`Answer::Unknown`], never a guess. In a long
+//! history, only the calls around the contradiction are checked, and the result records their number.
 //!
-//! Read next: `sequential` for the search along clients, `regular`, `versions` for k, `age` for t,
+//! Read next: `sequential` for the search in client order, `regular`, `versions` for k, `age` for t,
 //! `context` for the part of a long history that is checked.
 
 mod age;
@@ -52,11 +48,11 @@ use std::borrow::Cow;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Answer {
-    /// It holds.
+    /// The model holds.
     Holds,
-    /// It is violated.
+    /// The model is violated.
     Broken,
-    /// It was not decided within the limits.
+    /// The check reached a limit.
     Unknown,
 }
 
@@ -68,7 +64,7 @@ pub enum Bound<T> {
     AtMost(T),
     /// No bound explains the responses.
     None,
-    /// The bound was not found within the limits, or is larger than the largest one that is tried.
+    /// The check reached a limit, or the bound exceeds the largest bound that is tried.
     Unknown,
 }
 
@@ -145,17 +141,18 @@ pub struct RemainingGuarantees {
     pub of: Option<usize>,
 }
 
-/// Numbers of calls that are checked before the whole history: a few often show a violation.
+/// Sizes of the excerpts that are checked before the whole history. A few calls often suffice to show a
+/// violation.
 const PART_SIZES: [usize; 3] = [0, 30, 200];
-/// Parts are checked only if the whole history has more than this many times their calls.
+/// An excerpt is checked only if the whole history is more than this many times as long.
 const PART_SHARE: usize = 4;
-/// Steps for k-atomicity of a part of the history, which is rarely decided with many clients.
+/// Step limit for checking k-atomicity on an excerpt. With many clients, that check rarely reaches a verdict.
 const VERSIONS_OF_A_PART: u64 = 200_000;
 
-/// Checks which consistency models still hold for one object whose calls have no legal order.
+/// Checks which consistency models still hold for one non-linearizable object.
 ///
-/// `core` holds the numbers of calls that contradict each other. If no read has a known response,
-/// nothing can be stale, and only the models about orders are checked.
+/// `core` holds the numbers of the calls that contradict each other. If no read has a known response, nothing
+/// can be stale, and only the two sequential consistency models are checked.
 pub fn remaining_guarantees<S: SequentialSpec + ?Sized>(
     spec: &S,
     history: &History,
@@ -197,15 +194,15 @@ struct TimedCalls<'a, S: SequentialSpec + ?Sized> {
     spec: &'a S,
     calls: Vec<CallOf<S>>,
     processes: Vec<u32>,
-    /// Start and end of each call, in nanoseconds. In a history without times, event numbers replace
-    /// them: those still show whether any delay explains the reads.
+    /// Start and end of each call, in nanoseconds. A history without timestamps uses event numbers, which
+    /// still show whether any delay explains the reads.
     times: Vec<(u64, u64)>,
 }
 
 impl<'a, S: SequentialSpec + ?Sized> TimedCalls<'a, S> {
     fn new(spec: &'a S, history: &History, calls: &[CallOf<S>]) -> Self {
         let calls = without_irrelevant(spec, calls);
-        // A relaxed call is ordered with no other call, so it gets a process of its own.
+        // A relaxed call is concurrent with all other calls, so it gets a separate process.
         let is_relaxed = |call: &CallOf<S>| !call.is_required() && call.invoke == 0;
         let mut unused_processes = (0..u32::MAX).rev();
         let processes = calls.iter().map(|call| match is_relaxed(call) {
@@ -231,8 +228,8 @@ impl<'a, S: SequentialSpec + ?Sized> TimedCalls<'a, S> {
     }
 }
 
-/// Results so far. A model that is violated by a part of the history is violated by the whole, and
-/// reads of the whole are at least as stale as those of a part.
+/// Results so far. A model that an excerpt violates is also violated by the whole history, and staleness in
+/// an excerpt is a lower bound for the whole history.
 struct Findings {
     has_reads: bool,
     regular: Answer,
@@ -258,8 +255,8 @@ impl Findings {
         }
     }
 
-    /// Checks a part of the history. Parts have to grow, and the whole comes last. The models that
-    /// are usually decided fastest are checked first, since all share one budget.
+    /// Checks an excerpt. Callers pass growing excerpts, and the whole history last. All models share one
+    /// budget, so the models that are usually fastest to decide come first.
     fn check<S: SequentialSpec + ?Sized>(&mut self, part: &TimedCalls<'_, S>, budget: &Budget) {
         let TimedCalls {
             spec,
@@ -279,7 +276,7 @@ impl Findings {
                 self.regular = regular(*spec, calls, budget);
             }
         }
-        // Ordered sequential consistency implies the plain one, and leaves fewer orders to try.
+        // Ordered sequential consistency implies sequential consistency, and has fewer orders to try.
         let in_client_order = |constraint| sequential(*spec, calls, processes, constraint, budget);
         if self.ordered != Answer::Broken {
             self.ordered = in_client_order(OrderConstraint::ClientsAndUpdates);
@@ -297,7 +294,7 @@ impl Findings {
 
     /// Checks k-atomicity. It has the largest search space, so it comes last.
     fn check_versions<S: SequentialSpec + ?Sized>(&mut self, part: &TimedCalls<'_, S>, budget: &Budget) {
-        // If no delay explains the reads, no number of updates does.
+        // If no delay explains the reads, no k does either.
         self.versions = match self.age {
             Bound::None => Bound::None,
             _ => versions(part.spec, &part.calls, &mut self.versions_min, budget),
@@ -322,7 +319,7 @@ fn is_read<S: SequentialSpec + ?Sized>(spec: &S, call: &CallOf<S>) -> bool {
     call.output.is_some() && crate::spec::is_pure(spec, call)
 }
 
-/// Removes calls of unknown outcome that cannot matter: reads, and updates that no call saw.
+/// Removes irrelevant calls with an unknown outcome: reads, and updates that no call observed.
 fn without_irrelevant<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>]) -> Vec<CallOf<S>> {
     let required: Vec<&CallOf<S>> = calls.iter().filter(|call| call.is_required()).collect();
     let (indices, free): (Vec<usize>, Vec<&CallOf<S>>) = calls

@@ -1,36 +1,36 @@
-//! Finds the part of an illegal history that shows the worst damage, so that its counterexample is
-//! about lost data and not about a read that was stale for a moment.
+//! Finds the part of an illegal history that shows the worst damage, so that the counterexample reports lost
+//! data rather than a briefly stale read.
 //!
-//! The updates are judged alone, and then together with the last reads. If these contradict each
-//! other, the damage stays. Without the other reads a history can only become more legal.
+//! The updates are checked alone, and then together with the last reads. If those contradict the updates, the
+//! damage is permanent. This is sound because removing reads never makes a legal history illegal.
 
 use crate::call::select;
 use crate::{Call, CallOf, SearchResult, SequentialSpec};
 use rustc_hash::FxHashMap;
 
-/// The least part of an object's history that has no legal order, the worst first.
+/// The part of an object's history that suffices for a contradiction, worst case first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Damage {
-    /// The updates and the last read of each client, which all returned the same.
+    /// The updates and the last read of each client. All those reads returned the same value.
     Lost,
-    /// The updates and the last read of each client, which differ.
+    /// The updates and the last read of each client. Those reads returned different values.
     Diverged,
     Updates,
-    /// Only the updates together with earlier reads.
+    /// The contradiction needs earlier reads.
     Reads,
 }
 
 impl Damage {
-    pub fn is_lasting(self) -> bool {
+    pub fn is_permanent(self) -> bool {
         matches!(self, Damage::Lost | Damage::Diverged)
     }
 }
 
-/// Judges the parts of an illegal history. Returns the damage, and the calls that show it.
+/// Checks the parts of an illegal history. Returns the damage and the calls that show it.
 ///
-/// `suspects` are calls that have no legal order, which are returned if no part shows more.
-/// `client_at_end` returns the client of a call that was made at the end of the run, and `None` for
-/// an earlier call. `search` searches for a legal order.
+/// `suspects` are calls that have no legal order; they are returned if no part shows worse damage.
+/// `client_at_end` returns the client of a call that was made at the end of the run, and `None` for an
+/// earlier call. `search` searches for a legal order.
 pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -38,7 +38,7 @@ pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     client_at_end: &dyn Fn(&CallOf<S>) -> Option<u64>,
     search: &dyn Fn(&[CallOf<S>]) -> SearchResult,
 ) -> (Damage, Vec<u32>) {
-    // The suspects among these calls, if they have no legal order.
+    // The suspects among the calls of `part`, if those calls have no legal order.
     let contradiction = |part: &[u32]| match search(&select(calls, part)) {
         SearchResult::Illegal { suspects } => Some(select(part, &suspects)),
         SearchResult::Legal { .. } | SearchResult::Unknown(_) => None,
@@ -66,7 +66,7 @@ pub(crate) fn assess<S: SequentialSpec + ?Sized>(
     let mut part: Vec<u32> = updates.iter().chain(&last_reads).copied().collect();
     part.sort_unstable();
     match contradiction(&part) {
-        // The known contradiction is as good as any other.
+        // The known contradiction lies within this part, so keep it.
         Some(_) if suspects.iter().all(|index| part.binary_search(index).is_ok()) => {
             (lasting, suspects.to_vec())
         }
@@ -82,7 +82,7 @@ pub(crate) fn is_read<S: SequentialSpec + ?Sized>(spec: &S, call: &CallOf<S>) ->
     spec.is_read(&call.input, call.output.as_ref())
 }
 
-/// The last read of each client at the end of the run, if it began after all completed updates.
+/// The last read of each client at the end of the run, if it was invoked after all completed updates.
 fn last_reads<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -107,7 +107,7 @@ fn last_reads<S: SequentialSpec + ?Sized>(
     last.into_values().collect()
 }
 
-/// The completed updates that no other one followed. What they wrote should be there in the end.
+/// The completed updates that no other completed update followed. Their effect should be visible at the end.
 fn unreplaced<I, O>(calls: &[Call<I, O>], updates: &[u32]) -> Vec<u32> {
     let call = |index: &u32| &calls[*index as usize];
     let completed = updates.iter().filter(|index| call(index).is_required());
@@ -125,8 +125,8 @@ mod tests {
     use crate::test_register::BYTE_REGISTER;
     use crate::{Budget, Calls, Limits};
 
-    /// Judges calls one after another: `Some` writes, and `None` reads the second number. The first
-    /// is the client.
+    /// Assesses sequential calls `(client, input, output)`. An input of `Some` is a write, and `None` is a
+    /// read.
     fn assessed(script: &[(u64, Option<u8>, u8)]) -> (Damage, Vec<u32>) {
         let mut calls = Calls::new();
         for (_, input, output) in script {
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn a_read_that_is_wrong_in_the_end_counts_more_than_one_that_was_stale() {
+    fn a_wrong_final_read_is_worse_than_a_stale_read() {
         let stale = [(0, Some(1), 0), (0, Some(2), 0), (1, None, 1), (0, Some(3), 0)];
         let current = [stale.as_slice(), &[(1, None, 3)]].concat();
         assert_eq!(assessed(&current), (Damage::Reads, vec![7]));
@@ -154,7 +154,7 @@ mod tests {
     }
 
     #[test]
-    fn a_client_that_read_the_right_value_later_lost_nothing() {
+    fn a_later_correct_read_shows_that_no_data_was_lost() {
         let script = [(0, Some(1), 0), (0, Some(2), 0), (1, None, 1), (1, None, 2)];
         assert_eq!(assessed(&script), (Damage::Reads, vec![7]));
         let other_client = [(0, Some(1), 0), (0, Some(2), 0), (1, None, 1), (2, None, 2)];

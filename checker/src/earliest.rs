@@ -1,16 +1,17 @@
-//! Finds the earliest contradiction of an illegal history, since it makes the shortest story.
+//! Finds the earliest contradiction in an illegal history, because it has the shortest explanation.
 //!
-//! Some algorithms find any contradiction, for example one between the first and the last read of a
-//! value. The beginning of a legal history is legal, too. So a binary search finds the first event
-//! up to which the calls have no legal order.
+//! Some algorithms return an arbitrary contradiction, for example between the first and the last read of a
+//! value. Every prefix of a legal history is legal, so a binary search finds the shortest prefix without a
+//! legal order.
 
-use crate::call::unanswered;
+use crate::call::with_unknown_outcome;
 use crate::proof::shrink::relaxation;
 use crate::spec::is_pure;
 use crate::{CallOf, SearchResult, SequentialSpec, Violation};
 
-/// The calls up to an event, with their indices. Those that had not completed by then are pending. If
-/// the later response of one says that it changed nothing, it is left out: pending, it might.
+/// The calls invoked up to `event`, with their indices. Calls that had not completed by then become pending.
+/// Such a call is dropped instead if its later response shows that it changed nothing, because a pending call
+/// could have an effect.
 pub(crate) fn up_to<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -22,17 +23,17 @@ pub(crate) fn up_to<S: SequentialSpec + ?Sized>(
         let call = match call.complete <= event {
             true => call.clone(),
             false if is_pure(spec, call) => return None,
-            false => unanswered(call),
+            false => with_unknown_outcome(call),
         };
         Some((index, call))
     });
     calls.unzip()
 }
 
-/// Finds the first event up to which calls have no legal order, and the suspects among them.
+/// Finds the shortest illegal prefix of the calls. Returns its last event and its suspects.
 ///
-/// Up to the event `last`, they have none. Returns `None` if no earlier calls contradict each other,
-/// or if the search reached a limit before it found any.
+/// The prefix up to the event `last` must be known to be illegal. Returns `None` if no shorter prefix is
+/// illegal, or if the search reached a limit before it found one.
 pub(crate) fn find<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -62,14 +63,15 @@ pub(crate) fn find<S: SequentialSpec + ?Sized>(
     earliest
 }
 
-/// Counts the calls outside the core of a violation that are not in `story`.
+/// Adds the calls after the explained prefix to the counts of a violation. `prefix_indices` holds the indices of the
+/// calls in the prefix.
 pub(crate) fn count_others<S: SequentialSpec + ?Sized>(
     spec: &S,
     violation: &mut Violation,
     calls: &[CallOf<S>],
-    story: &[u32],
+    prefix_indices: &[u32],
 ) {
-    let others = relaxation(spec, calls, story);
+    let others = relaxation(spec, calls, prefix_indices);
     violation.weakened.dropped_reads += others.dropped_reads;
     violation.weakened.optional_updates += others.optional_updates;
     violation.shrink.from = calls.len();
@@ -86,8 +88,9 @@ mod tests {
     use crate::{Budget, Calls, Limits};
     use history::NEVER;
 
-    /// The index of the call that completes the earliest contradiction, and the number of searches, for
-    /// calls one after another: `Some` writes, and `None` reads the second number.
+    /// Returns the index of the call that completes the earliest contradiction, and the number of searches.
+    /// `script` holds sequential calls `(input, output)`: an input of `Some` is a write, and `None` is a
+    /// read.
     fn found(script: &[(Option<u8>, u8)]) -> (Option<usize>, usize) {
         let mut calls = Calls::new();
         for (input, output) in script {
@@ -107,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_read_that_contradicts_completes_the_story() {
+    fn the_earliest_contradiction_ends_at_the_first_wrong_read() {
         let mut script = vec![(Some(1), 0), (Some(2), 0), (None, 2), (None, 1)];
         script.extend([(None, 2); 50]);
         script.push((None, 1));

@@ -1,20 +1,19 @@
-//! A summary of the elements that a history added to a set, list or queue, and of the additions to
-//! a counter. It tells how bad a violation is, also if the history is legal, and needs no search.
+//! A summary of the elements that a history added to a set, list or queue, or of the additions to a counter.
+//! It indicates how severe a violation is, is also computed for legal histories, and needs no search.
 //!
-//! It follows Jepsen's `set-full` and `total-queue`. An element is *known* from its
-//! acknowledgement, or from the first read that returned it. The summary compares the last read
-//! that returned it with the last read that did not, by the times of their invocations:
+//! The classification follows Jepsen's `set-full` and `total-queue`. An element is *known* from the time of
+//! its acknowledgement, or of the first read that returned it. The summary compares the invocation times of
+//! the last read that returned the element and the last read that did not. The element is:
 //!
-//! * the element is **stable** if the later of the two returned it; it is also **stale** if a read
-//!   missed it that was invoked after it was known. The latency is the time from the one to the
-//!   other;
-//! * it is **lost** if it is known and the later reads do not return it;
-//! * it was **never read** if no read tells anything.
+//! * **stable** if the later of the two reads returned it. It is also **stale** if a read that was invoked
+//!   after the element became known missed it. The latency is the time between those two events;
+//! * **lost** if it is known and the latest reads do not return it;
+//! * **never read** if no read gives any information about it.
 //!
-//! An element that some operation tried to remove is neither lost nor stale. An element taken from
-//! a queue is stable. A known one that was not taken is lost if the queue was found empty later,
-//! else it was never read. Removals with unknown outcome may have taken as many elements as there
-//! are such removals. These count as removed and unaccounted for if they are certainly gone.
+//! An element that some operation tried to remove is neither lost nor stale. A dequeued element is stable. A
+//! known element that was not dequeued is lost if the queue was later found empty, and never read otherwise.
+//! Each removal with an unknown outcome may have taken one element. Such an element counts as removed and
+//! unaccounted for if it is certainly gone.
 //!
 //! Read next: `tally` for the algorithm, `collection` for queues.
 
@@ -30,7 +29,7 @@ pub use crate::renamed::elements::*;
 use history::text::counted;
 use serde::{Deserialize, Serialize};
 
-/// Numbers of elements by what became of them.
+/// Counts of elements by their fate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ElementSummary {
     /// Operations that tried to add an element.
@@ -41,7 +40,7 @@ pub struct ElementSummary {
     pub failed: usize,
     /// Additions with unknown outcome.
     pub unknown: usize,
-    /// Elements that stayed, or were taken once.
+    /// Elements that remained in the object, or were dequeued.
     pub stable: usize,
     /// Elements that some operation tried to remove.
     pub removed: usize,
@@ -51,39 +50,38 @@ pub struct ElementSummary {
     /// outcome may have taken them.
     #[serde(default)]
     pub unaccounted: Named,
-    /// Removals of unknown outcome on the queues that have such or lost elements.
+    /// Number of removals with an unknown outcome on the queues that have unaccounted or lost elements.
     #[serde(default)]
     pub unknown_removals: usize,
-    /// Deliveries of elements that had been taken before, where that is allowed.
+    /// Repeated deliveries of elements, where redelivery is allowed.
     #[serde(default)]
     pub redelivered: usize,
-    /// Acknowledged additions to counters that may be lost without showing, because additions of
-    /// unknown outcome may stand in for them.
+    /// Number of acknowledged counter additions that could be lost unnoticed, because additions with an
+    /// unknown outcome could make up for them.
     #[serde(default)]
     pub hidden: usize,
-    /// Acknowledged elements about which no read tells anything.
+    /// Acknowledged elements about which no read gives any information.
     pub never_read: Named,
-    /// Elements that a read missed after they were known, and that came back.
+    /// Elements that a read missed after they were known, and that reappeared later.
     pub stale: Named,
     /// Elements that were returned although they were never added, or only by failed operations.
     pub unexpected: Named,
-    /// Elements whose addition had an unknown outcome and that were returned, so it took effect.
+    /// Elements that a read returned although their addition had an unknown outcome.
     pub recovered: Named,
-    /// Elements that were returned more often at one time, or taken more often, than they were
-    /// added.
+    /// Elements that occurred in one read, or were dequeued, more often than they were added.
     pub duplicated: Named,
-    /// Times for which stale elements were missing after they were known.
+    /// How long stale elements were missing after they became known.
     pub stale_for: Option<Latencies>,
-    /// Times from when lost elements were known to when they were last returned; 0 if never.
+    /// How long lost elements were still returned after they became known; 0 if they were never returned.
     pub lost_after: Option<Latencies>,
 }
 
-/// A number of elements, and the first [`Named::SHOWN_MAX`] of them.
+/// A count of elements, with the first [`Named::SHOWN_MAX`] of them as examples.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Named {
     /// Number of elements.
     pub count: usize,
-    /// The first of them.
+    /// The first elements.
     pub some: Vec<Element>,
 }
 
@@ -98,7 +96,7 @@ pub struct Element {
     pub operation: Option<u32>,
 }
 
-/// Statistics of some times, in nanoseconds.
+/// Statistics of a set of durations, in nanoseconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Latencies {
     /// The median.
@@ -150,7 +148,7 @@ impl Latencies {
 }
 
 impl ElementSummary {
-    /// Describes the problems in a sentence, or states that there are none.
+    /// Summarises the problems in one sentence, which also covers the case without problems.
     pub fn sentence(&self) -> String {
         let problems = [
             (&self.lost, "lost"),
@@ -173,7 +171,7 @@ impl ElementSummary {
         if self.hidden > 0 {
             sentence += &format!(
                 " Additions of unknown outcome may hide up to {}.",
-                counted(self.hidden, "lost one")
+                counted(self.hidden, "lost addition")
             );
         }
         if self.redelivered > 0 {

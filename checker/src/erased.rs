@@ -1,8 +1,8 @@
 //! Type-erased specifications, for code that runs only if a history is illegal.
 //!
-//! Generic code is compiled for every object. The search needs that for speed, but shrinking,
-//! explanations and weaker consistency models do not, and would take most of the build time of this
-//! crate. They use [`ErasedSpec`], which replaces inputs and outputs by numbers.
+//! Generic code is monomorphized for every object. The search needs that for speed. Shrinking, explanations
+//! and weaker consistency models do not, and would dominate the build time of this crate. They use
+//! [`ErasedSpec`], which replaces inputs and outputs by numbers.
 
 use crate::{Budget, Call, CallOf, Explanation, SearchResult, SequentialSpec};
 use indexmap::IndexSet;
@@ -13,7 +13,7 @@ use std::fmt::{self, Debug};
 use std::hash::{Hash, Hasher};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A call whose input and output are numbers. Equal values have equal numbers.
+/// A call with an interned input and output. Equal values have equal numbers.
 pub(crate) type ErasedCall = Call<u32, u32>;
 
 /// A specification and its calls, both type-erased.
@@ -315,7 +315,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_no_call_has_gets_its_own_number() {
+    fn values_outside_the_calls_are_interned_separately() {
         let mut values = Interner::with_capacity(2);
         assert_eq!(
             (values.intern(&"a"), values.intern(&"b"), values.intern(&"a")),

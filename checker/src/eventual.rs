@@ -1,19 +1,17 @@
-//! Models that are only *eventually* correct: g-set, broadcast, g-counter and pn-counter.
+//! Eventually consistent models: g-set, broadcast, g-counter and pn-counter.
 //!
-//! Reads during updates do not matter. *Final* reads are those of the final phase; `final_reads`
-//! finds them in histories without phases. Each final read, alone with all updates, has to be
-//! possible. A set has to show every acknowledged element, none twice, and none that was never
-//! added or only by failed operations. A counter has to show the sum of the acknowledged additions
-//! and of some with unknown outcome; only the bounds of that sum are checked. Then the final reads of
-//! different nodes are compared.
+//! Reads during updates are ignored. *Final* reads are the reads of the final phase; `final_reads` finds them
+//! in histories without phases. Each final read must be consistent with the updates. A set must contain every
+//! acknowledged element, no duplicates, and no element that was never added or has only failed additions. A
+//! counter must return the sum of the acknowledged additions and some additions with an unknown outcome; only
+//! the bounds of that sum are checked. Then the final reads of different nodes are compared.
 //!
-//! So a set's history is *reduced*: of the reads, only one final read that is not possible is kept,
-//! if there is one. The result is checked, explained and verified like the history of a
-//! linearizable set, since a final read follows all acknowledged updates anyway. Counters need no
-//! search.
+//! The history of a set is *reduced*: all reads are dropped, except for one impossible final read if there is
+//! one. The result is checked, explained and verified like the history of a linearizable set, which is valid
+//! because a final read follows all acknowledged updates. Counters need no search.
 //!
-//! Read next: `counter` for counters, `divergence` for nodes that never agree, `latency` for the time until elements are visible everywhere,
-//! `explain` for violations of sets.
+//! Read next: `counter` for counters, `divergence` for nodes that never converge, `latency` for the time
+//! until elements are visible everywhere, `explain` for violations of sets.
 
 mod counter;
 mod divergence;
@@ -31,7 +29,7 @@ use history::{History, Operation, Outcome, Phase, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::borrow::Cow;
 
-/// Finds the first of some final reads that is impossible with these updates of its object.
+/// Finds the first of the given final reads that the updates of its object cannot explain.
 type FirstImpossible = fn(&mut History, &[u32], &[u32]) -> Option<u32>;
 
 pub(crate) fn check(
@@ -46,9 +44,9 @@ pub(crate) fn check(
         divergence::add(history, &mut analysis);
         return Ok(analysis);
     }
-    // `set_is_possible` takes every update for an add.
+    // `first_impossible_set` treats every update as an add.
     require_functions(history, model.name(), &["add", "broadcast", "read"])?;
-    // The summary needs all reads, also those that the reduced history lacks.
+    // The summary needs all reads, including those that the reduced history drops.
     let complete = with_set_functions(history);
     let whole = history_check::new(&complete, Model::Set, options)?;
     if !whole.accepts_all() {
@@ -65,7 +63,8 @@ pub(crate) fn check(
     Ok(analysis)
 }
 
-/// Returns the history to check instead, and its linearizable model; unchanged for other models.
+/// Returns the reduced history and the linearizable model to check it against. Models that are not eventually
+/// consistent are returned unchanged.
 pub(crate) fn reduced(history: &History, model: Model) -> (Cow<'_, History>, Model) {
     let (linearizable, first_impossible): (Model, FirstImpossible) = match model {
         Model::EventualSet => (Model::Set, first_impossible_set),
@@ -83,7 +82,7 @@ pub(crate) fn reduced(history: &History, model: Model) -> (Cow<'_, History>, Mod
             .copied()
             .filter(|read| finals.contains(read))
             .collect();
-        // One impossible read is enough, and no other explains it.
+        // One impossible read suffices, and other reads cannot make it possible.
         let impossible = first_impossible(&mut reduced, &final_reads, &updates);
         for read in reads.into_iter().filter(|read| Some(*read) != impossible) {
             remove(&mut reduced, read);
@@ -96,7 +95,7 @@ pub(crate) fn reduced(history: &History, model: Model) -> (Cow<'_, History>, Mod
     (Cow::Owned(reduced), linearizable)
 }
 
-/// Renames the functions of the history to those of a set: Maelstrom's `broadcast` is an `add`.
+/// Renames Maelstrom's `broadcast` to `add`, so that the history fits the set model.
 pub(crate) fn with_set_functions(history: &History) -> Cow<'_, History> {
     let Some(broadcast) = history.function("broadcast") else {
         return Cow::Borrowed(history);
@@ -212,7 +211,7 @@ impl SumBounds {
 
     fn allow(&self, history: &History, read: u32) -> bool {
         let output = history.operations[read as usize].output;
-        // A counter that nobody has added to need not exist.
+        // A counter without additions need not exist, so null counts as 0.
         let shown = if output.is_null() {
             Some(0)
         } else {

@@ -1,20 +1,20 @@
-//! Finds the models that fit a history, for users who name none.
+//! Infers the model of a history when the user does not specify one.
 //!
-//! A model is guessed only in the way that its row in `objects` allows. So a new model does not make
-//! the files of others ambiguous.
+//! A model is inferred only by the rule in its row in `objects`, so adding a model does not make existing
+//! histories ambiguous.
 
 use crate::model::Recognition;
 use crate::{Model, Settings, history_check};
 use history::History;
 
-/// Models that fit a history. There is none if no model has its operations, and several if the
-/// operations do not tell which is meant.
+/// Returns the models that fit a history: none if no model has its operations, and several if the operations
+/// are ambiguous.
 ///
-/// Transactions, eventually consistent objects and isolation levels have to be chosen explicitly,
-/// unless no other model has their functions.
+/// Transactions, eventually consistent objects and isolation levels must be chosen explicitly, unless no
+/// other model has their functions.
 pub fn fitting(history: &History) -> Vec<Model> {
     if !history.subscriptions.is_empty() {
-        // Its operations alone would also fit a register.
+        // The operations alone would also fit a register.
         return vec![Model::Watch];
     }
     let accepts_all = |model: Model| {
@@ -49,7 +49,7 @@ mod tests {
         history::read_bytes(lines.join("\n").as_bytes()).unwrap()
     }
 
-    /// A new model must not fit these as well.
+    /// Guards against a new model that makes these histories ambiguous.
     #[test]
     fn plain_histories_have_one_model() {
         for (calls, model) in [
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn a_model_is_not_guessed_unless_its_row_says_how() {
+    fn a_model_without_a_recognition_rule_is_not_inferred() {
         assert!(matches!(Row::DEFAULT.recognition, Recognition::Never));
         let history = history_of(&[("add", "1"), ("read", "null")]);
         let check = history_check::new(&history, Model::EventualCounter, &Settings::default());

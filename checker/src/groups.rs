@@ -1,10 +1,10 @@
-//! Numbers by group in one array, such as the operations of a history by key.
+//! Indices grouped in one flat array, such as the operations of a history grouped by key.
 
 use history::History;
 
 pub(crate) struct Groups {
     members: Vec<u32>,
-    /// For each group, the index of its first member, and a last one for the end.
+    /// The index of the first member of each group, followed by the total length.
     starts: Vec<u32>,
 }
 

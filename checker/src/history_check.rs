@@ -1,4 +1,4 @@
-//! The check of one history against one model, with the type of its object erased.
+//! A type-erased check of one history against one model.
 
 use crate::call::metered_search;
 use crate::damage::{self, Damage};
@@ -32,7 +32,7 @@ pub(crate) fn new<'h>(
     }
 }
 
-/// The function that creates the check against an object, for its row in `objects`.
+/// The constructor of the check for an object type, for use in its row in `objects`.
 macro_rules! check_of {
     ($object:ty) => {
         |history, model, settings| boxed::<$object>(history, model, settings)
@@ -49,9 +49,9 @@ pub(crate) fn boxed<'h, M: HistoryModel<'h> + Sync + 'h>(
     Ok(Box::new(ModelCheck { history, model }))
 }
 
-/// Time from which on reads show what is left in the end: the start of the final phase, or 0 in a
-/// history without phases. `None` if the run was stopped before.
-pub(crate) fn start_of_end_ns(history: &History) -> Option<u64> {
+/// Reads from this time on show the final state. It is the start of the final phase, or 0 in a history
+/// without phases. `None` if the run was stopped before its final phase.
+pub(crate) fn final_phase_start_ns(history: &History) -> Option<u64> {
     let phases = history.notes.iter().filter_map(|(start_ns, note)| match note {
         Note::Phase(phase) => Some((*phase, *start_ns)),
         _ => None,
@@ -70,18 +70,18 @@ pub(crate) enum KeyVerdict {
     Unknown(Undecided),
 }
 
-/// A key whose operations have no legal order.
+/// An invalid key, with the calls that contradict each other.
 #[derive(Clone)]
 pub(crate) struct Contradiction {
     /// Index in [`History::keys`].
     pub key: u32,
-    /// Part of the operations that has no legal order by itself.
+    /// The part of the history that suffices for the contradiction.
     pub damage: Damage,
-    /// Calls that have no legal order whatever the others do, as indices of the key's calls.
+    /// Calls that have no legal order regardless of the other calls, as indices of the key's calls.
     pub suspects: Vec<u32>,
     /// Event of the last invocation among the suspects.
     pub last_invoke: u32,
-    /// The event that completes the contradiction. What came later is no part of its story.
+    /// The event that completes the contradiction. The explanation ignores later events.
     pub until: u32,
 }
 
@@ -101,10 +101,10 @@ pub(crate) trait HistoryCheck<'h>: Sync {
     /// Checks that the model accepts all operations of the history, and their responses.
     fn validate(&self) -> Result<(), CheckError>;
 
-    /// Searches for a legal order of one key and verifies it; returns the algorithm, too.
+    /// Searches for a legal order of one key and verifies it. Also returns the name of the algorithm.
     ///
     /// # Errors
-    /// If an operation is not accepted, or the independent checker disagrees.
+    /// Fails if the model rejects an operation, or if the independent checker disagrees.
     fn check_key(
         &self,
         key: u32,
@@ -113,14 +113,14 @@ pub(crate) trait HistoryCheck<'h>: Sync {
         budget: &Budget,
     ) -> Result<(&'static str, KeyVerdict), CheckError>;
 
-    /// The calls of these operations; `None` if the model does not accept them.
+    /// The type-erased calls of these operations; `None` if the model rejects them.
     fn erased(&self, operations: &[u32]) -> Option<ErasedCalls<'_>>;
 
     /// Returns a legal order of the operations, as their numbers.
     fn legal_order(&self, operations: &[u32], budget: &Budget) -> Result<Option<Vec<u32>>, CheckError>;
 
-    /// Explains a contradiction. If there is a budget, checks weaker consistency models. `erased` are the
-    /// calls of the operations, if the caller has them.
+    /// Explains a contradiction, and checks weaker consistency models if `consistency_budget` is given.
+    /// `erased` holds the calls of the operations, if the caller has already built them.
     fn explain(
         &self,
         contradiction: &Contradiction,
@@ -236,13 +236,13 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
                 )
             }
             until => {
-                let (story, beginning) = earliest::up_to(&self.model, &calls, until);
+                let (prefix_indices, beginning) = earliest::up_to(&self.model, &calls, until);
                 let suspects = contradiction.suspects.iter();
-                let suspects = suspects.filter_map(|index| story.binary_search(index).ok());
+                let suspects = suspects.filter_map(|index| prefix_indices.binary_search(index).ok());
                 let suspects: Vec<u32> = suspects.map(|index| index as u32).collect();
                 let beginning = key_history(beginning, OnceCell::new());
                 let mut violation = self.model.explain(&beginning, &suspects, budget)?;
-                earliest::count_others(&self.model, &mut violation, &calls, &story);
+                earliest::count_others(&self.model, &mut violation, &calls, &prefix_indices);
                 (violation, key_history(calls, erased))
             }
         };
@@ -256,7 +256,7 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
 
     fn context(&self, violation: &Violation, operations: &[u32]) -> Result<Context, CheckError> {
         let mut calls = self.parse_calls(operations)?;
-        // If the response of a member does not matter, it need not have completed.
+        // If the response of a core operation is irrelevant, treat the operation as pending.
         let members = violation.core.iter();
         let answer_counts: FxHashMap<u32, bool> = members
             .map(|member| (member.operation, member.answer_counts))
@@ -283,7 +283,7 @@ impl<'h, M: HistoryModel<'h> + Sync + 'h> HistoryCheck<'h> for ModelCheck<'h, M>
             context.free = free.into_iter().map(|call| call.number).collect();
             return Ok(context);
         };
-        // The states depend on all operations before them. Later reads do not matter.
+        // The possible states depend on all earlier operations. Later reads do not matter.
         let end = members.iter().map(|call| call.complete).max().unwrap_or(0);
         let is_unchanged = |call: &&CallOf<M>| {
             call.invoke < end
@@ -317,7 +317,7 @@ impl<'h, M: HistoryModel<'h>> ModelCheck<'h, M> {
     }
 }
 
-/// Looks for the worst damage behind a contradiction, and returns the one that shows it.
+/// Assesses the worst damage in an illegal history, and returns a contradiction that shows it.
 pub(crate) fn assess(
     erased: &ErasedCalls<'_>,
     found: Contradiction,
@@ -328,7 +328,7 @@ pub(crate) fn assess(
     let search = |part: &[ErasedCall]| metered_search(spec, part, budget);
     let (damage, suspects) = damage::assess(spec, calls, &found.suspects, client_at_end, &search);
     if found.suspects.is_empty() {
-        // Some algorithms leave the contradiction to the explanation.
+        // Some algorithms return no suspects, and find the contradiction only when explaining it.
         return Contradiction { damage, ..found };
     }
     contradiction(found.key, calls, damage, suspects)

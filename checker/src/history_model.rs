@@ -1,8 +1,8 @@
-//! The adapter from histories to specifications: how the operations in a file become calls, and the
-//! fastest algorithm that decides them.
+//! The adapter from histories to specifications: converts the operations in a file to calls, and selects the
+//! fastest algorithm for them.
 //!
-//! Each built-in object in `objects` implements [`HistoryModel`] beside [`SequentialSpec`].
-//! `history_check` selects the implementation for a [`crate::Model`].
+//! Each built-in object in `objects` implements both [`HistoryModel`] and [`SequentialSpec`]. `history_check`
+//! selects the implementation for a [`crate::Model`].
 
 use crate::consistency::{self, RemainingGuarantees};
 use crate::elements::ElementSummary;
@@ -54,26 +54,26 @@ pub(crate) trait HistoryModel<'h>: SequentialSpec<Output: Eq + Hash, State: 'sta
         consistency::remaining_guarantees(erased.spec(), key_history.history, erased.calls(), core, budget)
     }
 
-    /// The same model with another initial value, and that value as JSON text: the one that the single
-    /// operation of a violation returned although it was never written. `None` for other violations
-    /// and for objects with a fixed initial state.
+    /// If the violation is a single read of a value that was never written, returns the model with that value
+    /// as its initial value, and the value as JSON. `None` for other violations and for objects with a fixed
+    /// initial state.
     fn with_found_initial(&self, _violation: &Violation) -> Option<(Self, String)> {
         None
     }
 
-    /// Operation (function and value) that puts the object into its initial state, for checkers
-    /// that cannot be given one. `None` if the initial state is fixed.
+    /// An operation (function and value) that puts the object into its initial state, for external checkers
+    /// that have no option for it. `None` if the initial state is fixed.
     fn setup_operation(&self, _core: &[&CallOf<Self>]) -> Option<(&'static str, serde_json::Value)> {
         None
     }
 
-    /// Whether an operation configures the object and is no call, such as `permits` of a semaphore.
+    /// Whether an operation only configures the object and is not a call, such as `permits` of a semaphore.
     fn is_configuration(&self, operation: &Operation) -> bool {
         operation.outcome == Outcome::Ok && matches!(self.parse(operation), Ok(None))
     }
 
-    /// Input of an operation in an exported counterexample, if it differs from the original:
-    /// process numbers change there.
+    /// The input of an operation in an exported counterexample, if it differs from the original because the
+    /// export renumbers processes.
     fn exported_input(&self, _operation: &Operation) -> Option<serde_json::Value> {
         None
     }
@@ -101,7 +101,7 @@ pub(crate) trait HistoryModel<'h>: SequentialSpec<Output: Eq + Hash, State: 'sta
     /// Explains why the calls of one key have no legal order.
     ///
     /// # Errors
-    /// If a limit was reached, or the independent checker disagrees, which is a bug in this crate.
+    /// Fails if a limit was reached, or if the independent checker disagrees, which is a bug in this crate.
     fn explain(
         &self,
         key_history: &KeyHistory<'_, Self>,
@@ -121,14 +121,14 @@ pub(crate) struct KeyHistory<'a, S: SequentialSpec> {
     pub key: u32,
     /// Numbers of the key's operations in the order of their invocations, failed ones included.
     pub operations: &'a [u32],
-    /// Calls that took effect or may have.
+    /// Calls that took effect or may have taken effect.
     pub calls: Vec<CallOf<S>>,
     /// Type-erased copy of `calls`, created on first use.
     pub erased: OnceCell<ErasedCalls<'a>>,
 }
 
 impl<S: SequentialSpec<Output: Eq + Hash, State: 'static>> KeyHistory<'_, S> {
-    /// The specification and its calls without their types, for code that is compiled only once.
+    /// The type-erased specification and calls, for code that is not monomorphized.
     pub fn erased(&self) -> &ErasedCalls<'_> {
         self.erased
             .get_or_init(|| ErasedCalls::new(self.spec, &self.calls))
@@ -161,7 +161,8 @@ pub(crate) fn parse_calls<'h, M: HistoryModel<'h>>(
     Ok(calls)
 }
 
-/// The event that the model refuses: the completion if only the response is wrong.
+/// The event to report for a malformed operation: the completion if only the response is wrong, otherwise the
+/// invocation.
 fn malformed_event<'h, M: HistoryModel<'h>>(model: &M, operation: &Operation) -> u32 {
     let without_response = Operation {
         output: Value::NULL,
@@ -177,7 +178,7 @@ fn malformed_event<'h, M: HistoryModel<'h>>(model: &M, operation: &Operation) ->
 /// Creates the model `M` for a history.
 ///
 /// # Errors
-/// If the history calls functions that the model does not have.
+/// Fails if the history calls a function that the model does not have.
 pub(crate) fn new<'h, M: HistoryModel<'h>>(
     history: &'h History,
     model: crate::Model,

@@ -1,7 +1,7 @@
-//! The initial value of registers: null, unless the history or the user sets another one.
+//! The initial value of registers: null, unless the history or the user sets another value.
 //!
-//! The value is stored in the history ([`history::Values::initial`]), so that its check, its legal
-//! orders and its counterexamples all start from the same state.
+//! The value is stored in the history ([`history::Values::initial`]), so that the check, the legal orders and
+//! the counterexamples all start from the same state.
 
 use crate::groups::Groups;
 use crate::history_check::{HistoryCheck, KeyVerdict};
@@ -63,7 +63,7 @@ impl Initial {
     /// Sets the initial value of all registers in a history.
     ///
     /// # Errors
-    /// If `model` is not a register.
+    /// Fails if `model` is not a register.
     pub fn set(&self, history: &mut History, model: Model) -> Result<(), InitialError> {
         match model {
             Model::CasRegister | Model::MultiRegister => {
@@ -75,7 +75,7 @@ impl Initial {
     }
 }
 
-/// Whether a string needs no quotes, neither in a shell nor to be distinguished from JSON.
+/// Whether a string can be written without quotes, both in a shell and as an alternative to JSON.
 fn is_word(text: &str) -> bool {
     let is_plain = |c: char| c.is_alphanumeric() || "_-.:/".contains(c);
     text.starts_with(|c: char| c.is_alphabetic() || c == '_') && text.chars().all(is_plain)
@@ -98,7 +98,7 @@ fn as_argument(json: &str) -> Option<String> {
 
 /// Suggests an initial value if the only problem is a value that was read but never written.
 ///
-/// The whole history is checked with that value first, within the steps of a usual check.
+/// Before suggesting the value, checks the whole history with it, within the step count of a typical check.
 pub(crate) fn suggest<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
     history: &History,
@@ -122,7 +122,7 @@ pub(crate) fn suggest<'h>(
         return;
     };
     let budget = budget.at_most_steps(STEPS + STEPS_PER_OPERATION * history.operations.len() as u64);
-    // Keys that are invalid now are the most likely to stay so.
+    // Check the currently invalid keys first: they are the most likely to remain invalid.
     let invalid = violations.iter().map(|violation| violation.key);
     let is_valid = |key: u32| {
         let result = changed.check_key(key, by_key.get(key), Algorithm::Best, &budget);

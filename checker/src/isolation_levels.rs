@@ -1,7 +1,7 @@
 //! Transactions at an isolation level: turns the report of the crate `isolation` into an analysis.
 //!
-//! A cycle of dependencies becomes a counterexample whose reasons form that cycle, so that every
-//! report shows it like any other contradiction.
+//! A cycle of dependencies becomes a counterexample with one reason per edge, so that every report shows it
+//! like any other contradiction.
 
 use crate::analysis::{KeyCounts, Reason, Stats, Violation};
 use crate::anomalies::{self, others_sentence};
@@ -24,12 +24,12 @@ pub struct IsolationLevels {
     pub strongest_held: Vec<Level>,
     /// All anomalies by name, with their number. The requested level may allow some.
     pub anomalies: BTreeMap<&'static str, usize>,
-    /// Whether any transaction depends on another. If not, the verdict shows nothing.
+    /// Whether any transaction depends on another. If not, a valid verdict is vacuous.
     pub has_dependencies: bool,
 }
 
 impl IsolationLevels {
-    /// Whether the transactions satisfy the requested level. Data may be lost even so.
+    /// Whether the transactions satisfy the requested level. Data may have been lost nevertheless.
     pub fn holds(&self) -> bool {
         !self
             .weakest_broken
@@ -38,7 +38,7 @@ impl IsolationLevels {
     }
 }
 
-const WRITES_STAY: &str = "Acknowledged writes stay, whatever the isolation level.";
+const WRITES_STAY: &str = "Acknowledged writes are never lost, at any isolation level.";
 
 /// Codes of violations: a prefix, and the name of the anomaly.
 const CODES: [&str; 25] = [
@@ -125,7 +125,7 @@ fn levels(report: &Report) -> IsolationLevels {
     }
 }
 
-/// Data that is gone in the end, which no isolation level forbids.
+/// The violation for data that is missing at the end, which no isolation level forbids.
 fn loss(history: &History, loss: &Loss) -> Violation {
     let anomaly = anomalies::Anomaly {
         code: match loss.nodes_differ {
@@ -204,7 +204,7 @@ fn reason(history: &History, anomaly: &Anomaly, edge: &Edge) -> Reason {
     parts::reason(from, to, kind, &sentence, &short)
 }
 
-/// Formats a sentence with marks, and letters for the transactions of a core.
+/// Formats a sentence with marked values, and with letters for the transactions of `core`.
 fn marked(text: &Sentence, core: &[u32]) -> String {
     let values = text.0.iter().filter_map(|part| match part {
         Part::Value(value) => Some(value.as_str()),
@@ -224,7 +224,7 @@ mod tests {
     use crate::{CheckError, Model, ReasonKind, Settings, Verdict, check};
     use isolation::Level;
 
-    /// A transaction that did not see one that had ended.
+    /// A transaction that misses the write of an already completed transaction.
     const STALE: &str = r#"{"process":0,"type":"invoke","f":"txn","value":[["append","x",5]],"time":1000000}
 {"process":0,"type":"ok","f":"txn","value":[["append","x",5]],"time":2000000}
 {"process":1,"type":"invoke","f":"txn","value":[["r","x",null]],"time":9000000}
@@ -289,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_data_leads_whatever_the_level() {
+    fn lost_data_is_reported_first_at_every_level() {
         let lost = STALE.replace(r#""time":9"#, r#""time":9000"#);
         let history = history::read_bytes(lost.as_bytes()).unwrap();
         for (isolation, codes) in [

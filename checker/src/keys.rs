@@ -1,6 +1,7 @@
 //! Checks the keys of a history in parallel, and collects their verdicts.
 //!
-//! Each key names an independent object, so each is searched on its own (linearizability is local).
+//! Each key is an independent object, and linearizability is a local property, so each key is searched
+//! separately.
 
 use crate::algorithms::AlgorithmCounts;
 use crate::groups::Groups;
@@ -29,7 +30,7 @@ pub(crate) fn check_all<'h>(
     watch.begin(history.keys.len(), history.operations.len(), &options.limits);
     let by_key = Groups::by_key(history);
     let algorithms = AlgorithmCounts::default();
-    // The error of the first key is returned, so later keys need no check.
+    // Only the error of the lowest key is returned, so keys after an error are skipped.
     let first_error = AtomicUsize::new(usize::MAX);
     let check_key = |index: usize, budget: &Budget| {
         let (key, operations) = (index as u32, by_key.get(index as u32));
@@ -80,7 +81,7 @@ pub(crate) fn check_all<'h>(
     })
 }
 
-/// Number of keys that a worker takes at a time, since handing over each would cost more.
+/// Number of keys per worker task. Batching amortizes the cost of distributing small keys.
 fn keys_per_task(history: &History) -> usize {
     let operations_per_key = history.operations.len() / history.keys.len().max(1);
     (OPERATIONS_PER_TASK / operations_per_key.max(1)).clamp(1, 64)

@@ -15,7 +15,7 @@ impl Label {
 
 impl fmt::Display for Label {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // Digits from A to Z without a zero: each digit but the last counts from one.
+        // Bijective base 26, like spreadsheet columns: every digit except the last counts from one.
         if let Some(rest) = (self.0 / 26).checked_sub(1) {
             Label(rest).fmt(f)?;
         }

@@ -1,6 +1,6 @@
 #![doc = include_str!("../README.md")]
 //!
-//! # Objects of your own
+//! # Custom objects
 //!
 //! Implement [`SequentialSpec`], and record the [`Calls`]:
 //!
@@ -127,7 +127,7 @@ pub use renamed::{call::*, explain::*, modules::*, profile::*, search::*, watch:
 
 use history::History;
 
-/// Options of a check. [`Settings`] has further ones.
+/// Options of a check. [`Settings`] has additional options.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Options {
     /// Limits on time and memory.
@@ -160,10 +160,10 @@ pub enum CheckError {
         /// Index of the event in the file, from 0: the invocation of the operation, or its
         /// completion if only the response is wrong.
         event: u32,
-        /// What is wrong, and how to record it instead.
+        /// The problem, and how to record the operation correctly.
         problem: &'static str,
     },
-    /// The history has no transactions whose isolation can be checked.
+    /// The history cannot be parsed as transactions for an isolation check.
     #[error(transparent)]
     Transactions(isolation::ReadError),
     /// The independent checker disagrees with the algorithm. This is a bug in this crate.
@@ -173,7 +173,7 @@ pub enum CheckError {
     Disagreement {
         /// Name of the key.
         key: String,
-        /// Problem that the independent checker found.
+        /// The problem that the independent checker found.
         problem: String,
     },
 }

@@ -1,10 +1,10 @@
-//! What is known about each built-in [`Model`]. The models themselves are in `objects`.
+//! Metadata of each built-in [`Model`]. The models themselves are in `objects`.
 
 use crate::history_check::HistoryCheck;
 use crate::{CheckError, Model, Settings, isolation_levels};
 use history::History;
 
-/// A model in the table of `objects`.
+/// One entry of the model table in `objects`.
 pub(crate) struct Row {
     /// Name on the command line and in files, followed by its aliases.
     pub names: &'static [&'static str],
@@ -20,11 +20,11 @@ pub(crate) struct Row {
     pub check: Check,
 }
 
-/// How the model of a history is guessed if the user names none.
+/// How a model is inferred from a history if the user does not specify one.
 pub(crate) enum Recognition {
-    /// Never, because the model shares its operations with another one.
+    /// The model is never inferred, because it shares its operations with another model.
     Never,
-    /// It accepts all operations, judged by functions, inputs and outputs.
+    /// The model accepts the functions, inputs and outputs of all operations.
     ByOperations,
     /// The history calls one of these functions, which no other model has.
     ByFunction(&'static [&'static str]),
@@ -32,12 +32,12 @@ pub(crate) enum Recognition {
     Subscriptions,
 }
 
-/// What makes a history valid.
+/// The criterion for a valid history.
 pub(crate) enum Check {
     LegalOrder(NewCheck),
     /// The final reads show all acknowledged updates; see [`crate::eventual`].
     FinalReads(NewCheck),
-    /// It has none of the anomalies that the model forbids; see [`crate::anomalies`].
+    /// The history has none of the anomalies that the model forbids; see [`crate::anomalies`].
     Anomalies,
 }
 
@@ -46,7 +46,7 @@ pub(crate) type NewCheck =
     for<'h> fn(&'h History, Model, &Settings) -> Result<Box<dyn HistoryCheck<'h> + 'h>, CheckError>;
 
 impl Row {
-    /// What most models have in common. A model is not guessed unless its row says how.
+    /// Defaults for most models. A model is not inferred unless its row sets `recognition`.
     pub const DEFAULT: Row = Row {
         names: &[],
         about: "",
@@ -58,7 +58,7 @@ impl Row {
     };
 }
 
-/// Defines [`Model`], and the row of each.
+/// Defines the enum [`Model`] and the row of each variant.
 macro_rules! models {
     ($($(#[$attribute:meta])* $model:ident { $($field:ident: $value:expr,)* })*) => {
         /// A model that histories can be checked against.
@@ -133,7 +133,7 @@ impl Model {
         self.is_eventual() || self == Model::Kafka
     }
 
-    /// The model for a history: that of single lists if nothing in it is a transaction on lists.
+    /// The model to use for a history: `ListAppend` becomes `Append` if the history has no transactions.
     pub fn for_history(self, history: &History) -> Model {
         match self {
             Model::ListAppend if !isolation_levels::has_transactions(history) => Model::Append,

@@ -1,10 +1,10 @@
-//! The built-in models, a row for each.
+//! The built-in models, with one table row each.
 //!
-//! The modules hold the objects whose operations have a legal order: the specification, how histories
-//! record its operations, and the fastest algorithm known for it. `elements`, `names`, `overlap`,
-//! `recorded`, `rollback`, `script` and `stop` are shared by several of them.
+//! Each submodule implements an object that is checked for a legal order: its specification, the format of
+//! its operations in histories, and the fastest known algorithm. `elements`, `names`, `overlap`, `recorded`,
+//! `rollback`, `script` and `stop` are shared helpers.
 //!
-//! Read next: [`Row`] for what a row says; a short object, such as `unique_ids`.
+//! Read next: [`Row`] for the fields of a row; `unique_ids` for a short example of an object.
 
 pub(crate) mod append;
 pub(crate) mod append_string;
@@ -229,7 +229,7 @@ models! {
         recognition: ByFunction(&["send", "poll", "assign", "subscribe"]),
         check: Anomalies,
     }
-    /// A queue that loses no element, in any order.
+    /// A queue that loses no element, but may deliver elements in any order.
     TotalQueue {
         names: &["total-queue"],
         about: "enqueue, and dequeue in any order, at the end until null; no element is lost, as in Jepsen's total-queue",
@@ -270,7 +270,7 @@ models! {
         property: "isolated",
         check: Anomalies,
     }
-    /// Keys whose changes are sent to subscribers.
+    /// A key-value store that sends its changes to subscribers.
     Watch {
         names: &["watch"],
         about: "subscriptions to keys, whose events are compared with write, delete, txn and read",
@@ -279,7 +279,7 @@ models! {
         recognition: Subscriptions,
         check: Anomalies,
     }
-    /// Accounts whose total never changes.
+    /// Accounts with a constant total.
     Bank {
         names: &["bank"],
         about: "transfer between accounts, and read of all balances; the total never changes",

@@ -1,11 +1,9 @@
-//! Checks decrees while their history is read or written, in memory that does not grow with the
-//! history.
+//! Checks decrees online, while their history is read or written, without keeping the operations in memory.
 //!
-//! A decree is one instance of consensus. When its value is returned for the first time, the value
-//! and the proposals that were made until then decide which later responses are legal. So a check
-//! needs only the concurrent operations, which [`history::follow_file`] keeps, and a few words per
-//! decree. It notices a contradiction at the event that completes it. [`crate::check()`] then finds
-//! the proof, which needs all operations.
+//! A decree is one consensus instance. When its value is first returned, that value and the proposals made so
+//! far determine which later responses are legal. The check therefore needs only the concurrent operations,
+//! which [`history::follow_file`] keeps, and a few words per decree. It detects a contradiction at the event
+//! that completes it. [`crate::check()`] then finds the proof, which needs all operations.
 //!
 //! ```
 //! use checker::online::Decrees;
@@ -34,7 +32,7 @@ use std::path::Path;
 pub struct Decrees {
     /// Decrees by key, as in `History::keys`.
     decrees: Vec<Decree>,
-    /// By function number, whether it proposes.
+    /// Whether each function is `propose`, by function number.
     proposes: Vec<bool>,
     counts: Counts,
     broken: Option<Broken>,
@@ -52,7 +50,7 @@ pub struct Counts {
     pub failed: u64,
 }
 
-/// A decree that has no legal order, whatever follows.
+/// A decree that has no legal order, regardless of later events.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Broken {
     /// Index of the decree in `History::keys`.
@@ -63,9 +61,9 @@ pub struct Broken {
 
 #[derive(Debug)]
 enum Decree {
-    /// No value was returned yet. Holds the proposals that may still fix it, by value.
+    /// No value has been returned yet. Holds the proposals that may still win, by value.
     Open(FxHashMap<Value, Proposals>),
-    /// The value, the event at which it was first returned, and its proposals.
+    /// The decided value, the event that first returned it, and its proposals.
     Decided {
         value: Value,
         at: u32,
@@ -76,17 +74,17 @@ enum Decree {
 /// Proposals of one value that were invoked before it was returned.
 #[derive(Clone, Copy, Debug, Default)]
 struct Proposals {
-    /// Number of open proposals. Each may still fail.
+    /// Number of pending proposals. Each may still fail.
     open: u32,
     not_failed: bool,
 }
 
 impl Decrees {
-    /// Reads a history file to its end, or to the first contradiction. The returned history has
-    /// names but no operations.
+    /// Reads a history file to its end, or to the first contradiction. The returned history has names but no
+    /// operations.
     ///
     /// # Errors
-    /// If the file cannot be read.
+    /// Fails if the file cannot be read.
     pub fn follow(&mut self, path: &Path) -> Result<History, ReadError> {
         history::follow_file(path, self)
     }
@@ -106,10 +104,11 @@ impl Decrees {
         self.decrees.len()
     }
 
-    /// Whether the history is about decrees. If not, reading stopped at the first other operation.
+    /// Checks that the history contains only decree operations. If not, reading stopped at the first other
+    /// operation.
     ///
     /// # Errors
-    /// The problem with that operation.
+    /// Returns the problem with that operation.
     pub fn understood(&self) -> Result<(), CheckError> {
         self.error.clone().map_or(Ok(()), Err)
     }
@@ -200,8 +199,8 @@ impl Decree {
         }
     }
 
-    /// Whether the object can return this response. Null is returned only by operations that were
-    /// invoked before the value was first returned, and any value only after it was fixed.
+    /// Whether the decree can return this response. Null is legal only for operations that were invoked
+    /// before the value was first returned. The first returned value becomes the decision.
     fn accepts(&mut self, op: Op, operation: &Operation) -> bool {
         let output = operation.output;
         let state = match self {

@@ -1,22 +1,22 @@
 //! Searches many objects in parallel, with results that do not depend on the number or the timing of threads.
 //!
-//! The searches share one memory limit, so one of them may reach it only because another ran at the same time.
-//! Such a search is repeated alone afterwards. An object is therefore undecided only if it exceeds the limit by
-//! itself.
+//! The searches share one memory limit, so a search may reach it only because another search ran
+//! concurrently. Such a search is repeated alone afterwards. An object is therefore undecided only if its own
+//! search exceeds the limit.
 
 use crate::Budget;
 use rayon::prelude::*;
 
 enum Attempt<R, T> {
     Done(T),
-    /// The object, and the result and the budget of a search that competed for memory.
-    Crowded(Box<(usize, R, Budget)>),
+    /// The object, the result and the budget of a search that competed for memory.
+    Contended(Box<(usize, R, Budget)>),
 }
 
-/// Calls `search` for the objects `0..count`, and `keep` once on the final result of each. Returns what `keep`
-/// returns, in the order of the objects, and adds the statistics of the searches to `budget`.
+/// Calls `search` for the objects `0..count`, and `keep` once on each final result. Returns the results of
+/// `keep` in object order, and adds the statistics of the searches to `budget`.
 ///
-/// A thread takes at least `per_task` objects at a time. Each search may take `steps(object)` steps.
+/// A thread takes at least `per_task` objects at a time. Each search is limited to `steps(object)` steps.
 pub(crate) fn search_each<R: Send, T: Send>(
     count: usize,
     per_task: usize,
@@ -40,13 +40,13 @@ pub(crate) fn search_each<R: Send, T: Send>(
         .into_par_iter()
         .with_min_len(per_task)
         .filter_map(|object| match attempt(object) {
-            (result, own) if own.was_crowded() => Some(Attempt::Crowded(Box::new((object, result, own)))),
+            (result, own) if own.was_crowded() => Some(Attempt::Contended(Box::new((object, result, own)))),
             done => finish(done).map(Attempt::Done),
         })
         .collect();
     let settle = |first: Attempt<R, T>| match first {
         Attempt::Done(kept) => Some(kept),
-        Attempt::Crowded(crowded) => match *crowded {
+        Attempt::Contended(contended) => match *contended {
             (_, result, own) if budget.is_late() => finish((result, own)),
             (object, ..) => finish(attempt(object)),
         },

@@ -1,8 +1,8 @@
 //! Proofs of both verdicts, and explanations of violations.
 //!
-//! Read next: [`verify`], the small checker that confirms every proof; `shrink`, which reduces an
-//! illegal history to a few calls that contradict each other; [`explain`], which puts these into
-//! sentences; `local` for histories that hardly shrink, because their values repeat.
+//! Read next: [`verify`], the small independent checker that confirms every proof; `shrink`, which reduces an
+//! illegal history to a few calls that contradict each other; [`explain`], which describes those calls in
+//! sentences; `local` for histories that hardly shrink because their values repeat.
 
 pub mod argument;
 pub(crate) mod counterexample;

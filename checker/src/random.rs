@@ -1,17 +1,17 @@
-//! Compares the checker with brute force on random small histories. Counterexamples have to be
+//! Compares the checker with brute force on small random histories, and checks that counterexamples are
 //! minimal.
 //!
-//! Each object has a simple second implementation in its own module `random`, which generates the
-//! responses, defines the legal orders, and gets its tests from [`compare`].
+//! Each object has a simple reference implementation in its submodule `random`. It generates the responses
+//! and defines the legal orders, and [`compare`] generates its tests.
 //!
-//! `CHECKER_RANDOM_HISTORIES=1000000` compares more histories of each object than the default of
-//! 200, and `CHECKER_RANDOM_SEED=2` others. With `--nocapture` the tests print the
-//! number of illegal histories and the sizes of counterexamples.
+//! `CHECKER_RANDOM_HISTORIES=1000000` raises the number of histories per object from the default of 200, and
+//! `CHECKER_RANDOM_SEED=2` selects different histories. With `--nocapture`, the tests print the number of
+//! illegal histories and the sizes of counterexamples.
 //!
-//! Read next: [`spec`] for the second implementations, [`generate`] for the histories, [`brute`] for the
-//! search, [`agree`] for verdicts, [`limits`] for those within limits, [`counterexamples`] and
+//! Read next: [`spec`] for the reference implementations, [`generate`] for the histories, [`brute`] for the
+//! search, [`agree`] for verdicts, [`limits`] for verdicts under limits, [`counterexamples`] and
 //! [`explanations`] for violations, [`lost`] for lost data, [`mutations`] for fields that must not be
-//! ignored, [`untimed`] for histories without times.
+//! ignored, [`untimed`] for histories without timestamps.
 
 pub mod agree;
 mod brute;
@@ -33,7 +33,7 @@ use history::{Event, Format, History, ReadOptions, read_bytes_as};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-/// Defines the tests of second implementations, in a module for each `name: implementation;`.
+/// Defines the tests of reference implementations, with one module for each `name: implementation;`.
 macro_rules! compare {
     ($($name:ident: $spec:expr;)*) => {$(
         mod $name {
@@ -43,7 +43,7 @@ macro_rules! compare {
             #[test]
             fn the_checker_and_brute_force_agree() {
                 agree::compare(stringify!($name), &$spec);
-                lost::is_called_lost_data(&$spec);
+                lost::is_classified_as_data_loss(&$spec);
             }
 
             #[test]
@@ -73,7 +73,7 @@ macro_rules! compare {
 
             #[test]
             #[ignore = "needs a long run"]
-            fn counterexamples_of_longer_histories_are_minimal_if_they_say_so() {
+            fn counterexamples_of_longer_histories_are_minimal_if_marked_so() {
                 counterexamples::of_longer_histories(stringify!($name), &$spec);
             }
         }
@@ -98,14 +98,14 @@ fn from_environment(name: &str, default: u64) -> u64 {
     value.and_then(|text| text.parse().ok()).unwrap_or(default)
 }
 
-/// The random numbers of one history, which can be generated again without the others.
+/// The random number generator of one history, so that the history can be reproduced alone.
 fn rng_of(seed: u64, number: u64) -> ChaCha8Rng {
     let mut rng = ChaCha8Rng::seed_from_u64(seed);
     rng.set_stream(number);
     rng
 }
 
-/// Converts the events of an object. The history has the declared initial value.
+/// Converts events to a history with the initial value that `spec` declares.
 fn history_of(spec: &dyn Spec, events: &[Event]) -> History {
     let mut history = history(events);
     if let Some(initial) = spec.declared_initial() {
@@ -133,7 +133,7 @@ fn history(events: &[Event]) -> History {
 #[test]
 #[ignore = "needs a long run"]
 fn all_comparisons_hold_for_thousands_of_histories() {
-    // A new process, because all tests share the environment of this one.
+    // Use a new process, because all tests share this process's environment.
     let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
     tests
         .arg("::random::")

@@ -1,13 +1,14 @@
-//! Responses that do not fit the model: a read of a set that returned no list, an id that is null.
+//! Responses that do not fit the model, such as a read of a set that returned no list, or a null id.
 //!
-//! A system may answer so once among thousands of times. Nobody knows then whether the operation took
-//! effect, so its outcome is unknown, and the others still have a verdict. Recorders ask
-//! [`Model::response_problem`] at once. For histories that were recorded without it,
-//! [`Settings::malformed_responses`] finds such operations, and [`History::set_unknown`] changes them.
+//! A system may return one such response among thousands. It is then unknown whether the operation took
+//! effect, so its outcome becomes unknown, and the rest of the history still gets a verdict. Recorders call
+//! [`Model::response_problem`] immediately. For histories that were recorded without it,
+//! [`Settings::malformed_responses`] finds such operations, and [`History::set_unknown`] changes their
+//! outcome.
 //!
-//! Some responses contradict the type of their event: `ok` with the value `false`. Client libraries
-//! often return whether a compare-and-set or a lock succeeded, and a recorder that passes this on
-//! writes such events. Either half could be wrong.
+//! Some responses contradict the type of their event: `ok` with the value `false`. Client libraries often
+//! return a boolean for a compare-and-set or a lock, and a recorder that passes it on writes such events.
+//! Either the type or the value could be wrong.
 //!
 //! Read next: `unchecked` for results that a model does not check.
 
@@ -21,7 +22,7 @@ use std::borrow::Cow;
 pub struct MalformedResponse {
     /// Number of the operation.
     pub operation: u32,
-    /// What is wrong, and how to record it instead.
+    /// The problem, and how to record the response correctly.
     pub problem: &'static str,
 }
 
@@ -29,7 +30,7 @@ impl Settings {
     /// Finds all responses that do not fit the model.
     ///
     /// # Errors
-    /// If the history does not fit the model whatever the responses are.
+    /// Fails if the history does not fit the model, regardless of its responses.
     pub fn malformed_responses(
         &self,
         history: &History,
@@ -71,8 +72,8 @@ fn malformed(
 }
 
 impl Model {
-    /// The problem with the result of an operation, if no operation of the model returns it. `result` is
-    /// as in a history: that of an update without one is its argument.
+    /// The problem with the result of an operation, if no operation of the model can return it. `result` is
+    /// as recorded in a history, where an update without a result returns its argument.
     ///
     /// ```
     /// use checker::Model;
@@ -136,7 +137,7 @@ pub(crate) fn problem<'h>(
     model.parse(&unknown).is_ok().then_some(problem)
 }
 
-/// Problems and how to record the event instead.
+/// Error messages, each with advice on how to record the event correctly.
 pub(crate) const AMBIGUOUS: &str = "`ok` with the value false is ambiguous: record `fail` if the operation had no effect, or `ok` \
                         without this value if it had; for a history file, --map FUNCTION.result=applied reads false as `fail`";
 const NEVER_ADDED: &str = "it returned false, which was never added: record null if it was empty, or `fail` if the operation had no effect";
@@ -258,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn a_result_that_no_operation_of_the_model_returns_has_a_problem() {
+    fn response_problem_detects_malformed_results() {
         let steps = json!([["r", 1, null], ["append", 2, 5]]);
         let written = json!([["r", 1, null], ["w", 2, 5]]);
         let sent = json!([["send", "a", 7]]);
@@ -348,7 +349,7 @@ mod tests {
                 "{model:?} {f}"
             );
         }
-        // Any value can be in a register, and every echo is judged.
+        // A register can hold any value, and a wrong echo is an anomaly rather than a malformed response.
         assert_eq!(
             Model::CasRegister.response_problem("read", &json!(null), &json!([1])),
             None
@@ -372,7 +373,7 @@ mod tests {
     }
 
     #[test]
-    fn one_odd_response_does_not_cost_the_verdict() {
+    fn one_malformed_response_does_not_prevent_a_verdict() {
         let read = |result: Value| ("read", json!(null), result);
         let add = |element: i64| ("add", json!(element), json!(element));
         let mut lost = history(&[add(1), read(json!("busy")), add(2), read(json!([2]))]);
@@ -394,7 +395,7 @@ mod tests {
     }
 
     #[test]
-    fn an_argument_that_does_not_fit_is_no_problem_of_the_response() {
+    fn a_malformed_argument_is_not_a_malformed_response() {
         let bad = history(&[("acquire", json!(1), json!(1))]);
         let odd = Settings::default().malformed_responses(&bad, Model::Semaphore);
         assert_eq!(odd, Ok(Vec::new()), "the number of permits is unknown");

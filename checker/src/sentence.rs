@@ -1,9 +1,9 @@
 //! Sentences with marked values and operations, which a report can colour.
 //!
-//! Explanations are plain strings while they are put together with `format!`. Control characters
-//! mark values ([`value`]) and letters of operations ([`operation`]). No text of the system under
-//! test contains them, since [`crate::proof::format::plain`] escapes control characters. [`split`]
-//! removes the marks before a sentence leaves the crate.
+//! Explanations are plain strings while they are assembled with `format!`. Control characters mark values
+//! ([`value`]) and operation letters ([`operation`]). No text from the system under test contains these
+//! characters, because [`crate::proof::format::plain`] escapes them. [`split`] removes the marks before a
+//! sentence leaves the crate.
 
 use crate::Label;
 use serde::{Deserialize, Serialize};
@@ -33,8 +33,8 @@ pub enum SpanKind {
 /// The beginning of the sentence that states the rule which a violation breaks.
 pub const EXPECTED: &str = "Expected: ";
 
-/// Formats a rule as an expectation: `Expected: all nodes return the latest value.` Below a violation
-/// of the rule, the rule alone would read like a fact.
+/// Formats a rule as an expectation: `Expected: all nodes return the latest value.` Without the prefix, a
+/// rule printed below its violation would read like a statement of fact.
 pub(crate) fn expectation(rule: &str) -> String {
     format!("{EXPECTED}{}", unmarked(&lower_first(rule)))
 }

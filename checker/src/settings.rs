@@ -7,10 +7,10 @@ use crate::{
 use history::{History, Promises};
 use std::time::Instant;
 
-/// All settings of a check: the [`Options`], and the rules that the system under test follows.
+/// All settings of a check: the [`Options`], and the guarantees of the system under test.
 ///
-/// Other crates cannot name all fields at once, so new ones break no program. Change those that
-/// differ from the default:
+/// The struct is non-exhaustive, so new fields do not break other crates. Start from the default and change
+/// individual fields:
 ///
 /// ```
 /// let history = history::read_bytes(
@@ -27,25 +27,25 @@ use std::time::Instant;
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Settings {
-    /// As [`Options::limits`].
+    /// See [`Options::limits`].
     pub limits: Limits,
-    /// As [`Options::shrink`].
+    /// See [`Options::shrink`].
     pub shrink: ShrinkBudget,
-    /// As [`Options::algorithm`].
+    /// See [`Options::algorithm`].
     pub algorithm: Algorithm,
-    /// As [`Options::strict_fail`].
+    /// See [`Options::strict_fail`].
     pub strict_fail: bool,
     /// Isolation level of [`Model::ListAppend`] and [`Model::RwRegister`].
     pub isolation: isolation::Level,
-    /// Whether the owner of a lock holds it no longer once it has begun to release it, even if that
-    /// fails. By default, a failed release has no effect.
+    /// Whether a hold ends when the owner invokes a release, even if the release fails. By default, a failed
+    /// release has no effect.
     pub holds_end_with_release: bool,
-    /// Promises of the system about its queues, locks and accounts. Their isolation level is ignored;
-    /// [`Settings::isolation`] decides.
+    /// The system's guarantees for its queues, locks and accounts. The isolation level in them is ignored in
+    /// favour of [`Settings::isolation`].
     pub promises: Promises,
-    /// Whether an update may return a result that the model does not check, unless that result may
-    /// report a refusal. By default such a history is refused. Histories with a header always allow
-    /// them; [`Model::unchecked_results`] names the functions.
+    /// Whether an update may return a result that the model does not check, unless that result may mean that
+    /// the update was refused. By default, such a history is rejected. Histories with a header always allow
+    /// such results; [`Model::unchecked_results`] names the affected functions.
     pub allows_extra_results: bool,
 }
 

@@ -1,4 +1,4 @@
-//! The cost of each kind of violation: the worst one leads.
+//! The severity of each kind of violation, so that reports show the worst first.
 
 use crate::damage::Damage;
 use crate::violations::Explained;
@@ -9,13 +9,13 @@ use std::cmp::Reverse;
 /// Cost of a violation to the users of a system, the highest first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Severity {
-    /// Acknowledged data is gone for good, or nodes differ for good.
+    /// Acknowledged data is permanently lost, or nodes have permanently diverged.
     DataLost,
     /// An update was undone or repeated, or took effect although it must not.
     UpdateUndone,
     /// The violation has no specific kind.
     Unclassified,
-    /// Reads, or refusals, were out of date.
+    /// Reads or refusals were based on a stale state.
     StaleRead,
 }
 
@@ -24,7 +24,7 @@ pub enum Severity {
 pub struct Finding {
     /// Cost of the violations.
     pub severity: Severity,
-    /// What happened to the objects, to follow their number: "lost acknowledged writes".
+    /// A predicate that follows the number of objects: "lost acknowledged writes".
     pub description: &'static str,
     /// Number of objects.
     pub objects: usize,
@@ -32,8 +32,8 @@ pub struct Finding {
 
 use Severity::{DataLost, StaleRead, Unclassified, UpdateUndone};
 
-/// Severity and description of each kind of violation, with the reason codes that belong to it. The
-/// part of a code before its dot is the object, and does not count.
+/// Severity and description of each kind of violation, with its reason codes. The prefix of a code before the
+/// dot names the object, and is ignored.
 const KINDS: [(Severity, &str, &[&str]); 29] = [
     (DataLost, "lost acknowledged writes", &["lost-write"]),
     (DataLost, "lost acknowledged updates", &["lost-update"]),
@@ -72,7 +72,7 @@ const KINDS: [(Severity, &str, &[&str]); 29] = [
     ),
     (
         UpdateUndone,
-        "sent events in the wrong order or apart",
+        "reordered events or split transactions",
         &["event-order", "revision-order", "split-transaction"],
     ),
     (UpdateUndone, "had dirty reads", &["dirty-read"]),
@@ -189,9 +189,10 @@ fn kind(code: &str) -> (Severity, &'static str) {
 
 /// Counts the invalid objects of a model by kind: the worst kind first, then the most frequent.
 ///
-/// What the last reads of an object show counts more than its counterexample, which is the smallest one
-/// and may be about a read that was stale before. But last reads that show a failed update contradict the
-/// acknowledged ones even if all of those are there. Objects without either are left out.
+/// The damage that an object's last reads show takes precedence over its counterexample, which is the
+/// smallest one and may concern an earlier stale read. The exception is a visible failed update, which
+/// contradicts the acknowledged updates even if none of them was lost. Objects with neither a counterexample
+/// nor permanent damage are omitted.
 pub(crate) fn findings(model: Model, explained: &Explained) -> Vec<Finding> {
     let violations = explained.violations.iter();
     let explained_kinds: FxHashMap<u32, (Severity, &'static str)> = violations
@@ -224,7 +225,7 @@ pub(crate) fn count(findings: &mut Vec<Finding>, code: &str) {
     findings.sort_by_key(|finding| (finding.severity, Reverse(finding.objects)));
 }
 
-/// Counts violations by kind, for models whose objects can have several.
+/// Counts violations by kind, for models that allow several violations per object.
 pub(crate) fn by_violation(violations: &[Violation]) -> Vec<Finding> {
     let mut findings = Vec::new();
     violations
@@ -233,7 +234,7 @@ pub(crate) fn by_violation(violations: &[Violation]) -> Vec<Finding> {
     findings
 }
 
-/// The kind of an object whose last reads lack acknowledged data.
+/// The kind of violation if the last reads of an object lack acknowledged data.
 fn lost(model: Model) -> (Severity, &'static str) {
     kind(match model {
         Model::CasRegister => "lost-write",
@@ -255,7 +256,7 @@ fn add(findings: &mut Vec<Finding>, severity: Severity, description: &'static st
 }
 
 impl Analysis {
-    /// A copy of the field with this name.
+    /// Returns a copy of the `findings` field.
     pub fn findings(&self) -> Vec<Finding> {
         self.findings.clone()
     }
@@ -266,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lost_data_costs_more_than_an_undone_update_and_that_more_than_a_stale_read() {
+    fn severities_are_ordered_from_lost_data_to_stale_reads() {
         let codes = [
             "register.lost-write",
             "register.two-winners",
@@ -290,7 +291,7 @@ mod tests {
         assert_eq!(names.len(), count);
     }
     #[test]
-    fn a_failed_write_that_stays_is_no_lost_one() {
+    fn a_visible_failed_write_is_not_reported_as_a_lost_write() {
         let events = [
             ("invoke", "write", "1"),
             ("ok", "write", "1"),
@@ -311,8 +312,8 @@ mod tests {
     }
 
     #[test]
-    fn every_object_counts_by_what_its_last_reads_show() {
-        // Writes 1 and 2, reads 1 while nobody writes, and then this.
+    fn every_object_is_classified_by_its_last_reads() {
+        // Writes 1 and 2, reads 1 with no write pending, and then runs the two reads in `last`.
         let history = |last: [&str; 2], keys: u32| {
             let mut lines = String::new();
             let mut event = |key: u32, process: u32, f: &str, value: &str| {

@@ -1,14 +1,13 @@
-//! Kinds of violations that one bug can cause.
+//! Groups the kinds of violation that one bug can cause.
 //!
-//! A defect rarely shows itself in the same way twice. When a failover loses a write, it depends on
-//! the next reads whether that looks like a stale read, like a value that comes back, like nodes that
-//! differ, or like a lost write. So a run and its repetition are compared by bug, as far as the kinds
-//! tell.
+//! A bug rarely shows the same symptom twice. When a failover loses a write, the next reads determine whether
+//! that looks like a stale read, a value that reappears, diverged nodes, or a lost write. A run and its
+//! replay are therefore compared by probable bug rather than by exact kind.
 
 use crate::Severity;
 
-/// Kinds that show that an update is missing, for a moment or for good. As in [`Severity`], the part of
-/// a code before its dot does not count.
+/// Kinds that show a temporarily or permanently missing update. As in [`Severity`], the prefix of a code
+/// before the dot is ignored.
 const MISSING_UPDATE: [&str; 16] = [
     "dirty-read",
     "diverged",
@@ -28,10 +27,11 @@ const MISSING_UPDATE: [&str; 16] = [
     "vanished",
 ];
 
-/// Whether a violation with the code `found` may be the return of one with the code `original`.
+/// Whether a violation with the code `found` may be a recurrence of the bug behind the code `original`.
 ///
-/// It may be if both have the same code, if both show that an update is missing, or if it costs the
-/// users at least as much. Nothing is known about codes without a specific kind.
+/// That is the case if the codes are equal, if both show a missing update, or if `found` is at least as
+/// severe, where lost data and undone updates count as equally severe. Codes without a specific kind match
+/// only themselves.
 ///
 /// ```
 /// assert!(checker::is_same_bug("register.lost-write", "register.stale-read"));
@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_update_shows_itself_in_many_ways() {
+    fn symptoms_of_a_missing_update_count_as_the_same_bug() {
         for original in [
             "register.lost-write",
             "register.going-back",
@@ -78,13 +78,13 @@ mod tests {
     }
 
     #[test]
-    fn a_stale_read_is_no_sign_of_a_value_from_nowhere() {
+    fn a_stale_read_is_not_the_same_bug_as_an_unwritten_value() {
         assert!(!is_same_bug("register.read-from-nowhere", "register.stale-read"));
         assert!(!is_same_bug("lock.two-holders", "lock.refused-while-free"));
     }
 
     #[test]
-    fn nothing_is_known_about_a_violation_without_a_kind() {
+    fn an_unclassified_violation_matches_only_itself() {
         assert!(is_same_bug("general", "general"));
         assert!(!is_same_bug("general", "register.lost-write"));
         assert!(!is_same_bug("register.lost-write", "availability"));

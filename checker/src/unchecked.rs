@@ -1,15 +1,15 @@
-//! Results and fields that a model does not check. They must not be able to change the verdict.
+//! Results and fields that a model does not check. Ignoring them must not be able to change the verdict.
 //!
-//! Most updates have no result in their model, so the `ok` may only acknowledge them: with null, the
-//! argument (as in Jepsen), `true`, a word such as `"OK"`, or one status code for all. Any other result
-//! could be a previous value or a refusal. The history is then refused, with the option that gives the
-//! result a meaning (see [`history::import`]). So are reads whose arguments differ, which could name
-//! objects, and acknowledged updates with an error.
+//! Most updates have no result in their model, so their `ok` may only be an acknowledgement: null, the
+//! argument (as in Jepsen), `true`, a word such as `"OK"`, or one status code for all updates. Any other
+//! result could be a previous value or a refusal. The history is then rejected, and the error names the
+//! option that gives the result a meaning (see [`history::import`]). Reads with differing arguments, which
+//! could name objects, and acknowledged updates with an error are rejected too.
 //!
-//! The clients of a run state each outcome under a protocol in which updates return nothing. There, an
-//! extra result is a problem only if it may report a refusal; see [`Settings::allows_extra_results`].
+//! In a harness run, clients report each outcome explicitly, and the client protocol gives updates no result.
+//! There, an extra result is a problem only if it may mean a refusal; see [`Settings::allows_extra_results`].
 //!
-//! Read next: `responses` for results that a model checks, but cannot parse.
+//! Read next: `responses` for results that a model checks but cannot parse.
 
 use crate::objects::lock;
 use crate::responses::{AMBIGUOUS, MalformedResponse};
@@ -24,16 +24,17 @@ const MAY_BE_REFUSAL: &str = "the result may mean that the update was refused: r
 const OK_WITH_ERROR: &str = "the update is `ok`, but has an error: record `fail` or `info` if it did not succeed, or pass \
                              --map error=none";
 
-/// An update whose result the model does not check.
+/// An update with a result that the model does not check.
 #[derive(Clone, Copy)]
 struct Update {
-    /// Whether a correct system may refuse it.
+    /// Whether a correct system may refuse the update.
     is_conditional: bool,
-    /// The error for a result that is no acknowledgement.
+    /// The error message for a result that is not an acknowledgement.
     problem: &'static str,
 }
 
-/// The [`Update`] for a function, or `None`. Each entry may name a further meaning of its results.
+/// The [`Update`] for a function, or `None`. An entry may describe the previous value that its result could
+/// be.
 macro_rules! updates {
     ($function:expr; $($f:literal: $is_conditional:literal $(, $previous:literal)?;)*) => {
         match $function {
@@ -71,8 +72,8 @@ fn update(model: Model, f: &str) -> Option<Update> {
     }
 }
 
-/// Refuses a history with a result or a field that could change the verdict, but that the model does
-/// not check.
+/// Rejects a history with a result or a field that could change the verdict, but that the model does not
+/// check.
 pub(crate) fn validate(history: &History, model: Model, settings: &Settings) -> Result<(), CheckError> {
     let allows_extra = allows_extra_results(history, settings);
     for (number, update) in extra_results(history, model) {
@@ -91,7 +92,8 @@ pub(crate) fn validate(history: &History, model: Model, settings: &Settings) -> 
     refuse_read_arguments(history)
 }
 
-/// The results of updates that leave their outcomes unknown, since no option gives them a meaning.
+/// The updates with a result that leaves their outcome unknown, because no option gives that result a
+/// meaning.
 pub(crate) fn malformed(history: &History, model: Model, settings: &Settings) -> Vec<MalformedResponse> {
     let allows_extra = allows_extra_results(history, settings);
     let malformed = |(operation, update): (u32, Update)| {
@@ -108,8 +110,8 @@ pub(crate) fn malformed(history: &History, model: Model, settings: &Settings) ->
 }
 
 impl Model {
-    /// The functions whose updates returned more than an acknowledgement, although this model does not
-    /// check their results. A check accepts them only with [`Settings::allows_extra_results`].
+    /// The update functions that returned more than an acknowledgement, although this model does not check
+    /// their results. A check accepts them only with [`Settings::allows_extra_results`].
     pub fn unchecked_results(self, history: &History) -> Vec<&str> {
         let function =
             |(number, _): (u32, Update)| history.function_name(&history.operations[number as usize]);
@@ -122,7 +124,7 @@ fn allows_extra_results(history: &History, settings: &Settings) -> bool {
     settings.allows_extra_results || history.header.is_some()
 }
 
-/// The numbers of the updates whose results are neither checked nor acknowledgements.
+/// The numbers of the updates with an unchecked result that is not an acknowledgement.
 fn extra_results(history: &History, model: Model) -> Vec<(u32, Update)> {
     let updates: Vec<Option<Update>> = history.functions.iter().map(|f| update(model, f)).collect();
     if updates.iter().all(Option::is_none) {
@@ -161,7 +163,7 @@ fn is_acknowledgement(history: &History, operation: &Operation) -> bool {
     let means_success = match operation.output.as_integer() {
         Some(code) => {
             let mut others = history.operations.iter();
-            // Elsewhere, 0 is rather an initial value or a number of changed rows.
+            // For other objects, 0 is more likely an initial value or a count of changed rows.
             lock::STATUS_CODES.contains(&code)
                 && (code != 0 || is_lock)
                 && others.all(|it| {
@@ -230,7 +232,7 @@ fn refuse_errors(history: &History, model: Model) -> Result<(), CheckError> {
     }
 }
 
-/// The error for different arguments of a function that has none; `None` for other functions.
+/// The error message for differing arguments of a function that takes none; `None` for other functions.
 fn argument_problem(f: &str) -> Option<&'static str> {
     macro_rules! problems {
         ($($f:literal),*) => {
@@ -247,7 +249,8 @@ fn argument_problem(f: &str) -> Option<&'static str> {
     problems!("read", "get", "dequeue", "pop", "delete-min")
 }
 
-/// An argument of a read may be a placeholder, which is the same for all, or the result, as in Knossos.
+/// Rejects reads with differing arguments. An argument may only be a constant placeholder, or the result, as
+/// in Knossos.
 fn refuse_read_arguments(history: &History) -> Result<(), CheckError> {
     let problems: Vec<_> = history.functions.iter().map(|f| argument_problem(f)).collect();
     let mut placeholders: FxHashMap<(u32, u8), Value> = FxHashMap::default();

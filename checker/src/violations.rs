@@ -1,10 +1,11 @@
-//! Selects the contradictions that are explained, and gives each a budget of steps.
+//! Selects the contradictions to explain, and gives each a step budget.
 //!
-//! A history can have a hundred thousand invalid objects, but nobody reads that many
-//! counterexamples. The explained ones are those with the worst damage, and of these the ones that
-//! promise to be short. Read next: [`crate::damage`] for the damage, [`crate::earliest`] for the story
-//! that is told about it, [`crate::severity`] for the order of the result,
-//! [`crate::proof::explain`] for one explanation.
+//! A history can have a hundred thousand invalid objects, which is far too many counterexamples to read. The
+//! objects with the worst damage are explained first, and among them the objects with the fewest suspects.
+//!
+//! Read next: [`crate::damage`] for assessing the damage, [`crate::earliest`] for finding the earliest
+//! contradiction, [`crate::severity`] for the order of the result, [`crate::proof::explain`] for one
+//! explanation.
 
 use crate::consistency::WHOLE_MAX;
 use crate::damage::Damage;
@@ -18,22 +19,22 @@ use history::{History, NEVER};
 use rustc_hash::FxHashMap;
 use std::time::Duration;
 
-/// Maximum time that the first explanation gets if the verdict took all of the limit. With a short limit it gets
-/// a tenth of that.
+/// Maximum extra time for the first explanation if the verdict used up the time limit. With a short limit,
+/// the extra time is a tenth of the limit.
 const GRACE_PERIOD_MAX: Duration = Duration::from_secs(1);
 
-/// Steps of all explanations after which no further one begins, unless shrinking has a time limit instead.
+/// No further explanation starts after this many steps in total, unless shrinking has a time limit instead.
 const EXPLANATION_STEPS_MAX: u64 = 200_000_000;
 
-/// The violations of a history, in the order in which they are reported.
+/// The violations of a history, in report order.
 pub(crate) struct Explained {
     pub violations: Vec<Violation>,
     pub keys: Vec<u32>,
-    /// The damage that their last reads show, for keys where it is lasting.
+    /// The damage that the last reads show, for keys with permanent damage.
     pub lasting: FxHashMap<u32, Damage>,
 }
 
-/// Explains the worst contradictions, and lists all. `whole` is the budget of the whole check.
+/// Explains the worst contradictions, and lists the keys of all. `whole` is the budget of the whole check.
 pub(crate) fn explain<'h>(
     check: &(dyn HistoryCheck<'h> + 'h),
     history: &'h History,
@@ -48,7 +49,7 @@ pub(crate) fn explain<'h>(
     let lasting = contradictions
         .iter()
         .map(|(found, _)| found)
-        .filter(|found| found.damage.is_lasting());
+        .filter(|found| found.damage.is_permanent());
     let lasting = lasting.map(|found| (found.key, found.damage)).collect();
     // A counterexample is at most as large as the set of suspects.
     contradictions.sort_by_key(|(contradiction, _)| {
@@ -74,16 +75,16 @@ pub(crate) fn explain<'h>(
         && let Some((mut contradiction, mut erased)) = contradictions.next()
     {
         let consistency_budget = |calls: usize| consistency_budget(&budget, calls, history.operations.len());
-        // Eventual models promise less than any of the weaker consistency models.
+        // Eventually consistent models guarantee less than any of the weaker consistency models.
         let is_checked = !model.is_eventual() && violations.len() < Analysis::WEAKER_MAX;
         let consistency_budget = is_checked.then_some(&consistency_budget as ConsistencyBudget<'_>);
         let operations = by_key.get(contradiction.key);
-        // Only the last reads show that something is gone for good.
-        let may_be_earlier = !contradiction.suspects.is_empty() && !contradiction.damage.is_lasting();
+        // Only the last reads show permanent damage, so an earlier contradiction would hide it.
+        let may_be_earlier = !contradiction.suspects.is_empty() && !contradiction.damage.is_permanent();
         if may_be_earlier && !whole.is_late() {
             erased = erased.or_else(|| check.erased(operations));
             if let Some(erased) = &erased {
-                let steps = side_steps(operations.len(), explained_objects);
+                let steps = refinement_steps(operations.len(), explained_objects);
                 contradiction = history_check::earliest(erased, contradiction, &whole.at_most_steps(steps));
             }
         }
@@ -111,18 +112,18 @@ pub(crate) fn explain<'h>(
     })
 }
 
-/// Steps for finding a better contradiction in one of `objects` invalid objects: enough for some searches in
-/// linear time, and a share of a fixed amount for harder ones. An object that runs out of steps may be counted
-/// under another kind of violation.
-fn side_steps(operations: usize, objects: usize) -> u64 {
+/// Step limit for finding a better contradiction in one of `objects` invalid objects: enough for a few
+/// linear-time searches, plus a share of a fixed amount for harder searches. An object that runs out of steps
+/// may be counted under a different kind of violation.
+fn refinement_steps(operations: usize, objects: usize) -> u64 {
     const PER_OPERATION: u64 = 200;
     const PER_OBJECT_MAX: u64 = 2_000_000;
     const SHARED: u64 = 20_000_000;
     PER_OPERATION * operations as u64 + (SHARED / objects.max(1) as u64).min(PER_OBJECT_MAX)
 }
 
-/// Looks for the worst damage behind each contradiction. If all will be explained, it keeps their calls
-/// for that, because numbering the values of a long history takes as long as its verdict.
+/// Assesses the worst damage behind each contradiction. If all contradictions will be explained, keeps their
+/// type-erased calls for that, because interning the values of a long history takes as long as deciding it.
 fn assess<'c, 'h>(
     check: &'c (dyn HistoryCheck<'h> + 'h),
     history: &History,
@@ -131,13 +132,13 @@ fn assess<'c, 'h>(
     budget: &Budget,
 ) -> Vec<(Contradiction, Option<ErasedCalls<'c>>)> {
     let are_few = contradictions.len() <= Analysis::VIOLATIONS_MAX;
-    let end_ns = history_check::start_of_end_ns(history);
+    let end_ns = history_check::final_phase_start_ns(history);
     let client_at_end = |call: &ErasedCall| {
         let operation = &history.operations[call.number as usize];
         (operation.start_ns >= end_ns?).then(|| history.client(operation))
     };
     let objects = contradictions.len();
-    let steps = |index: usize| Some(side_steps(by_key.get(contradictions[index].key).len(), objects));
+    let steps = |index: usize| Some(refinement_steps(by_key.get(contradictions[index].key).len(), objects));
     let assess = |index: usize, budget: &Budget| {
         let found = contradictions[index].clone();
         if !budget.is_late()
@@ -177,7 +178,7 @@ fn consistency_budget(budget: &Budget, calls: usize, operations: usize) -> Budge
     budget.at_most_bytes(MEMORY_BYTES).with_step_limit(steps)
 }
 
-/// The last event of the core, at which the contradiction was complete.
+/// The last event of the core, which completes the contradiction.
 fn last_event(history: &History, violation: &Violation) -> u32 {
     let events = violation.core.iter().map(|member| {
         let operation = &history.operations[member.operation as usize];

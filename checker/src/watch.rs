@@ -1,6 +1,6 @@
 //! Progress of a running check, for a progress display in another thread.
 //!
-//! Watching never influences the check. Objects with few operations are only counted, since they
+//! Progress reporting never influences the check. Objects with few operations are only counted, since they
 //! are decided faster than a display could show them.
 
 use crate::Limits;
@@ -14,7 +14,7 @@ pub use crate::renamed::watch::*;
 /// Objects with fewer operations are not shown by name.
 const OPERATIONS_MIN: usize = 64;
 
-/// Watches one check. [`Watch::progress`] can be called from another thread at any time.
+/// Tracks the progress of one check. [`Watch::progress`] can be called from another thread at any time.
 #[derive(Debug, Default)]
 pub struct Watch {
     objects: AtomicUsize,
@@ -65,7 +65,7 @@ impl Watch {
         }
     }
 
-    /// Starts the check, perhaps again.
+    /// Resets the progress at the start of a check.
     pub(crate) fn begin(&self, objects: usize, operations: usize, limits: &Limits) {
         self.objects_done.store(0, Relaxed);
         self.operations_done.store(0, Relaxed);

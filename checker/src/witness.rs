@@ -7,8 +7,8 @@ use crate::{
 };
 use history::{Event, History};
 
-/// Returns a legal order of one key's operations, as operation numbers without those that had no
-/// effect; `None` if there is none.
+/// Returns a legal order of one key's operations as operation numbers, omitting operations that had no
+/// effect; `None` if there is no legal order.
 ///
 /// # Errors
 /// See [`CheckError`].
@@ -44,9 +44,8 @@ pub fn witnesses_with(
 
 /// Returns a violation as a small history that any checker can verify.
 ///
-/// It holds the core unchanged. Every other update of the object that matters is invoked before the
-/// core and has an unknown outcome. `options` have to be those of the check that found the
-/// violation.
+/// The history contains the core unchanged. Every other relevant update of the object is invoked before the
+/// core and has an unknown outcome. `options` must be the options of the check that found the violation.
 ///
 /// # Errors
 /// See [`CheckError`].

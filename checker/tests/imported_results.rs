@@ -1,5 +1,5 @@
-//! Results and fields in files of other programs: each is checked, or refused with the option that
-//! gives it a meaning.
+//! Results and fields in files from other tools: each is either checked, or rejected with an error that names
+//! the option that gives it a meaning.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 

@@ -66,7 +66,7 @@ fn old_names_mean_the_same_as_the_new_ones() {
     assert_eq!(checker::course::MOMENTS_MAX, checker::profile::SAMPLES_MAX);
 }
 
-/// These list every field that the first release had, without `..`.
+/// These struct literals list every field of the first release, without `..`.
 #[test]
 fn options_and_headers_may_name_all_fields() {
     let header = history::Header {

@@ -1,7 +1,8 @@
 //! Recorded histories with known verdicts, and their counterexamples.
 //!
-//! Those of the project are in `checker/history/tests/histories`. `HARNESS_HISTORIES=FOLDER cargo test -p checker --test recorded`
-//! checks another folder that has a `verdicts.tsv` (file, model, verdict; a line each, after a heading).
+//! The project's histories are in `checker/history/tests/histories`. `HARNESS_HISTORIES=DIRECTORY cargo test
+//! -p checker --test recorded` checks another directory. It needs a `verdicts.tsv` with a heading and one
+//! line per history: file, model, verdict.
 
 use checker::{Model, Verdict, check, fitting};
 use history::read_file;
@@ -45,14 +46,14 @@ fn every_recorded_history_gets_its_known_verdict() {
 }
 
 #[test]
-fn operations_tell_what_a_history_is_about() {
+fn the_model_is_inferred_from_the_operations() {
     let read = |lines: &str| history::read_bytes(lines.as_bytes()).unwrap();
     let event = |f: &str, value: &str| {
         format!(r#"{{"process":0,"type":"invoke","f":"{f}","value":{value},"time":0}}"#)
     };
     assert_eq!(fitting(&read(&event("propose", "1"))), [Model::Decree]);
     assert_eq!(fitting(&read(&event("cas", "[1,2]"))), [Model::CasRegister]);
-    // A compare-and-set of one value is nobody's.
+    // A compare-and-set with a single value fits no model.
     assert_eq!(fitting(&read(&event("cas", "1"))), []);
     assert!(fitting(&read(&event("read", "null"))).len() > 2);
 }

@@ -1,10 +1,10 @@
-//! Generates histories of registers from a seed.
+//! Generates register histories from a seed.
 
 use history::{History, NEVER, Operation, Outcome, Value};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 
-/// Properties of a history.
+/// Parameters of a generated history.
 #[derive(Clone, Copy, Debug)]
 pub struct Case {
     /// Number of concurrent clients.
@@ -20,7 +20,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// The name: `v5-p10-i50-k1-legal`.
+    /// The name of the case, such as `v5-p10-i50-k1-legal`.
     pub fn name(&self) -> String {
         let values = match self.values {
             0 => "unique".to_owned(),
@@ -50,8 +50,8 @@ fn value(n: i64) -> Value {
     Value::integer(n).unwrap()
 }
 
-/// Generates a history in which half of the operations are reads, and the others writes and
-/// compare-and-sets. Each client runs one operation after another.
+/// Generates a history of 50% reads, 25% writes and 25% compare-and-sets. Each client runs its operations
+/// sequentially.
 pub fn generate(case: Case, operations: usize, seed: u64) -> History {
     let mut history = History {
         functions: ["read", "write", "cas"].map(str::to_owned).to_vec(),

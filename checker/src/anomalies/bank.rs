@@ -1,10 +1,11 @@
-//! Accounts between which money is transferred, as in Jepsen's `bank`: the total never changes. If
-//! the system [promises](history::Promises) so, no balance is negative either.
+//! Jepsen's `bank` workload: money moves between accounts, and the total never changes. If the system
+//! [promises](history::Promises) no overdrafts, no balance may be negative either.
 //!
-//! A transaction that sees half of a transfer, or loses one of two updates, changes the total. A read
-//! that no transfer overlapped tells the right total; without any, the most frequent one is right.
+//! A transaction that sees half of a transfer, or loses one of two updates, changes the total. The expected
+//! total comes from a read that overlaps no transfer. If there is no such read, the most frequent total is
+//! used.
 //!
-//! Read next: `transfers` for transfers that are gone in the end.
+//! Read next: `transfers` for lost transfers.
 
 mod transfers;
 
@@ -33,11 +34,11 @@ struct Read<'h> {
 struct Bank<'h> {
     history: &'h History,
     reads: Vec<Read<'h>>,
-    /// All transfers that took effect or may have.
+    /// All transfers that took effect or may have taken effect.
     transfers: Vec<&'h Operation>,
 }
 
-/// Returns lost transfers, then reads with a wrong total, without a balance, with a negative one.
+/// Returns the anomalies in this order: lost transfers, wrong totals, missing balances, overdrafts.
 pub fn anomalies(history: &History, promises: &Promises) -> Result<Vec<Anomaly>, CheckError> {
     require_functions(history, "bank", &["transfer", "read"])?;
     let banks = Bank::all(history)?;
@@ -84,19 +85,19 @@ impl<'h> Bank<'h> {
         Ok(banks)
     }
 
-    /// The first read that no transfer overlapped, so that it shows all balances at rest. Transfers of
-    /// unknown outcome may still take effect later.
+    /// The first quiescent read, which overlaps no acknowledged transfer. Transfers with an unknown outcome
+    /// may still take effect later.
     fn first_balances(&self) -> Option<&Read<'h>> {
-        /// In a busy history, reads at rest are rare, and not worth a long search.
+        /// Quiescent reads are rare in a busy history, so a long search does not pay off.
         const READS_MAX: usize = 100;
-        let is_at_rest = |read: &&Read<'h>| {
+        let is_quiescent = |read: &&Read<'h>| {
             let mut transfers = self.transfers.iter().filter(|it| it.outcome == Outcome::Ok);
             transfers.all(|it| it.precedes(read.operation) || read.operation.precedes(it))
         };
-        self.reads.iter().take(READS_MAX).find(is_at_rest)
+        self.reads.iter().take(READS_MAX).find(is_quiescent)
     }
 
-    /// A read with the right total: one at rest, or the first with the most frequent total.
+    /// A read with the expected total: a quiescent read, or else the first read with the most frequent total.
     fn reference(&self) -> Option<&Read<'h>> {
         self.first_balances().or_else(|| {
             let mut counts: BTreeMap<i128, usize> = BTreeMap::new();
@@ -130,7 +131,7 @@ impl<'h> Bank<'h> {
         wrong.map(anomaly).collect()
     }
 
-    /// Reads without any account, although transfers were acknowledged, and those with a null balance.
+    /// Finds reads with a null balance, and reads that return no account after an acknowledged transfer.
     fn without_balance(&self) -> Vec<Anomaly> {
         let mut anomalies = Vec::new();
         let acknowledged = self.transfers.iter().filter(|it| it.outcome == Outcome::Ok);
@@ -176,7 +177,7 @@ impl<'h> Bank<'h> {
     }
 }
 
-/// The problem with the response of an operation, if it is a read without balances.
+/// Returns an error message if a read did not return a map of balances.
 pub fn response_problem(history: &History, operation: &Operation) -> Option<&'static str> {
     let is_read = history.function_name(operation) == "read";
     (is_read && balances(history, operation).is_err()).then_some(NO_BALANCES)
@@ -239,13 +240,13 @@ mod tests {
     }
 
     #[test]
-    fn balances_that_are_no_integers_are_refused() {
+    fn non_integer_balances_are_rejected() {
         for read in ["null", "[10,10]", r#"{"1":"5"}"#, r#"{"1":1.5}"#] {
             assert!(sentences(&[read], None).is_err(), "{read}");
         }
     }
     #[test]
-    fn a_read_during_a_transfer_does_not_tell_the_total() {
+    fn a_read_during_a_transfer_does_not_define_the_total() {
         let lines = r#"{"process":0,"type":"invoke","f":"transfer","value":{"from":1,"to":2,"amount":5}}
 {"process":1,"type":"invoke","f":"read","value":null}
 {"process":1,"type":"ok","f":"read","value":{"1":5,"2":10}}

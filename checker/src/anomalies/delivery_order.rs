@@ -1,21 +1,20 @@
-//! The order of delivery: first in, first out, perhaps except for messages delivered again.
+//! Checks that messages are delivered in FIFO order, optionally except for redelivered messages.
 //!
-//! Only the first delivery of an element counts. It breaks the order if another element was
-//! certainly enqueued later and delivered earlier. Elements that were enqueued more than once are
-//! ignored.
+//! Only the first delivery of an element counts. It violates the order if another element was certainly
+//! enqueued later and delivered earlier. Elements that were enqueued more than once are ignored.
 
 use super::total_queue::{Element, Queue};
 use super::{Anomaly, marked_pair};
 use history::{DeliveryOrder, History, Operation, Redelivery, Value};
 
-/// An element that came out.
+/// An element that was dequeued.
 struct Delivered<'h> {
     value: Value,
     enqueue: (u32, &'h Operation),
     dequeue: (u32, &'h Operation),
 }
 
-/// Returns the elements that others overtook.
+/// Returns an anomaly for each element that a later element overtook.
 pub fn anomalies(
     history: &History,
     queue: &Queue,
@@ -31,7 +30,7 @@ pub fn anomalies(
         .filter_map(|(value, element)| Delivered::new(history, *value, element))
         .collect();
     delivered.sort_unstable_by_key(|element| element.enqueue.1.invoke);
-    // By position, the element from there on that came out first.
+    // `first_out[i]` is the index of the element in `delivered[i..]` that was dequeued first.
     let mut first_out: Vec<usize> = (0..delivered.len()).collect();
     for index in (1..delivered.len()).rev() {
         let (this, later) = (first_out[index - 1], first_out[index]);
@@ -39,7 +38,7 @@ pub fn anomalies(
             first_out[index - 1] = later;
         }
     }
-    // Such a message may have been delivered before, to a client that did not get it.
+    // A dequeue with an unknown outcome may have been the first delivery of a message.
     let unknown = queue.unknown.first();
     let unknown = unknown.map(|number| history.operations[*number as usize].invoke);
     let may_be_redelivered = |element: &Delivered<'_>| match redelivery {
@@ -64,7 +63,7 @@ pub fn anomalies(
 }
 
 impl<'h> Delivered<'h> {
-    /// `None` for an element that did not come out, or was enqueued several times.
+    /// `None` if the element was never dequeued, or was enqueued several times.
     fn new(history: &'h History, value: Value, element: &Element) -> Option<Delivered<'h>> {
         let (enqueue, dequeue) = (element.attempted?, *element.deliveries.first()?);
         (element.attempts == 1).then(|| Delivered {

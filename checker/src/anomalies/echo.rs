@@ -7,10 +7,10 @@ use history::{History, Outcome};
 
 const RULE: &str = "An echo always returns its input.";
 
-/// Requests that returned something else, or nothing.
+/// Finds requests that returned a different value or got no response.
 pub fn anomalies(history: &History) -> Result<Vec<Anomaly>, CheckError> {
     require_functions(history, "echo", &["echo"])?;
-    // A node that was isolated or killed need not respond.
+    // A node that is partitioned or killed need not respond.
     let is_without_faults = history
         .header
         .as_ref()

@@ -1,23 +1,23 @@
 //! Logs with offsets, as in Jepsen's tests of Kafka and Redpanda and in Maelstrom's `kafka`.
 //!
-//! A `send` returns the offset of its message. A `poll` returns messages with their offsets, from the
-//! client's position in its logs: those that it assigned to itself, or those of its `subscribe` that
-//! the system assigned to it. A transaction `txn` contains several of both. It does not matter when a
-//! message is polled, but:
+//! A `send` returns the offset of its message. A `poll` returns messages with their offsets, starting at the
+//! client's position in each assigned log. A client either assigns logs to itself, or calls `subscribe` and
+//! lets the system assign them. A transaction `txn` contains several sends and polls. It does not matter when
+//! a message is polled, but:
 //!
-//! * an offset has one message, and a message one offset;
-//! * no client skips messages, goes back, or receives a message twice, unless it has assigned the
-//!   log to itself again. After a `subscribe`, that applies only within a poll, since the system may
-//!   assign other logs at any time;
+//! * an offset has one message, and a message has one offset;
+//! * no client skips messages, goes back, or receives a message twice, unless it has assigned the log to
+//!   itself again. After a `subscribe`, this rule applies only within a poll, since the system may reassign
+//!   logs at any time;
 //! * the messages of one client to one log keep their order;
-//! * nobody polls the message of a transaction that has not committed, not even that transaction;
-//! * every acknowledged message is polled by some client, at the latest when all logs are read from
-//!   the beginning at the end of the test.
+//! * no client polls a message of an uncommitted transaction, not even within that transaction;
+//! * every acknowledged message is polled by some client, at the latest when all logs are read from the
+//!   beginning at the end of the test.
 //!
-//! Inputs and outputs are those of Jepsen: lists of `["send", log, message]` and `["poll"]`, which
-//! return `["send", log, [offset, message]]` and `["poll", {log: [[offset, message], ...]}]`. `[log,
-//! ...]` is the argument of a subscribe, and of an assign that continues at the client's position or
-//! the committed offset. An extension is `{log: offset, ...}`, which starts at the given offsets.
+//! Inputs and outputs use Jepsen's format: lists of `["send", log, message]` and `["poll"]`, which return
+//! `["send", log, [offset, message]]` and `["poll", {log: [[offset, message], ...]}]`. `[log, ...]` is the
+//! argument of a subscribe, and of an assign that continues at the client's position or the committed offset.
+//! As an extension, `{log: offset, ...}` starts at the given offsets.
 //!
 //! Read next: `read` for how a history becomes [`Logs`].
 
@@ -50,7 +50,8 @@ pub fn anomalies(history: &History) -> Result<Vec<Anomaly>, CheckError> {
     Ok(anomalies)
 }
 
-/// Acknowledged messages that were never polled: lost if a later one was, else unseen.
+/// Finds acknowledged messages that were never polled. Such a message is *lost* if a later message was
+/// polled, and *unseen* otherwise.
 fn never_polled(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let (mut lost, mut unseen) = (Vec::new(), Vec::new());
     for log in &logs.logs {
@@ -175,7 +176,7 @@ fn unexpected(history: &History, logs: &Logs) -> Vec<Anomaly> {
     unexpected
 }
 
-/// Messages that their own transaction polled.
+/// Finds messages that were polled by the transaction that sent them.
 fn precommitted(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let mut precommitted = Vec::new();
     for poll in &logs.polls {
@@ -200,7 +201,7 @@ fn precommitted(history: &History, logs: &Logs) -> Vec<Anomaly> {
     precommitted
 }
 
-/// Messages of one client in the wrong order.
+/// Finds messages of one client that have offsets in the opposite order of their sends.
 fn sent_backwards(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let mut backwards = Vec::new();
     for (earlier, later) in logs.successive_sends(history) {

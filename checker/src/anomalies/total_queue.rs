@@ -1,11 +1,10 @@
-//! Message queues as brokers promise them: every element that goes in comes out. Jepsen's
-//! `total-queue` promises no more than that: the order is free, and an element may come out more
-//! than once. Other [`Promises`] also forbid that some elements come out again, or in another order
-//! ([`super::delivery_order`]).
+//! Message queues with typical broker guarantees: every enqueued element is dequeued. Jepsen's `total-queue`
+//! requires nothing else: any order is allowed, and an element may be delivered more than once. Additional
+//! [`Promises`] restrict redelivery or the delivery order ([`super::delivery_order`]).
 //!
-//! Elements that are still in the queue prove nothing, so the test has to drain it at the end: it
-//! dequeues until the response is null. A run of the harness also waits for messages that the broker
-//! delivers again, so it proves no loss if it was cut off before.
+//! An element that is still in the queue is not lost, so the test must drain the queue at the end by
+//! dequeuing until the response is null. A harness run also waits for redelivered messages, so a run that was
+//! interrupted earlier cannot prove a loss.
 
 use super::{Anomaly, delivery_order, marked, require_functions, through};
 use crate::CheckError;
@@ -14,17 +13,17 @@ use history::timeline::phases;
 use history::{DeliveryOrder, History, Operation, Outcome, Phase, Promises, Redelivery, Value};
 use rustc_hash::FxHashMap;
 
-const RULE: &str = "Every acknowledged element comes out, and no other.";
+const RULE: &str = "Every acknowledged element is delivered, and every delivered element was enqueued.";
 
 #[derive(Default)]
 pub(super) struct Element {
-    /// The first acknowledged enqueue, and the first that may have taken effect.
+    /// The first acknowledged enqueue, and the first enqueue that may have taken effect.
     acknowledged: Option<u32>,
     pub attempted: Option<u32>,
     /// Number of enqueues that may have taken effect.
     pub attempts: usize,
     failed: Option<u32>,
-    /// The dequeues that returned it, in the order of their invocations.
+    /// The dequeues that returned the element, in invocation order.
     pub deliveries: Vec<u32>,
 }
 
@@ -38,8 +37,8 @@ pub(super) struct Queue {
     pub unknown: Vec<u32>,
 }
 
-/// Returns lost elements, then unexpected ones, then those that came out again or in the wrong
-/// order; and a summary of all elements.
+/// Returns the anomalies (lost, unexpected, duplicated and reordered elements, in this order) and a summary
+/// of all elements.
 pub fn check(history: &History, promises: &Promises) -> Result<(Vec<Anomaly>, ElementSummary), CheckError> {
     require_functions(history, "total-queue", &["enqueue", "dequeue"])?;
     let redelivery = promises.redelivery.unwrap_or(Redelivery::Always);
@@ -52,7 +51,7 @@ pub fn check(history: &History, promises: &Promises) -> Result<(Vec<Anomaly>, El
             _ => queue.dequeue(number, operation),
         }
     }
-    let lost: Result<Vec<Vec<Anomaly>>, CheckError> = match was_cut_off(history) {
+    let lost: Result<Vec<Vec<Anomaly>>, CheckError> = match was_interrupted(history) {
         true => Ok(Vec::new()),
         false => queues.iter().map(|queue| queue.lost(history)).collect(),
     };
@@ -84,7 +83,7 @@ pub fn check(history: &History, promises: &Promises) -> Result<(Vec<Anomaly>, El
 }
 
 /// Whether a run of the harness ended before it had drained its queues.
-fn was_cut_off(history: &History) -> bool {
+fn was_interrupted(history: &History) -> bool {
     let phases: Vec<Phase> = phases(history).into_iter().map(|(phase, ..)| phase).collect();
     let was_drained = phases.ends_with(&[Phase::Final, Phase::TearDown]);
     history.header.is_some() && !phases.is_empty() && !was_drained
@@ -119,7 +118,8 @@ impl Queue {
         }
     }
 
-    /// Elements that certainly were lost: more than dequeues of unknown outcome can have taken.
+    /// Finds lost elements. A loss is certain only if the missing elements outnumber the dequeues with an
+    /// unknown outcome.
     fn lost(&self, history: &History) -> Result<Vec<Anomaly>, CheckError> {
         let elements = self.elements.values();
         let missing = elements.filter(|element| element.deliveries.is_empty());
@@ -129,12 +129,13 @@ impl Queue {
             return Ok(Vec::new());
         };
         if self.last_empty < self.last_enqueue {
-            // A run always tries to drain its queues. If it could not, they prove nothing.
+            // A harness run always tries to drain its queues. If draining failed, missing elements prove
+            // nothing.
             return match history.header {
                 Some(_) => Ok(Vec::new()),
                 None => Err(CheckError::Malformed {
                     event: history.operations[*first as usize].complete,
-                    problem: "this element never came out, and the queue was not drained: dequeue at the end of the test \
+                    problem: "this element was never dequeued, and the queue was not drained: dequeue at the end of the test \
                               until the response is null",
                 }),
             };
@@ -152,7 +153,7 @@ impl Queue {
         let anomaly = |number: u32| Anomaly {
             code: "total-queue.lost",
             sentence: format!(
-                "Element {}{} was acknowledged and never came out{unexplained}.",
+                "Element {}{} was acknowledged but never delivered{unexplained}.",
                 marked(&history.values.json(history.operations[number as usize].input)),
                 through(history, number),
             ),
@@ -163,16 +164,16 @@ impl Queue {
     }
 
     fn unexpected(&self, history: &History) -> Vec<Anomaly> {
-        let strange = self.elements.iter().filter_map(|(value, element)| {
+        let never_enqueued = self.elements.iter().filter_map(|(value, element)| {
             let taken = element
                 .deliveries
                 .first()
                 .filter(|_| element.attempted.is_none())?;
             Some((*taken, value, element.failed))
         });
-        let mut strange: Vec<_> = strange.collect();
-        strange.sort_unstable_by_key(|(taken, ..)| *taken);
-        let anomalies = strange.into_iter().map(|(taken, value, failed)| {
+        let mut never_enqueued: Vec<_> = never_enqueued.collect();
+        never_enqueued.sort_unstable_by_key(|(taken, ..)| *taken);
+        let anomalies = never_enqueued.into_iter().map(|(taken, value, failed)| {
             let value = marked(&history.values.json(*value));
             let through = through(history, taken);
             let (code, why) = match failed {
@@ -181,7 +182,7 @@ impl Queue {
             };
             Anomaly {
                 code,
-                sentence: format!("Element {value} came out{through}, though {why}."),
+                sentence: format!("Element {value} was delivered{through}, although {why}."),
                 rule: RULE,
                 operations: failed.into_iter().chain([taken]).collect(),
             }
@@ -189,7 +190,7 @@ impl Queue {
         anomalies.collect()
     }
 
-    /// Elements that came out more often than the broker allows.
+    /// Finds elements that were delivered more often than the broker's promises allow.
     fn repeated(&self, history: &History, redelivery: Redelivery) -> Vec<Anomaly> {
         if redelivery == Redelivery::Always {
             return Vec::new();
@@ -200,7 +201,7 @@ impl Queue {
         for (value, element) in &self.elements {
             let mut deliveries = element.deliveries.clone();
             deliveries.retain(|number| !is_announced(number));
-            // The others are unexpected already.
+            // Elements that were never enqueued are already reported as unexpected.
             if element.attempts > 0 && deliveries.len() > element.attempts {
                 repeated.push((*value, deliveries));
             }
@@ -208,15 +209,15 @@ impl Queue {
         repeated.sort_unstable_by_key(|(_, deliveries)| deliveries[0]);
         let (announced, rule) = match redelivery {
             Redelivery::Announced => (
-                ", and that was not announced",
-                "An element comes out again only if the broker announces it.",
+                " without being marked as redelivered",
+                "An element is redelivered only if the broker marks it as redelivered.",
             ),
-            Redelivery::Never | Redelivery::Always => ("", "An element comes out only once."),
+            Redelivery::Never | Redelivery::Always => ("", "An element is delivered only once."),
         };
         let anomaly = |(value, deliveries): (Value, Vec<u32>)| Anomaly {
             code: "total-queue.came-out-twice",
             sentence: format!(
-                "Element {} came out {} times{announced}.",
+                "Element {} was delivered {} times{announced}.",
                 marked(&history.values.json(value)),
                 deliveries.len(),
             ),
@@ -292,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn elements_may_come_out_in_any_order_and_twice() {
+    fn elements_may_be_reordered_and_redelivered() {
         let operations = ["enqueue 1 ok", "enqueue 2 ok", "enqueue 3 info", "enqueue 4 fail"];
         let out = ["dequeue 2 ok", "dequeue 1 ok", "dequeue 2 ok", "dequeue null ok"];
         assert_eq!(violation_codes(&[operations, out].concat()), Ok(vec![]));
@@ -349,7 +350,7 @@ mod tests {
     ];
 
     #[test]
-    fn a_broker_delivers_again_what_it_promises() {
+    fn redelivery_is_allowed_only_as_promised() {
         let codes = |operations: &[&str], redelivery, order| {
             let promises = Promises {
                 redelivery,
@@ -398,7 +399,7 @@ mod tests {
     }
 
     #[test]
-    fn a_loss_is_counted_even_if_it_may_be_none() {
+    fn a_possibly_dequeued_element_counts_as_unaccounted() {
         let operations = [
             "enqueue 1 ok",
             "enqueue 2 ok",

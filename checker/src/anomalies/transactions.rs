@@ -1,22 +1,21 @@
-//! Read uncommitted and read committed for registers (Maelstrom's `txn-rw-register`), after Adya.
+//! Read uncommitted and read committed for registers (Maelstrom's `txn-rw-register`), following Adya.
 //!
-//! Each value is written to a register only once, so a read tells whose write it saw. Nothing tells
-//! the order of writes that no transaction read one after the other, and both levels allow any
-//! order without a cycle of writes (G0). So
+//! Each value is written to a register only once, so a read identifies the write that it saw. The order of
+//! two writes is unknown unless a transaction read one after the other, and both levels allow any order
+//! without a write cycle (G0). Therefore:
 //!
-//! * *read uncommitted* holds exactly if every value that was read was written: any order of the
-//!   transactions can then be the order of all writes;
-//! * *read committed* holds exactly if, in addition, no transaction read a failed write (G1a), a
-//!   write that its own transaction replaced (G1b) or its own future write, and no transactions
-//!   read each other's writes in a cycle (G1c). Without a cycle, an order in which writers precede
-//!   their readers can be the order of all writes.
+//! * *read uncommitted* holds if and only if every value that was read was written: any order of the
+//!   transactions can then serve as the write order;
+//! * *read committed* holds if and only if, in addition, no transaction read a failed write (G1a), an
+//!   intermediate write (G1b) or its own future write, and no transactions read each other's writes in a
+//!   cycle (G1c). Without a cycle, any order in which writers precede their readers can serve as the write
+//!   order.
 //!
-//! Reads of a register that the transaction has already written are not covered by either level,
-//! unless the value was never written. A transaction with unknown outcome has committed if any of
-//! its writes was read.
+//! Neither level constrains reads of a register that the transaction has already written, unless the value
+//! was never written. A transaction with an unknown outcome has committed if any of its writes was read.
 //!
-//! The crate `isolation` decides both levels too, with reasons, but differs in two ways: it judges
-//! reads after the transaction's own writes, and accepts only integers and strings as values.
+//! The crate `isolation` also decides both levels, with explanations, but differs in two ways: it checks
+//! reads after the transaction's own writes, and it accepts only integers and strings as values.
 
 use super::{Anomaly, ResponseProblem, json, marked, require_functions, through};
 use crate::proof::format::plain;
@@ -26,11 +25,11 @@ use rustc_hash::{FxHashMap, FxHashSet};
 use serde_json::Value;
 use std::cell::OnceCell;
 
-/// What is wrong with other operations and responses.
+/// Error message for a malformed transaction or response.
 const NO_TRANSACTION: &str = "a transaction has to be [[\"r\", register, null], [\"w\", register, value], ...], and its response the same \
                               with the values that were read";
 
-const STRANGE_LIST: &str = "a read of a register returned a list or an object, but none was ever written";
+const UNEXPECTED_LIST: &str = "a read of a register returned a list or an object, but none was ever written";
 
 #[derive(Clone, Copy)]
 struct Write {
@@ -57,7 +56,7 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
         }
         let steps = returned_steps(history, operation)?;
         if reads_list(&steps) && !has_lists.get_or_init(|| writes_lists(history)) {
-            return Err(CheckError::malformed(operation.invoke, STRANGE_LIST));
+            return Err(CheckError::malformed(operation.invoke, UNEXPECTED_LIST));
         }
         let mut own: FxHashSet<&str> = FxHashSet::default();
         for (index, step) in steps.iter().enumerate() {
@@ -108,7 +107,7 @@ pub fn response_problem(history: &History) -> ResponseProblem<'_> {
         match returned_steps(history, operation) {
             Err(_) => Some(NO_TRANSACTION),
             Ok(steps) if !reads_list(&steps) => None,
-            Ok(_) => (!has_lists.get_or_init(|| writes_lists(history))).then_some(STRANGE_LIST),
+            Ok(_) => (!has_lists.get_or_init(|| writes_lists(history))).then_some(UNEXPECTED_LIST),
         }
     })
 }
@@ -154,7 +153,7 @@ fn writes(history: &History) -> Result<FxHashMap<(String, String), Write>, Check
     Ok(writes)
 }
 
-/// The steps in the response of a transaction, which have to repeat those of its argument.
+/// Parses the steps in the response of a transaction. They must repeat the steps of its argument.
 fn returned_steps(history: &History, operation: &Operation) -> Result<Vec<Step>, CheckError> {
     let invoked = steps(history, operation.invoke, operation.input)?;
     let returned = steps(history, operation.complete, operation.output)?;
@@ -183,7 +182,7 @@ fn steps(history: &History, event: u32, value: history::Value) -> Result<Vec<Ste
     steps.map(|value| step(value).ok_or_else(malformed)).collect()
 }
 
-/// A kind of anomaly that one read shows.
+/// A kind of anomaly that a single read proves.
 struct Kind {
     code: &'static str,
     /// The end of the sentence about the read.
@@ -343,7 +342,7 @@ mod tests {
             r#"[["w","z",1],["r","z",null]]"#,
         );
         for model in [Model::ReadUncommitted, Model::ReadCommitted] {
-            // A stale read, half of a transaction, and a read that misses an own write.
+            // A stale read, a read of half a transaction, and a read that misses its transaction's own write.
             assert!(violation_codes(model, &[WRITE, read(r#"[["r","x",null]]"#)]).is_empty());
             assert!(violation_codes(model, &[unknown, half, own]).is_empty());
         }

@@ -1,13 +1,12 @@
-//! Subscriptions: clients that are told of every change, as etcd's watches, the consumers of NATS and the
-//! caches of Kubernetes rely on.
+//! Subscriptions, which notify clients of every change: etcd's watches, NATS consumers, Kubernetes caches.
 //!
-//! What was written, and what clients received, gives a list of all [`changes`], ordered by their
-//! revisions. Each subscription is then compared with its part of that list ([`delivery`]), and the list
-//! itself with the reads and with real time ([`order`]). Both take one pass: the time is linear in the
-//! number of events. Missing events are counted without visiting each.
+//! The writes and the received events yield a list of all [`changes`], ordered by revision. [`delivery`]
+//! compares each subscription with its part of that list, and [`order`] compares the list with the reads and
+//! with real time. Both take one pass, so the running time is linear in the number of events. Missing events
+//! are counted without visiting each one.
 //!
-//! [`EventPromise`] has what a system may promise. Whatever it promises, an event must be about a change
-//! that a client made, and two clients must not be told different things about one revision.
+//! [`EventPromise`] lists the guarantees that a system may give. Two rules always apply: an event must report
+//! a change that a client made, and all clients must receive the same change for a revision.
 
 mod changes;
 mod delivery;
@@ -26,10 +25,10 @@ use history::{EventPromise, History, Subscription, Value};
 use std::collections::BTreeMap;
 use writes::Writes;
 
-/// Maximum number of anomalies of one kind that are kept. Further ones are only counted.
+/// Maximum number of stored anomalies per kind. Further anomalies are only counted.
 const KEPT_PER_KIND: usize = 1_000;
 
-/// The promises that count for a history.
+/// The event guarantees that are checked for a history.
 struct Promised(Vec<EventPromise>);
 
 impl Promised {
@@ -42,7 +41,7 @@ impl Promised {
         if let Some(given) = given {
             return Promised(given);
         }
-        // A recorder that does not say which events came together would break this promise.
+        // If the recorder does not mark which events arrived in one message, atomicity would appear violated.
         let knows_messages = history.watch_events.iter().any(|event| event.has_more);
         let promises = EventPromise::USUAL.into_iter();
         Promised(
@@ -61,13 +60,13 @@ impl Promised {
         self.has(EventPromise::Unique) || self.has(EventPromise::Linearizable)
     }
 
-    /// Whether each key has revisions of its own.
+    /// Whether each key has a separate revision counter.
     fn counts_by_key(&self) -> bool {
         self.has(EventPromise::OrderedByKey) && !self.has(EventPromise::Ordered)
     }
 }
 
-/// Where a subscription shows an anomaly.
+/// The location of an anomaly: subscription, revision and key.
 #[derive(Clone, Copy, Debug)]
 struct Place {
     subscription: u32,
@@ -78,19 +77,19 @@ struct Place {
 #[derive(Default)]
 struct Found {
     by_code: BTreeMap<&'static str, Vec<(Anomaly, Option<Place>)>>,
-    /// Anomalies that are not kept.
+    /// Number of anomalies that were counted but not stored, by code.
     others: BTreeMap<&'static str, usize>,
 }
 
 impl Found {
-    /// Whether there are so many anomalies of a kind that no more are kept.
+    /// Whether `KEPT_PER_KIND` anomalies of this kind are already stored.
     fn is_full(&self, code: &'static str) -> bool {
         self.by_code
             .get(code)
             .is_some_and(|known| known.len() >= KEPT_PER_KIND)
     }
 
-    /// Adds an anomaly, which is only put into words if it is kept.
+    /// Adds an anomaly. The closure that formats it is called only if the anomaly is stored.
     fn add(&mut self, code: &'static str, anomaly: impl FnOnce() -> (Anomaly, Option<Place>)) {
         match self.is_full(code) {
             true => self.count(code, 1),
@@ -98,7 +97,7 @@ impl Found {
         }
     }
 
-    /// Counts anomalies that are not kept.
+    /// Counts anomalies without storing them.
     fn count(&mut self, code: &'static str, anomalies: usize) {
         *self.others.entry(code).or_default() += anomalies;
     }
@@ -123,23 +122,23 @@ const CODES: [&str; 15] = [
     order::STALE_READ,
 ];
 
-/// An anomaly, and what its subscription received around it.
+/// An anomaly, with the events that its subscription received around it.
 pub(super) struct WatchAnomaly {
     pub anomaly: Anomaly,
     pub stream: Option<Stream>,
-    /// Number of further ones of its kind, which are not listed.
+    /// Number of further anomalies of the same kind that are not listed.
     pub unlisted: usize,
 }
 
 /// The result of checking the subscriptions of a history.
 pub(super) struct Checked {
-    /// The broken promises, the worst kinds first.
+    /// The anomalies, worst kind first.
     pub anomalies: Vec<WatchAnomaly>,
     /// Whether all subscriptions were checked within the time limit.
     pub is_complete: bool,
 }
 
-/// Finds the broken promises of a history.
+/// Finds all violations of the event guarantees in a history.
 pub(super) fn check(history: &History, settings: &Settings) -> Result<Checked, CheckError> {
     let budget = Budget::new(&settings.limits);
     require_functions(history, "watch", &["write", "delete", "txn", "read", "compact"])?;
@@ -183,7 +182,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> Result<Checked, C
     })
 }
 
-/// An anomaly about a change, which a subscription shows at an event of the history.
+/// Builds an anomaly about `change`, which `subscription` revealed at the history event `event`.
 fn about_change(
     history: &History,
     (code, rule): (&'static str, &'static str),
@@ -205,7 +204,7 @@ fn about_change(
     (anomaly, Some(place))
 }
 
-/// An operation that was running or had just ended at an event, for anomalies without one of their own.
+/// The last operation invoked up to `event`. Used for anomalies that involve no known operation.
 fn operation_near(history: &History, event: u32) -> u32 {
     let after = history
         .operations
@@ -253,7 +252,7 @@ fn described(history: &History, change: &Change) -> String {
     }
 }
 
-/// The same for a sentence that has named the key already.
+/// Like `described`, for a sentence that has already named the key.
 fn described_without_key(history: &History, change: &Change) -> String {
     let key = key_name(history, change.key);
     described(history, change).replacen(&format!(" of {key}"), "", 1)

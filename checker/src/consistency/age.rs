@@ -1,14 +1,14 @@
 //! Δ-atomicity: how long reads were out of date.
 //!
-//! The result is the smallest t for which the history is linearizable if every read is invoked
-//! earlier by t. A larger t only makes the history more legal, so t is found by binary search.
+//! The result is the smallest t such that the history is linearizable if every read is invoked earlier by t.
+//! Linearizability is monotonic in t, so a binary search finds it.
 
 use super::{Bound, is_read};
 use crate::call::metered_search;
 use crate::{Budget, CallOf, SearchResult, SequentialSpec};
 
-/// Returns the smallest t in nanoseconds. It is known to be at least `min_ns`. `times` are the
-/// start and the end of each call, on one clock.
+/// Returns the smallest t in nanoseconds. `min_ns` is a known lower bound. `times` holds the start and end of
+/// each call, on one clock.
 pub fn age<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],

@@ -1,28 +1,29 @@
-//! The part of a long history around its contradiction, for weaker consistency models.
+//! The excerpt of a long history around its contradiction, on which weaker consistency models are checked.
 //!
-//! The remaining calls are relaxed, as around a counterexample: reads are removed, and updates may
-//! take effect at any time or never. So a model that the part violates is violated by the whole
-//! history, but a model that the part satisfies may still be violated elsewhere.
+//! The other calls are relaxed, as for a counterexample: reads are removed, and updates may take effect at
+//! any time or never. So a model that the excerpt violates is violated by the whole history, but a model that
+//! the excerpt satisfies may still be violated elsewhere.
 
 use crate::proof::shrink;
 use crate::{CallOf, SequentialSpec};
 use history::NEVER;
 use rustc_hash::FxHashSet;
 
-/// Longer histories are checked only in part.
+/// A history with at most this many calls is checked completely. A longer history is checked on an excerpt.
 pub const WHOLE_MAX: usize = 4_000;
-/// Number of calls in that part, up to the end of the contradiction.
+/// Number of calls in the excerpt, which ends where the contradiction ends.
 pub const CONTEXT_CALLS: usize = 1_000;
 
 /// Calls around a contradiction, in the order of their invocations.
 pub struct Context<S: SequentialSpec + ?Sized> {
-    /// The kept calls and the relaxed ones.
+    /// The relaxed calls, followed by the kept calls.
     pub calls: Vec<CallOf<S>>,
     /// Number of kept calls.
     pub kept: usize,
 }
 
-/// Returns the calls around those numbered in `core`; `None` if the whole history is short.
+/// Returns the excerpt around `core`, which holds call numbers; `None` if the history is short enough to
+/// check completely.
 pub fn context<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -34,7 +35,7 @@ pub fn context<S: SequentialSpec + ?Sized>(
     }
 }
 
-/// Keeps the calls of `core` and the last `max` ones up to their end, and relaxes the others.
+/// Keeps the calls of `core` and the last `max` calls invoked before the core ends, and relaxes all others.
 pub(super) fn cut<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],

@@ -1,6 +1,6 @@
-//! Regularity: each read, alone with all updates, is linearizable.
+//! Regularity: each single read together with all updates is linearizable.
 //!
-//! Of equal reads between the same updates, only one is checked.
+//! Equal reads between the same updates are checked only once.
 
 use super::{Answer, is_read};
 use crate::call::metered_search;
@@ -43,7 +43,8 @@ fn distinct<'a, S: SequentialSpec + ?Sized>(
 ) -> Vec<&'a CallOf<S>> {
     let mut ends: Vec<u32> = updates.iter().map(|call| call.complete).collect();
     ends.sort_unstable();
-    // Updates that had completed when the read was invoked, and those invoked when it completed.
+    // The number of updates that completed before the read was invoked, and the number invoked before it
+    // completed.
     let position = |read: &CallOf<S>| {
         let completed = ends.partition_point(|end| *end < read.invoke);
         let invoked = updates.partition_point(|update| update.invoke < read.complete);

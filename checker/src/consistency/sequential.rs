@@ -1,8 +1,8 @@
-//! Sequential consistency: one order explains all responses and keeps that of each client.
+//! Sequential consistency: one order explains all responses and preserves each client's order.
 //!
-//! A depth-first search along the clients. It remembers how far each client has come, and the state
-//! of the object. Reads are executed as soon as they are legal, since they change nothing. Updates
-//! with unknown outcome and equal inputs are interchangeable, so only their number is remembered.
+//! The algorithm is a depth-first search. A configuration consists of each client's position and the state of
+//! the object. Reads are executed as soon as they are legal, since they change nothing. Updates with an
+//! unknown outcome and equal inputs are interchangeable, so the search only counts them.
 
 use super::Answer;
 use crate::spec::is_pure;
@@ -12,20 +12,20 @@ use indexmap::{IndexMap, IndexSet};
 use rustc_hash::FxBuildHasher;
 
 const CONFIGURATIONS_MAX: usize = 200_000;
-/// Maximum memory for them.
+/// Memory limit for the visited configurations.
 const BYTES_MAX: usize = 32 << 20;
 
-/// Constraints on the order, beyond those of the responses.
+/// Constraints on the order, in addition to legal responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OrderConstraint {
     /// Each client's operations keep their order.
     Clients,
-    /// The same, and updates respect real time among themselves.
+    /// Each client's operations keep their order, and updates respect real time among themselves.
     ClientsAndUpdates,
 }
 
-/// Searches for such an order. `processes` holds the process of each call; the calls are in the
-/// order of their invocations.
+/// Searches for a legal order that satisfies `constraint`. `processes` holds the process of each call. The
+/// calls must be in invocation order.
 pub fn sequential<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -41,22 +41,22 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     calls: &'a [CallOf<S>],
     constraint: OrderConstraint,
     clients: Vec<Client>,
-    /// Updates with unknown outcome at the end of their clients, grouped by input. It matters how
-    /// many of a class have taken effect, not which ones.
+    /// Updates with an unknown outcome that are the last call of their client, grouped by input. Only the
+    /// number of executed calls in a class matters.
     classes: Vec<Class>,
 }
 
-/// Calls of a client, without the last one if that is in a class.
+/// The calls of a client, except for a last call that was moved into a class.
 #[derive(Default)]
 struct Client {
     calls: Vec<u32>,
-    /// By number of executed calls, the earliest completion of an update among the remaining ones.
+    /// The earliest completion among the remaining updates, indexed by the number of executed calls.
     ends: Vec<u32>,
     /// Number of calls that have to be executed.
     required: usize,
 }
 
-/// Calls with equal inputs, each with the client that has to reach it first, if any.
+/// Calls with equal inputs. Each is paired with its client if that client has earlier calls to execute first.
 type Class = Vec<(Option<usize>, u32)>;
 
 /// Number of executed calls by client and by class, and the state of the object.
@@ -158,7 +158,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             }
         }
         for (class, counter) in self.classes.iter().zip(self.clients.len()..) {
-            // Whatever could be executed before still can be, so the count of these calls suffices.
+            // A call that was executable stays executable, so counting the executed calls suffices.
             let is_reached = |client: usize| from.done[client] as usize == self.clients[client].calls.len();
             let is_executable = |(client, call): &&(Option<usize>, u32)| {
                 client.is_none_or(is_reached) && self.calls[*call as usize].invoke <= deadline

@@ -1,6 +1,6 @@
-//! `definition` decides each consistency model by trying every order. Random histories are compared
-//! with it in `small`; in `long`, results for parts are compared with those for the whole. `known`
-//! has hand-written histories.
+//! `definition` decides each consistency model by brute force. `small` compares the checks with it on random
+//! histories, `long` compares results for excerpts with results for the whole history, and `known` has fixed
+//! histories.
 
 mod definition;
 mod known;

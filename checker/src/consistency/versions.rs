@@ -1,4 +1,4 @@
-//! k-atomicity: the smallest k such that every read returned what one of the last k states gives.
+//! k-atomicity: the smallest k such that every read observed one of the last k states.
 
 use super::Bound;
 use crate::search::frontier;
@@ -10,9 +10,9 @@ pub const VERSIONS_MAX: u32 = 8;
 
 /// Returns the smallest k; 1 if the calls are linearizable.
 ///
-/// k is known to be at least `min`, which is raised as smaller values are ruled out. An update
-/// always applies to the latest state. The result is [`Bound::Unknown`] if [`VERSIONS_MAX`] states
-/// do not suffice, whether or not a larger number would.
+/// `min` is a known lower bound, and is raised as smaller values are ruled out. An update always applies to
+/// the latest state. The result is [`Bound::Unknown`] if [`VERSIONS_MAX`] states do not suffice, whether or
+/// not a larger number would.
 pub fn versions<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -29,7 +29,7 @@ pub fn versions<S: SequentialSpec + ?Sized>(
     Bound::Unknown
 }
 
-/// The same object, except that reads may return what any of its last `k` states gives.
+/// The same object, except that a read may observe any of its last `k` states.
 struct LastStates<'a, S: SequentialSpec + ?Sized> {
     spec: &'a S,
     k: u32,
@@ -38,7 +38,7 @@ struct LastStates<'a, S: SequentialSpec + ?Sized> {
 impl<S: SequentialSpec + ?Sized> SequentialSpec for LastStates<'_, S> {
     type Input = S::Input;
     type Output = S::Output;
-    /// The latest state last.
+    /// The last `k` states, oldest first.
     type State = VecDeque<S::State>;
 
     fn initial(&self) -> Self::State {

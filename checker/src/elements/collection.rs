@@ -1,8 +1,8 @@
-//! The summary of queues, stacks and other collections, from which elements are taken one by one.
+//! The element summary for queues, stacks and other collections that remove one element at a time.
 //!
-//! A removal that finds the collection empty shows that all elements added before are gone, and so
-//! does an element that overtook others in a queue. A removal of unknown outcome may have taken one
-//! that is missing, but no more than one.
+//! A removal that finds the collection empty shows that all earlier elements are gone. In a FIFO queue, so
+//! does the removal of a later element. Each removal with an unknown outcome explains at most one missing
+//! element.
 
 use super::{ElementSummary, Observation, Tally};
 use crate::proof::format;
@@ -10,24 +10,24 @@ use history::{History, Operation, Outcome, Value};
 use indexmap::{IndexMap, IndexSet};
 use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
 
-/// The empty collection: the only state that a response ever shows as a whole.
+/// The empty collection, which is the only complete state that a response ever reveals.
 const EMPTY: u32 = 0;
 
 /// An object and an element, by their numbers.
 type Key = (u32, u32);
 
-/// What distinguishes one kind of collection from another.
+/// The semantics of a collection.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CollectionKind<'a> {
-    /// By function number, whether it adds; all others remove.
+    /// Whether each function adds an element, by function number. All other functions remove an element.
     pub adds: &'a [bool],
-    /// Whether elements come out in the order in which they were added.
+    /// Whether elements are removed in insertion order.
     pub is_fifo: bool,
-    /// Whether an element may come out more than once.
+    /// Whether an element may be delivered more than once.
     pub redelivers: bool,
 }
 
-/// Counts what became of every element.
+/// Classifies and counts all elements.
 pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementSummary {
     let mut tally = Tally::new(history);
     let mut elements: IndexSet<Value, FxBuildHasher> = IndexSet::default();
@@ -90,7 +90,8 @@ pub(crate) fn summarize(history: &History, kind: CollectionKind<'_>) -> ElementS
     summary
 }
 
-/// By object, the latest invocation of an addition, not a repeated one, that was taken.
+/// For each object, the latest invocation among the additions of removed elements. Repeated additions of an
+/// element are ignored.
 fn latest_taken(
     history: &History,
     adds: &[bool],

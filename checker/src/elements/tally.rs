@@ -4,18 +4,19 @@ use super::{Element, ElementSummary, Latencies};
 use history::{History, Outcome};
 use rustc_hash::FxHashMap;
 
-/// What an operation tells about an element. The caller numbers the elements.
+/// The information that an operation gives about an element. The caller numbers the elements.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Observation {
     Add(u32),
-    /// Removed it by name. From then on, its absence proves nothing.
+    /// The operation removed this element by name. From then on, the element's absence proves nothing.
     Remove(u32),
     Contains(u32, bool),
-    /// Returned all elements. The caller numbers the responses.
+    /// The operation returned all elements. The caller numbers the responses.
     Read(u32),
-    /// Took it out, without asking for this element.
+    /// The operation removed and returned this element, as a dequeue does.
     Take(u32),
-    /// May have taken it out. The second field tells whether it is certainly gone.
+    /// A removal with an unknown outcome may have taken this element. The second field is whether the element
+    /// is certainly gone.
     PerhapsTake(u32, bool),
 }
 
@@ -32,13 +33,13 @@ struct ElementState {
     removed: bool,
     /// Whether a removal is known to have taken effect.
     certainly_removed: bool,
-    /// Whether only a removal of unknown outcome may have taken it, without asking for it.
+    /// Whether a dequeue or pop with an unknown outcome may have taken the element.
     perhaps_taken: bool,
-    /// Whether it is gone, although no response shows that.
+    /// Whether the element is certainly gone, although no response returned it.
     gone: bool,
     taken: u32,
     known: Option<EventTime>,
-    /// Invocations of the last read that returned it, and of the last that did not.
+    /// Invocations of the last read that returned the element, and of the last read that did not.
     present: Option<EventTime>,
     absent: Option<EventTime>,
     copies: u32,
@@ -139,7 +140,8 @@ impl<'h> Tally<'h> {
         }
     }
 
-    /// For each element that stayed, the time from when it was known to the last read that missed it.
+    /// Statistics of the stable elements: the time from when each became known to the last read that missed
+    /// it.
     pub fn stable_latencies(mut self, elements: impl Fn(u32) -> Vec<u32>) -> Option<Latencies> {
         self.apply_reads(elements);
         let states = self.states.into_values();
@@ -182,12 +184,12 @@ impl<'h> Tally<'h> {
             if state.taken.max(state.copies) > state.additions {
                 summary.duplicated.add(named);
             }
-            // When it became known, and when the last read began that missed it afterwards.
+            // When the element became known, and the invocation of the last later read that missed it.
             let missed = state
                 .known
                 .zip(state.absent)
                 .filter(|(known, absent)| absent.0 > known.0);
-            // The latest reads do not return it, although it was acknowledged before.
+            // The latest reads miss the element, although it was known before.
             let was_missed = missed.is_some() && state.absent > state.present;
             if state.removed || state.perhaps_taken && (state.gone || was_missed) {
                 summary.removed += 1;
@@ -197,7 +199,7 @@ impl<'h> Tally<'h> {
             } else if state.present > state.absent || state.taken > 0 {
                 summary.stable += 1;
                 if let Some(((_, known), (_, at))) = missed
-                    // A taken element is missing for a good reason.
+                    // A dequeued element is expected to be missing.
                     && state.taken == 0
                 {
                     summary.stale.add(named);
@@ -215,10 +217,10 @@ impl<'h> Tally<'h> {
         summary
     }
 
-    /// Finds the last read that returned each element and the last that did not.
+    /// Finds the last read that returned each element, and the last read that did not.
     ///
-    /// Responses are visited from the last to the first, with the elements that all later ones
-    /// contain. So each element is looked up only until its last absence is known.
+    /// Visits the responses from last to first, tracking the elements that all later responses contain. Each
+    /// element is therefore looked up only until its last absence is found.
     fn apply_reads(&mut self, elements: impl Fn(u32) -> Vec<u32>) {
         let mut in_all_later: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
         for (key, element) in self.states.keys() {

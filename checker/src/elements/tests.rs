@@ -1,4 +1,4 @@
-//! Summaries of hand-written histories.
+//! Element summaries of fixed histories.
 
 use crate::{Model, check};
 use history::{History, read_bytes};
@@ -25,7 +25,7 @@ fn names(named: &super::Named) -> Vec<&str> {
 }
 
 #[test]
-fn elements_of_a_set_are_counted_by_what_became_of_them() {
+fn set_elements_are_classified_and_counted() {
     let history = history(&[
         (0, "invoke", "add", "1"),
         (0, "ok", "add", "1"),
@@ -163,7 +163,7 @@ fn an_element_is_lost_if_the_queue_is_found_empty_later() {
 }
 
 #[test]
-fn a_queue_that_was_not_found_empty_excuses_no_message() {
+fn an_element_is_unaccounted_only_if_the_queue_was_found_empty() {
     let summary = |end: &[(u64, &str, &str, &str)]| {
         let lines = [
             (0, "invoke", "enqueue", "1"),

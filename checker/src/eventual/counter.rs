@@ -40,7 +40,7 @@ pub(super) fn check(history: &History, options: &Settings) -> Analysis {
     }
 }
 
-/// Explains a final read outside the bounds. `numbers` are the operations on the same counter.
+/// Explains a final read that is outside the bounds. `numbers` are the operations on the same counter.
 fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers: &[u32]) -> Violation {
     let began = Instant::now();
     let operation = &history.operations[read as usize];
@@ -77,7 +77,7 @@ fn violation(history: &History, key: u32, read: u32, bounds: &SumBounds, numbers
     let order = parts::broken_order(&[0], 0, Some(&expected), Some(&output), &order);
     violation.orders = vec![order];
     violation.weakened.dropped_reads = reads.count() - 1;
-    // Nothing was searched or verified: the proof are the two sums.
+    // No search or verification is needed: the two bounds are the proof.
     violation.shrink.steps.dedup();
     violation.shrink.took = began.elapsed();
     violation

@@ -1,8 +1,8 @@
-//! Finds nodes that never agree, although each of their final reads is possible by itself.
+//! Finds nodes that never converge, although each of their final reads is individually possible.
 //!
-//! An update of unknown outcome may have taken effect or not. But once a read has returned it, every
-//! node has to show it in the end, as in Jepsen's `set-full`. So final reads are compared with each other
-//! here. They count if the last update ended a while before.
+//! An update with an unknown outcome may or may not have taken effect. But once a read has returned it, every
+//! node must eventually return it, as in Jepsen's `set-full`. This module therefore compares the final reads
+//! with each other. A read counts only if it started long enough after the last update.
 
 use super::{by_key, is_read};
 use crate::anomalies::{self, Anomaly, marked};
@@ -12,12 +12,13 @@ use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// Time after which an update of unknown outcome has taken effect or never will.
-const LANDED_NS: u64 = 5 * CATCH_UP_NS;
+/// After this time, an update with an unknown outcome is assumed to have taken effect or been dropped.
+const RESOLVED_NS: u64 = 5 * CATCH_UP_NS;
 
 const ALL_AGREE: &str = "Eventually all nodes show the same updates.";
 
-/// Whether a violation was found here. It needs no other operations than its own.
+/// Whether `code` belongs to a violation from this module. Such a violation needs no operations outside its
+/// core.
 pub(crate) fn is_code(code: &str) -> bool {
     matches!(
         code,
@@ -25,7 +26,7 @@ pub(crate) fn is_code(code: &str) -> bool {
     )
 }
 
-/// Adds the objects on which nodes differ to an analysis that found them valid.
+/// Adds a violation to `analysis` for each otherwise valid object on which nodes diverged.
 pub(super) fn add(history: &History, analysis: &mut Analysis) {
     let updates = || {
         history
@@ -36,12 +37,13 @@ pub(super) fn add(history: &History, analysis: &mut Analysis) {
     let updates = || updates().filter(|update| update.outcome != Outcome::Fail);
     if let Some(settled_ns) = settled_ns(history, updates(), CATCH_UP_NS) {
         let last_ns = updates().map(end_ns).max().unwrap_or(0);
-        add_since(settled_ns, settled_ns.max(last_ns + LANDED_NS), history, analysis);
+        add_since(settled_ns, settled_ns.max(last_ns + RESOLVED_NS), history, analysis);
     }
 }
 
-/// The same, with the times from which on reads are final, and updates of unknown outcome decided.
-fn add_since(settled_ns: u64, landed_ns: u64, history: &History, analysis: &mut Analysis) {
+/// Like `add`. Reads from `settled_ns` on are final, and updates with an unknown outcome are settled from
+/// `resolved_ns` on.
+fn add_since(settled_ns: u64, resolved_ns: u64, history: &History, analysis: &mut Analysis) {
     let mut history = history.clone();
     let mut found: Vec<(u32, Anomaly)> = Vec::new();
     let invalid: FxHashSet<u32> = analysis.invalid_keys.iter().copied().collect();
@@ -57,8 +59,8 @@ fn add_since(settled_ns: u64, landed_ns: u64, history: &History, analysis: &mut 
         let is_final = |read: &u32| history.operations[*read as usize].start_ns >= settled_ns;
         let finals: Vec<u32> = reads.iter().copied().filter(is_final).collect();
         let anomaly = match analysis.model {
-            Model::EventualCounter => different_sums(&history, &finals, landed_ns),
-            _ => missing_element(&mut history, &numbers, &reads, &finals, landed_ns),
+            Model::EventualCounter => different_sums(&history, &finals, resolved_ns),
+            _ => missing_element(&mut history, &numbers, &reads, &finals, resolved_ns),
         };
         found.extend(anomaly.map(|anomaly| (key, anomaly)));
     }
@@ -85,9 +87,9 @@ fn end_ns(update: &Operation) -> u64 {
 }
 
 /// Two final reads of a counter with different results.
-fn different_sums(history: &History, finals: &[u32], landed_ns: u64) -> Option<Anomaly> {
+fn different_sums(history: &History, finals: &[u32], resolved_ns: u64) -> Option<Anomaly> {
     let operation = |read: &u32| &history.operations[*read as usize];
-    let mut finals = finals.iter().filter(|read| operation(read).start_ns >= landed_ns);
+    let mut finals = finals.iter().filter(|read| operation(read).start_ns >= resolved_ns);
     let first = finals.next()?;
     let other = finals.find(|read| operation(read).output != operation(first).output)?;
     let [one, two] = [first, other].map(|read| {
@@ -97,7 +99,7 @@ fn different_sums(history: &History, finals: &[u32], landed_ns: u64) -> Option<A
     Some(Anomaly {
         code: "eventual-counter.diverged",
         sentence: format!(
-            "Nodes differ for good: in the end, {} returned {}, and {} returned {}.",
+            "Nodes diverged permanently: in the end, {} returned {}, and {} returned {}.",
             one.0, one.1, two.0, two.1
         ),
         rule: ALL_AGREE,
@@ -105,13 +107,14 @@ fn different_sums(history: &History, finals: &[u32], landed_ns: u64) -> Option<A
     })
 }
 
-/// An element of unknown outcome that a read returned, and that a final read misses.
+/// Finds an element that was added with an unknown outcome, that some read returned, and that a final read
+/// misses.
 fn missing_element(
     history: &mut History,
     numbers: &[u32],
     reads: &[u32],
     finals: &[u32],
-    landed_ns: u64,
+    resolved_ns: u64,
 ) -> Option<Anomaly> {
     let unknown = numbers.iter().filter(|number| {
         let operation = &history.operations[**number as usize];
@@ -138,7 +141,7 @@ fn missing_element(
     if candidates.is_empty() {
         return None;
     }
-    // The latest read that returned each of them.
+    // The latest read that returned each candidate.
     let mut seen: FxHashMap<Value, u32> = FxHashMap::default();
     for read in reads {
         let found = elements(*read);
@@ -150,7 +153,7 @@ fn missing_element(
         missing.map(|(element, shown_by)| (*read, *element, *shown_by))
     });
     let is_due = |read: u32, shown_by: u32| {
-        operation(shown_by).precedes(operation(read)) || operation(read).start_ns >= landed_ns
+        operation(shown_by).precedes(operation(read)) || operation(read).start_ns >= resolved_ns
     };
     let (read, element, shown_by) = pairs
         .filter(|(read, _, shown_by)| is_due(*read, *shown_by))

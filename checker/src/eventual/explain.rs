@@ -1,6 +1,6 @@
 //! Explains a final read of a set that misses an element.
 //!
-//! The reduced history has only that one read, so it cannot tell whether others saw the element.
+//! The reduced history contains only that read, so it does not show whether other reads saw the element.
 
 use super::is_read;
 use crate::analysis::Violation;

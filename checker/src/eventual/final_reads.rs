@@ -11,7 +11,7 @@ use rustc_hash::FxHashMap;
 
 pub(super) fn without_phases(history: &History, mut reads: Vec<(u32, &Operation)>) -> Vec<u32> {
     let has_times = history.end_ns() > 0;
-    // The last event of an update: a client's timeout counts, if there are times.
+    // The last event of any update. If the history has timestamps, a client's timeout counts as an event.
     let (mut last, mut last_ns) = (None, 0);
     for update in history
         .operations

@@ -7,8 +7,8 @@ use crate::objects::set::Set;
 use crate::{Model, Settings};
 use history::History;
 
-/// Statistics over all elements that stayed: the time from when an element was known to the last
-/// invocation of a read that missed it, or 0 if there was none. `None` if no element stayed.
+/// Statistics over all stable elements: the time from when an element became known to the invocation of the
+/// last read that missed it, or 0 if no read did. `None` if there is no stable element.
 pub fn stable_latencies(history: &History) -> Option<Latencies> {
     let history = with_set_functions(history);
     let set: Set = history_model::new(&history, Model::Set, &Settings::default()).ok()?;

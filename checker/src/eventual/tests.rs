@@ -1,4 +1,4 @@
-//! Which final reads are valid.
+//! Tests of the final-read checks for eventually consistent sets and counters.
 
 use crate::{Model, Verdict, check};
 use history::History;
@@ -310,13 +310,13 @@ fn nodes_agree_on_an_update_of_unknown_outcome_in_the_end() {
     );
     let counter = |reads, last| sentence(Model::EventualCounter, "add", reads, last);
     assert_eq!(counter(["7", "7"], 30), None);
-    let differing = "Nodes differ for good: in the end, n2 returned 7, and n1 returned 0.";
+    let differing = "Nodes diverged permanently: in the end, n2 returned 7, and n1 returned 0.";
     assert_eq!(counter(["7", "0"], 30).as_deref(), Some(differing));
     assert_eq!(counter(["0", "7"], 3), None);
 }
 
 #[test]
-fn a_decrement_takes_away_and_one_without_an_amount_is_one() {
+fn dec_subtracts_and_the_default_amount_is_1() {
     let lines = |last: &'static str| {
         [
             (1, "0 invoke inc 20"),

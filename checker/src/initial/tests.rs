@@ -78,7 +78,7 @@ fn an_exported_counterexample_writes_the_initial_value() {
         let history = history::read_bytes(lines.join("\n").as_bytes()).unwrap();
         check(&history, model).unwrap()
     };
-    // A write of 0 comes first, so the value does not come from nowhere.
+    // The export starts with a write of 0, so the read value counts as written.
     assert_eq!(alone(&lines).violations[0].code, "register.lost-write");
     assert_eq!(alone(&lines[..2]).verdict, Verdict::Valid);
 }

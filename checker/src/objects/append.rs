@@ -1,16 +1,15 @@
-//! A list per key with `append` and `read`, which returns the whole list, as in Jepsen.
+//! A list per key, with `append` and a `read` that returns the whole list, as in Jepsen.
 //!
-//! Reads fix the order. In a legal history every list that was read is a prefix of the longest one,
-//! which therefore says when each of its elements was appended; elements that it lacks came after
-//! all of them. That makes the list a line of slots ([`crate::search::slots`]), and a single scan
-//! decides in O(n log n) plus the size of the lists. Unknown outcomes and repeated elements do not
-//! change that.
+//! Reads determine the order. In a legal history, every list that was read is a prefix of the longest list.
+//! The longest list therefore gives the order of its appends, and all other appends came later. This makes
+//! the list a line of slots ([`crate::search::slots`]), which a single scan decides in O(n log n) plus the
+//! size of the lists, even with unknown outcomes and repeated elements.
 //!
-//! A state is the number of a list that some read returned, or of a prefix of one. All other lists
-//! are one state, `UNSEEN`: no read returns them, whatever is appended.
+//! A state is the number of a list that some read returned, or of a prefix of such a list. All other lists
+//! share the state `UNSEEN`, because no read returns them or any of their extensions.
 //!
 //! Read next: `lists` for how lists are stored, `context` for how thousands of appends around a
-//! counterexample are merged, `explain` for its sentences.
+//! counterexample are merged, `explain` for the explanations.
 
 mod context;
 mod explain;
@@ -35,13 +34,14 @@ pub struct Append<'h> {
     append: u8,
     elements: Elements,
     lists: Lists<'h>,
-    /// By argument, the element appended; by response, the list returned.
+    /// The element number of each append argument, and the list number of each read response.
     appended: FxHashMap<Value, u32>,
     shown: FxHashMap<Value, u32>,
-    /// By key, the lists that some read returned with all their prefixes, and the elements in them.
+    /// Pairs of a key and a list that some read returned, including all prefixes; and pairs of a key and an
+    /// element of those lists.
     seen: FxHashSet<(u32, u32)>,
     seen_elements: FxHashSet<(u32, u32)>,
-    /// By key, the elements of which some append failed.
+    /// Pairs of a key and an element that has a failed append.
     failed: FxHashSet<(u32, u32)>,
 }
 
@@ -49,7 +49,7 @@ pub struct Append<'h> {
 pub enum Op {
     Read,
     Append(u32),
-    /// All appends by other calls that lead from one list to another; made by `context` only.
+    /// The merged appends that lead from one list to another. Only `context` creates this variant.
     Between(u32, u32),
 }
 
@@ -263,7 +263,7 @@ impl<'h> HistoryModel<'h> for Append<'h> {
 }
 
 impl<'h> Append<'h> {
-    /// Records what an operation appended or returned. Leaves out responses that are no lists.
+    /// Records the argument of an append or the result of a read. Ignores responses that are not lists.
     fn record(&mut self, operation: &'h Operation) {
         let history = self.history;
         let values = &history.values;

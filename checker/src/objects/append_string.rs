@@ -1,14 +1,14 @@
-//! A string per key with `get`, `put` and `append`; empty at first.
+//! A string per key with `get`, `put` and `append`, initially empty.
 //!
-//! A get returns the whole string, and with it the string's past: if all appended strings differ
-//! and a text can be decomposed in only one way, it names the put that it began with and the
-//! appends since, in order. Then the string is a register. An append that some get returned is a
-//! compare-and-set, any other append is a write that is never read, and the register's
-//! [`zones`](super::register::zones) decide. In all other cases the general search does.
+//! A get returns the whole string, which reveals its history. If all appended strings are distinct and a text
+//! has only one decomposition, the text identifies the last put and the order of the appends since. The
+//! string can then be checked as a register: an append that some get returned is a compare-and-set, and any
+//! other append is a write that is never read. The register's [`zones`](super::register::zones) algorithm
+//! decides that case, and the general search decides all others.
 //!
-//! `get-and-put` and `get-and-append` also return the text before the update, atomically.
+//! `get-and-put` and `get-and-append` also atomically return the text before the update.
 //!
-//! Read next: [`decomposition`] for how texts are decomposed, `explain` for the sentences.
+//! Read next: [`decomposition`] for how texts are decomposed, `explain` for the explanations.
 
 mod decomposition;
 mod explain;
@@ -25,7 +25,7 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct AppendString<'h> {
     history: &'h History,
-    /// By JSON value, the text.
+    /// The decoded string of each JSON value.
     texts: FxHashMap<Value, Arc<str>>,
     /// All texts that gets returned, sorted.
     seen: Vec<Arc<str>>,
@@ -49,11 +49,11 @@ pub enum Response {
     Done,
 }
 
-/// The state: the string, as far as it matters.
+/// The state of the string. Texts that no get can observe are collapsed into one state.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Text {
     Known(Arc<str>),
-    /// Any other text. No get returned it, whatever was appended since.
+    /// A text that is not a prefix of any text that a get returned.
     Unseen,
 }
 
@@ -116,7 +116,8 @@ impl SequentialSpec for AppendString<'_> {
         self.decide(calls, budget).1
     }
 
-    /// An append leads to a text of the core only if its string is in one, a put if it begins one.
+    /// An append is relevant only if a text of the core contains its string, and a put only if such a text
+    /// starts with it.
     fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
         let texts: FxHashSet<&str> = core.iter().filter_map(|call| text_got(call)).collect();
         let matters = |call: &CallOf<Self>| match &call.input {
@@ -236,7 +237,7 @@ impl<'h> HistoryModel<'h> for AppendString<'h> {
         let found = decomposition::decompose(calls).and_then(|register| register.judge(budget));
         match stop::result(found) {
             Ok(Some(result)) => ("zones", result),
-            // The search reaches the same limit, and reports how far it came.
+            // The search reaches the same limit, and reports its progress.
             Ok(None) | Err(_) => search::decide(self, calls, budget),
         }
     }

@@ -1,19 +1,18 @@
-//! Collections whose elements come out in an order: a queue, a priority queue and a stack. All are
-//! empty at first.
+//! Ordered collections: queue, priority queue and stack. All are initially empty.
 //!
-//! This module has what the three share: how histories record them, which algorithm decides, and
-//! that all calls about some elements can be left out, because a legal history stays legal without
-//! them. What differs is the [`Discipline`].
+//! This module holds the shared parts: the format in histories, the choice of algorithm, and projection (a
+//! legal history stays legal if all calls on some elements are removed). The differences are in
+//! [`Discipline`].
 //!
-//! While every element is added once, the responses say which call removed what, and intervals
-//! decide in O(n log n): [`fifo`], [`lifo`], [`ranked`]. [`elements`] has the rules that hold for
-//! all three. If some elements are added more than once, the history is first checked without
-//! those, which can only make it more legal. Then a search decides: [`sequence`] for a queue, the
-//! general search for the others.
+//! If every element is added once, the responses identify which call removed which element, and an interval
+//! algorithm decides in O(n log n): [`fifo`], [`lifo`], [`ranked`]. [`elements`] has the rules that hold for
+//! all three. If some elements are added more than once, the history is first checked without those elements,
+//! which can only refute it. Then a search decides: [`sequence`] for a queue, the general search for the
+//! others.
 //!
-//! An addition of unknown outcome is ignored if no call returned its element: assuming that it took
-//! effect never makes another response possible. A removal of unknown outcome may have removed any
-//! element, or none, so it can explain why an element is missing.
+//! An addition with an unknown outcome is ignored if no call returned its element, because assuming that it
+//! took effect never makes another response possible. A removal with an unknown outcome may have removed any
+//! element or none, so it can explain a missing element.
 //!
 //! Read next: [`elements`], then one of the disciplines, then `explain`.
 
@@ -49,31 +48,31 @@ pub(crate) enum Op {
 pub(crate) enum Response {
     Done,
     Element(Value),
-    /// There was no element.
+    /// The collection was empty.
     Empty,
 }
 
 pub(crate) type CollectionCall = crate::Call<Op, Response>;
 
-/// The order in which elements come out, with the names for it.
+/// The removal order of a collection (FIFO, LIFO or by priority), and its vocabulary for explanations.
 pub(crate) trait Discipline: Debug + Send + Sync + Sized + 'static {
     type State: Clone + Debug + Default + Eq + Hash + Send + Sync;
 
-    /// Names of the functions that add, then of those that remove. The usual name comes first.
+    /// Names of the functions that add, and of the functions that remove. The canonical name comes first.
     const NAMES: [&'static [&'static str]; 2];
     const FUNCTIONS: &'static [&'static str];
     /// Past participles of adding and removing, for sentences.
     const PAST: [&'static str; 2];
     /// The object's name at the start of a sentence.
     const TITLE: &'static str;
-    /// Name of the algorithm for elements that are added once.
+    /// Name of the algorithm for histories with unique elements.
     const MONITOR: &'static str;
-    /// Name of the algorithm for all others.
+    /// Name of the algorithm for all other histories.
     const SEARCH: &'static str;
     /// The rule that violations break, as a sentence.
     const RULE: &'static str;
 
-    /// Whether the last element comes out first; `None` if the order of additions does not matter.
+    /// Whether the newest element is removed first; `None` if the order of additions does not matter.
     const IS_LAST_FIRST: Option<bool>;
     const CODES: explain::Codes;
 
@@ -90,10 +89,10 @@ pub(crate) trait Discipline: Debug + Send + Sync + Sized + 'static {
 
     fn len(state: &Self::State) -> usize;
 
-    /// Finds a legal order of a history in which every element is added once.
+    /// Finds a legal order of a history with unique elements.
     fn decide(elements: &mut Elements, budget: &Budget) -> Result<Vec<u32>, Stop>;
 
-    /// The code and the sentence for a core in which elements come out in the wrong order.
+    /// The code and the sentence for a core that removes elements in the wrong order.
     fn disorder(object: &Collection<'_, Self>, core: &[&CollectionCall]) -> Option<(&'static str, String)>;
 
     fn search(object: &Collection<'_, Self>, calls: &[CollectionCall], budget: &Budget) -> SearchResult {
@@ -104,7 +103,7 @@ pub(crate) trait Discipline: Debug + Send + Sync + Sized + 'static {
 #[derive(Debug)]
 pub(crate) struct Collection<'h, D> {
     history: &'h History,
-    /// By function number, whether it adds.
+    /// Whether each function adds an element, by function number.
     adds: Vec<bool>,
     discipline: PhantomData<D>,
 }
@@ -119,7 +118,7 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
     }
 
     fn step(&self, state: &D::State, input: &Op, output: Option<&Response>) -> Option<D::State> {
-        // Most steps of a search fail. Checking the response first saves the copy of the state.
+        // Most steps of a search fail. Checking the response first avoids cloning the state.
         if let (Op::Remove, Some(response)) = (input, output)
             && *response != D::next(state).map_or(Response::Empty, Response::Element)
         {
@@ -158,7 +157,7 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
         size_of::<D::State>() + 16 * D::len(state)
     }
 
-    /// Leaves out the elements that no call of the core is about.
+    /// Drops the calls on elements that do not occur in the core.
     fn project(&self, core: &[&CollectionCall], others: &[&CollectionCall]) -> Vec<usize> {
         let core_elements: FxHashSet<Value> = core.iter().filter_map(|call| element(call)).collect();
         let is_kept =
@@ -168,9 +167,8 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
             .collect()
     }
 
-    /// An addition matters only if the core removes the element, and a removal only if the core
-    /// adds one. An element that other calls both add and remove, at any time or never, might as
-    /// well not exist.
+    /// A free addition is relevant only if the core removes its element, and a free removal only if the core
+    /// adds an element. An element that only free calls add and remove has no influence on the core.
     fn relevant(&self, core: &[&CollectionCall], free: &[&CollectionCall]) -> Vec<usize> {
         let mut removes: FxHashMap<Value, usize> = FxHashMap::default();
         let mut adds = 0;
@@ -202,7 +200,7 @@ impl<D: Discipline> SequentialSpec for Collection<'_, D> {
         }
     }
 
-    /// Lists the elements in the order in which they would come out.
+    /// Lists the elements in removal order.
     fn show_state(&self, state: &D::State) -> Option<String> {
         const SHOWN_MAX: usize = 8;
         let mut rest = state.clone();
@@ -297,8 +295,8 @@ impl<'h, D: Discipline> HistoryModel<'h> for Collection<'h, D> {
         suspects: &[u32],
         budget: &Budget,
     ) -> Result<Violation, String> {
-        let (setting, typeless) = (self.subject(part), part.erased());
-        proof::explain::explain(typeless.spec(), &setting, typeless.calls(), suspects, budget)
+        let (subject, erased) = (self.subject(part), part.erased());
+        proof::explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
     }
 
     fn element_summary(&self) -> Option<ElementSummary> {
@@ -321,7 +319,8 @@ impl<D: Discipline> Collection<'_, D> {
     }
 }
 
-/// Decides by the elements that were added once. If there are others, it can only refute.
+/// Decides using only the elements that were added once. If there are other elements, it can only refute the
+/// history.
 fn monitor<D: Discipline>(calls: &[CollectionCall], budget: &Budget) -> Result<Vec<u32>, Stop> {
     let mut account = budget.account();
     account.set_held_bytes(size_of_val(calls) * 4)?;

@@ -1,16 +1,16 @@
-//! A counter per key, with `add`, `inc`, `dec` and `read`; 0 at first.
+//! A counter per key, with `add`, `inc`, `dec` and `read`, initially 0.
 //!
-//! If all updates add the same amount, the value is the number of additions. That is a line of
-//! slots ([`crate::search::slots`]), which a single scan decides in O(n log n), however many
-//! outcomes are unknown. Otherwise bounds come first. A response is at least the sum of what had
-//! certainly been added when the call began and all that can have been subtracted; the upper bound
-//! is the reverse. Bounds can only refute a history, so the general search decides the rest.
+//! If all updates add the same amount, the value determines the number of additions. The counter is then a
+//! line of slots ([`crate::search::slots`]), which a single scan decides in O(n log n), however many outcomes
+//! are unknown. Otherwise, bounds are checked first. A response is at least the sum of the additions that
+//! completed before the call and all subtractions that may precede it; the upper bound is symmetric. Bounds
+//! can only refute a history, so the general search decides the remaining cases.
 //!
-//! `inc` and `dec` return the new value or null. So does `add`, but if every `add` of a history
-//! returns null or its own argument, that is an echo and says nothing about the value.
+//! `inc` and `dec` return the new value or null. So does `add`, unless every `add` in the history returns
+//! null or its own argument: such responses are echoes and say nothing about the value.
 //!
-//! Read next: `evidence` for the calls that prove a value impossible, `explain` for the sentences,
-//! `summary` for how many additions are missing.
+//! Read next: `evidence` for the calls that prove a value impossible, `explain` for the explanations,
+//! `summary` for the count of missing additions.
 
 mod evidence;
 mod explain;
@@ -30,8 +30,8 @@ use history::{History, Operation, Outcome, Value};
 use rustc_hash::FxHashMap;
 use std::time::Instant;
 
-/// The largest core that is minimised by the usual search. A larger one that follows from sums
-/// alone is minimal already.
+/// The largest core that is always minimised by search. A larger core that follows from sums alone is already
+/// minimal.
 const SHRINK_MAX: usize = 24;
 
 #[derive(Debug)]
@@ -107,8 +107,8 @@ impl SequentialSpec for Counter<'_> {
         if adds().any(|amount| amount < 0) && adds().any(|amount| amount > 0) {
             return free;
         }
-        // If all updates go in one direction, the core never sees more of them than lead to its
-        // most distant response.
+        // If all updates have the same sign, the core needs only enough of them to exceed its largest
+        // absolute response.
         let mut times: FxHashMap<i128, u128> = FxHashMap::default();
         let mut kept = free;
         kept.retain(|call| {
@@ -195,7 +195,7 @@ impl<'h> HistoryModel<'h> for Counter<'h> {
             Outcome::Ok => {
                 let value = self.returned(operation.output);
                 Some(Response::Value(value.ok_or(
-                    "the response of a counter must be an integer, or null for 0; record an answer without a value as `info`",
+                    "the response of a counter must be an integer, or null for 0; record a response without a value as `info`",
                 )?))
             }
         };
@@ -228,7 +228,7 @@ impl<'h> HistoryModel<'h> for Counter<'h> {
         suspects: &[u32],
         budget: &Budget,
     ) -> Result<Violation, String> {
-        let (setting, typeless) = (self.subject(part), part.erased());
+        let (subject, erased) = (self.subject(part), part.erased());
         let began = Instant::now();
         if suspects.len() > SHRINK_MAX && evidence::is_proof(&part.calls, suspects) {
             let core = Core {
@@ -240,21 +240,21 @@ impl<'h> HistoryModel<'h> for Counter<'h> {
                 ended_early: None,
             };
             return proof::explain::explain_core(
-                typeless.spec(),
-                &setting,
-                typeless.calls(),
+                erased.spec(),
+                &subject,
+                erased.calls(),
                 core,
                 began,
                 budget,
             );
         }
-        proof::explain::explain(typeless.spec(), &setting, typeless.calls(), suspects, budget)
+        proof::explain::explain(erased.spec(), &subject, erased.calls(), suspects, budget)
     }
 }
 
 impl Counter<'_> {
-    /// Parses the value that an operation returned. Null is 0: a counter that nobody has added to need
-    /// not exist.
+    /// Parses the value that an operation returned. Null counts as 0, because a counter without additions
+    /// need not exist.
     fn returned(&self, value: Value) -> Option<i128> {
         match value.is_null() {
             true => Some(0),
@@ -295,7 +295,7 @@ fn common_amount(calls: &[CounterCall<'_>]) -> Option<i128> {
 /// A legal order of calls that all add the same amount.
 ///
 /// # Errors
-/// The call that fits nowhere, and the one that took the counter too far for it.
+/// Returns the call that cannot be placed, and the call that moved the counter past its value, if any.
 fn order_of_same_amount(calls: &[CounterCall<'_>], amount: i128) -> Result<Vec<u32>, (u32, Option<u32>)> {
     let (mut entries, mut indices) = (Vec::new(), Vec::new());
     for (call, index) in calls.iter().zip(0u32..) {

@@ -1,23 +1,23 @@
-//! The single-decree register, the object that consensus implements. A *decree* (Lamport's word) is
-//! one consensus instance: the first `propose` decides its value, and every later operation returns
-//! that value. A `read` before the decision returns null.
+//! The single-decree register, the object that consensus implements. A *decree* (Lamport's term) is one
+//! consensus instance: the first `propose` decides its value, and every later operation returns that value. A
+//! `read` before the decision returns null.
 //!
-//! A linear-time check decides. Let the *decision* d be a value that some operation returned, and
-//! t0 the first completion of an operation that returned d. The history of one decree is legal
-//! exactly when
+//! The check takes linear time. Let the *decision* d be a value that some operation returned, and t0 the
+//! first completion of an operation that returned d. The history of one decree is legal if and only if:
 //!
-//! 1. no `ok` operation returned another value than d, and no `ok` propose returned null;
+//! 1. no `ok` operation returned a value other than d, and no `ok` propose returned null;
 //! 2. some propose of d that did not fail was invoked before t0;
 //! 3. no `ok` read that returned null was invoked after t0.
 //!
-//! *Necessary*: the winning propose of d takes effect after its invocation and not after t0, since
-//! the operation that completed at t0 saw its value. A null read takes effect before it.
-//! *Sufficient*: let the winner take effect at a point p before t0, after its own invocation and
-//! after the invocations of all null reads. Every null read can take effect just before p. Every
-//! operation that returned d can take effect just after p or at its own invocation, whichever is
-//! later. All these points lie within the operations, as no operation that returned d completes
-//! before t0. Proposals of unknown outcome other than the winner need never take effect, and failed
-//! ones must not. If no operation returned a value, nothing has to take effect.
+//! *Necessary*: the winning propose of d takes effect after its invocation and no later than t0, since the
+//! operation that completed at t0 saw its value. A null read takes effect before the winner.
+//!
+//! *Sufficient*: let the winner take effect at a point p before t0, after its own invocation and after the
+//! invocations of all null reads. Every null read can take effect just before p. Every operation that
+//! returned d can take effect just after p or at its own invocation, whichever is later. All these points lie
+//! within their operations, because no operation that returned d completes before t0. Other proposals with an
+//! unknown outcome need never take effect, and failed proposals must not. If no operation returned a value,
+//! no proposal has to take effect.
 //!
 //! Read next: `explain` for how contradictions are reported.
 
@@ -33,14 +33,13 @@ use history::{History, Operation, Outcome, Value};
 #[derive(Clone, Copy, Debug)]
 pub struct Decree<'h> {
     history: &'h History,
-    /// The number of the function `propose`; a number that no operation has if there were no
-    /// proposals.
+    /// The number of the function `propose`, or an unused number if the history has no proposals.
     propose: u8,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Op {
-    /// Proposes this value. It is decided if no other value is.
+    /// Proposes this value. It becomes the decision unless another value is already decided.
     Propose(Value),
     Read,
 }
@@ -56,8 +55,7 @@ pub fn op(is_propose: bool, input: Value) -> Result<Op, &'static str> {
     }
 }
 
-/// The decided value after an operation; `None` if the operation cannot have returned this
-/// response.
+/// The decided value after an operation; `None` if the response is illegal in this state.
 pub fn step(state: &Value, input: &Op, output: Option<&Value>) -> Option<Value> {
     let next = match input {
         Op::Propose(value) if state.is_null() => *value,
@@ -137,7 +135,7 @@ impl<'h> HistoryModel<'h> for Decree<'h> {
         names::with_noun(history, key, "The decree", "Decree")
     }
 
-    // A decree that was decided twice, or undone, keeps no weaker guarantee that is of use.
+    // No weaker consistency model is useful for a decree that was decided twice or undone.
     fn remaining_guarantees(&self, _: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> RemainingGuarantees {
         RemainingGuarantees::default()
     }
@@ -153,7 +151,7 @@ impl Decree<'_> {
     }
 }
 
-/// Finds the proposal that was decided, as an index of `calls`: `Some(None)` if no value was, and
+/// Finds the winning proposal, as an index of `calls`. Returns `Some(None)` if no value was decided, and
 /// `None` if there is no legal order.
 fn find_winner(calls: &[CallOf<Decree>]) -> Option<Option<u32>> {
     let returned = || calls.iter().filter_map(|call| Some((call, call.output?)));
@@ -170,8 +168,7 @@ fn find_winner(calls: &[CallOf<Decree>]) -> Option<Option<u32>> {
     if !returned().all(fits) {
         return None;
     }
-    // Calls are in the order of their invocations: if the first proposal of the decision was too
-    // late, all were.
+    // Calls are in invocation order, so if the first proposal of the decision was too late, all were.
     let winner = calls
         .iter()
         .position(|call| call.input == Op::Propose(decision))?;

@@ -1,18 +1,17 @@
-//! Interns the elements of lists and sets: each value that was added, alone or inside a response,
-//! becomes a small number.
+//! Interns the elements of lists and sets: maps each value that was added or returned to a small number.
 //!
-//! Responses with many elements are JSON arrays, which the history stores once as text. They are
-//! parsed here in place, without a copy.
+//! A response with many elements is a JSON array, which the history stores once as text. This module parses
+//! that text in place, without copying.
 
 use crate::proof::format::plain;
 pub(crate) use history::text::array_elements;
 use history::{Value, Values};
 use rustc_hash::FxHashMap;
 
-/// Of more elements than these, only some are shown.
+/// Maximum number of elements that are listed in full.
 const LISTED_MAX: usize = 8;
 
-/// Elements by number, from 0 on.
+/// Interned elements, numbered from 0.
 #[derive(Debug, Default)]
 pub(crate) struct Elements {
     integers: FxHashMap<i64, u32>,
@@ -34,7 +33,7 @@ impl Elements {
         }
     }
 
-    /// Returns the number of a value given as JSON, in the form in which the history stores it.
+    /// Interns a value given as JSON text. The text must be in the history's canonical form.
     pub fn intern_json(&mut self, json: &str) -> u32 {
         match json.parse::<i64>() {
             Ok(integer) if Value::integer(integer).is_some() => self.intern_integer(integer),
@@ -67,7 +66,7 @@ impl Elements {
         }
     }
 
-    /// Formats several elements in brackets. Of more than eight only the first and last three are
+    /// Formats elements in brackets. If there are more than eight, only the first three and last three are
     /// shown.
     pub fn show_all(&self, elements: &[u32], brackets: [char; 2]) -> String {
         let [open, close] = brackets;
@@ -82,8 +81,8 @@ impl Elements {
         }
     }
 
-    /// Formats a list beside another one. Of more than eight elements, those are shown with which they
-    /// begin to differ, after the last one that is the same.
+    /// Formats a list for comparison with `other`. If it has more than eight elements, the output starts at
+    /// the last element of the common prefix.
     pub fn show_list_beside(&self, list: &[u32], other: &[u32]) -> String {
         let same = list.iter().zip(other).take_while(|(a, b)| a == b).count();
         let hidden = same.saturating_sub(1);
@@ -108,7 +107,7 @@ impl Elements {
     }
 }
 
-/// The text of a response that is an array; `null` stands for the empty one.
+/// The JSON text of an array response. `null` counts as the empty array.
 pub(crate) fn array_text(values: &Values, value: Value) -> Option<&str> {
     match values.json(value) {
         std::borrow::Cow::Borrowed("null") => Some("[]"),

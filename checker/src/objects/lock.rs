@@ -1,24 +1,21 @@
-//! Locks that know their owner: a mutex, a reentrant mutex and a lock with fencing tokens. All are
-//! free at first.
+//! Locks with an owner: a mutex, a reentrant mutex and a lock with fencing tokens. All are initially free.
 //!
-//! The owner is the process, unless the argument of `acquire` and `release` names another. An owner
-//! can only release what it acquired. It may acquire a reentrant lock again, and then has to
-//! release it as often. A fencing token is an integer that is greater than every earlier one
-//! (Kleppmann, "How to do distributed locking", 2016). An owner that acquires a reentrant lock again
-//! gets its token again, as from Hazelcast's `FencedLock`.
+//! The owner is the process, unless the argument of `acquire` and `release` names another owner. Only the
+//! owner can release a lock. It may acquire a reentrant lock again, and must then release it equally often. A
+//! fencing token is an integer that is greater than every earlier token (Kleppmann, "How to do distributed
+//! locking", 2016). An owner that re-acquires a reentrant lock gets the same token again, as with Hazelcast's
+//! `FencedLock`.
 //!
-//! An owner can also lose a lock without releasing it, for example when its lease ends ([`loss`]).
-//! From that event on, an acquire of another owner is legal. The state then remembers the event,
-//! because calls that completed before cannot follow.
+//! An owner can also lose a lock without releasing it, for example when its lease expires ([`loss`]). From
+//! that event on, another owner may acquire the lock. The state then records the event, because calls that
+//! completed before it cannot be ordered later.
 //!
-//! While each owner does one thing at a time, its calls say when it certainly held the lock. Those
-//! holds are intervals, which [`holds`] decides. If failed calls count, or an owner has several
-//! calls pending, the general search decides.
+//! If each owner has at most one pending call, its calls determine when it certainly held the lock, and
+//! [`holds`] decides. If failed calls count, or an owner has concurrent calls, the general search decides.
 //!
-//! A legal order stays legal without an acquire and the release that follows it, and without all
-//! calls of an owner. That keeps counterexamples small ([`Lock::project`]). But an acquire can fail
-//! because another owner held the lock, so nothing is left out if a failed call is part of the
-//! argument.
+//! A legal order stays legal without an acquire and its matching release, and without all calls of one owner.
+//! That keeps counterexamples small ([`Lock::project`]). But an acquire can fail because another owner held
+//! the lock, so no call is dropped if the core contains a failed call.
 //!
 //! Read next: [`holds`], then `explain`.
 
@@ -65,11 +62,11 @@ impl Owner {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Op {
-    /// Whether it acquires the lock or releases it.
+    /// True for an acquire, false for a release.
     acquire: bool,
     owner: Owner,
-    /// The first event at which another owner may have the lock without a release; [`NEVER`] if
-    /// there is none.
+    /// From this event on, another owner may acquire the lock without a release. [`NEVER`] if the lock cannot
+    /// be lost.
     lost_from: u32,
     /// The completion of the call if locks can be lost, else [`NEVER`].
     latest: u32,
@@ -81,23 +78,22 @@ pub(crate) enum Response {
     Done,
     /// The lock was acquired with this fencing token. `None` is never legal.
     Token(Option<i64>),
-    /// Another owner held the lock, or the caller of a release did not.
+    /// An acquire failed because the lock was held, or a release failed because the caller did not hold it.
     Failed,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct State {
     owner: Option<Owner>,
-    /// How many releases the owner has left.
+    /// The number of releases that the owner needs to free the lock.
     depth: u32,
-    /// The last fencing token, or the smallest that it can have been.
+    /// The last fencing token, or a lower bound for it.
     token: i64,
-    /// Whether that is the token of the owner. Only reentrant locks need to know.
+    /// Whether `token` is exactly the owner's token. Only reentrant locks use this.
     is_token_known: bool,
-    /// The first event at which the owner may have lost the lock; [`NEVER`] if there is none.
+    /// The owner may have lost the lock from this event on; [`NEVER`] if it cannot lose the lock.
     lost_from: u32,
-    /// The latest event at which a lost lock was acquired. Calls that completed earlier cannot come
-    /// next.
+    /// The event of the latest takeover of a lost lock. Calls that completed earlier cannot come next.
     now: u32,
 }
 
@@ -106,7 +102,7 @@ type LockCall = crate::Call<Op, Response>;
 #[derive(Debug)]
 pub(crate) struct Lock<'h, const REENTRANT: bool, const FENCED: bool> {
     history: &'h History,
-    /// By function number, whether it acquires.
+    /// Whether each function is an acquire, by function number.
     acquires: Vec<bool>,
     /// Whether any acquire returned a fencing token.
     has_tokens: bool,
@@ -165,7 +161,7 @@ impl<const REENTRANT: bool, const FENCED: bool> SequentialSpec for Lock<'_, REEN
                     Some(Response::Token(token)) => {
                         let is_same = *token == Some(state.token);
                         let is_possible = match is_again {
-                            // Its owner may have lost the lock, and acquired it anew.
+                            // The owner may have lost the lock and acquired it anew.
                             true => is_same || is_lost || !state.is_token_known,
                             false => !is_same,
                         };
@@ -252,7 +248,7 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> HistoryModel<'h> for Lock<'h
 
     fn new(history: &'h History, options: &Settings) -> Result<Self, CheckError> {
         let acquires: Vec<bool> = history.functions.iter().map(|f| f == "acquire").collect();
-        // A single acquire without a token is a violation. If none has one, tokens were not
+        // An individual acquire without a token is a violation. If no acquire has a token, tokens were not
         // recorded.
         let is_acquired =
             |operation: &&Operation| operation.outcome == Outcome::Ok && acquires[operation.f as usize];
@@ -305,7 +301,7 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> HistoryModel<'h> for Lock<'h
         if let Err(limit) = account.set_held_bytes(size_of_val(calls)) {
             return (Self::ALGORITHM, SearchResult::not_begun(limit, calls));
         }
-        let found = match FENCED && !REENTRANT && tokens::are_alone(calls) {
+        let found = match FENCED && !REENTRANT && tokens::only_tokens_matter(calls) {
             true => tokens::decide(calls),
             false => holds::decide(calls, REENTRANT),
         };
@@ -316,7 +312,7 @@ impl<'h, const REENTRANT: bool, const FENCED: bool> HistoryModel<'h> for Lock<'h
     }
 
     fn is_configuration(&self, _: &Operation) -> bool {
-        // A late release is no call either.
+        // A late release is not a call either, but it does not configure the lock.
         false
     }
 

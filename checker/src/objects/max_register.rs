@@ -1,17 +1,16 @@
-//! A max register per key: a read returns the largest number written so far, null before the first
-//! write.
+//! A max register per key: a read returns the largest number written so far, or null before the first write.
 //!
-//! For a number v, let r(v) be the first completion of a call that wrote or returned v or more: by
-//! then the register has reached v. A history is legal exactly when, for each read that returned v,
+//! For a number v, let r(v) be the first completion of a call that wrote or returned v or more. By then, the
+//! register has reached v. A history is legal if and only if, for each read that returned v:
 //!
 //! 1. the read was invoked before any call with a greater number completed;
 //! 2. some write of v was invoked before r(v), unless v is null.
 //!
-//! *Necessary*: the register never goes back. *Sufficient*: let each call with the number v take
-//! effect just before r(v), or at its own invocation if that is later; at one moment the smaller
-//! numbers first, and writes before reads. Writes of unknown outcome need only take effect for a read.
+//! *Necessary*: the register never decreases. *Sufficient*: let each call with the number v take effect just
+//! before r(v), or at its own invocation if that is later. Break ties by smaller numbers first, then writes
+//! before reads. A write with an unknown outcome takes effect only if a read needs it.
 //!
-//! The numbers are visited from the greatest on, in O(n log n).
+//! The algorithm visits the numbers in descending order, in O(n log n).
 
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::objects::names::upper_first;
@@ -187,7 +186,8 @@ impl<'h> HistoryModel<'h> for MaxRegister<'h> {
     }
 }
 
-/// The number that a call wrote or returned. Null, and an unknown response, is less than any other.
+/// The number that a call wrote or returned. `None`, for null or an unknown response, sorts before every
+/// number.
 fn number(call: &MaxRegisterCall) -> Option<i64> {
     match (call.input, call.output) {
         (Op::Write(number), _) => Some(number),
@@ -204,7 +204,7 @@ fn show(call: &MaxRegisterCall) -> String {
 /// A legal order, as indices of `calls`.
 ///
 /// # Errors
-/// Indices of calls that have no legal order.
+/// Returns the indices of calls that have no legal order.
 fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
     let call = |index: u32| &calls[index as usize];
     let is_read = |index: &u32| call(*index).input == Op::Read;
@@ -238,7 +238,7 @@ fn legal_order(calls: &[MaxRegisterCall]) -> Result<Vec<u32>, Vec<u32>> {
         let takes_effect =
             |index: &u32| call(*index).is_required() || is_seen && writes.first() == Some(index);
         for index in same.iter().copied().filter(takes_effect) {
-            // Twice the number of an event, so that there is a place before and after each.
+            // Event numbers are doubled, so that there is a position before and after each event.
             let invoke = 2 * u64::from(call(index).invoke) + 1;
             let place = invoke.max(2 * u64::from(reached) - 1);
             placed.push((place, number(call(index)), is_read(&index), index));

@@ -1,15 +1,16 @@
-//! Several registers that transactions read and write together.
+//! Several registers that transactions read and write atomically.
 //!
-//! A transaction is a list of reads and writes that take effect in order, all at one point. The
-//! initial values of the registers are usually unknown ([`Values::initial`]). Then a register holds
-//! what its first read returns, so a read can change what is known and may not take effect as soon
-//! as it fits. But a value that was read before any call began to write it must be the initial one,
-//! and once the initial values are known, reads change nothing.
+//! A transaction is a list of reads and writes that take effect in order, at a single point in time. The
+//! initial values of the registers are usually unknown ([`Values::initial`]). The first read of a register
+//! then determines its initial value. Such a read changes the state, so the search cannot apply it eagerly.
+//! However, a value that was read before any write of it was invoked must be the initial value, and once the
+//! initial values are known, reads are pure.
 //!
-//! [`super::register`] can judge each register alone: if one of them has no legal order, the whole
-//! has none. If each value is written once, [`graph`] decides, otherwise the general search.
+//! [`super::register`] checks each register separately first: if one register has no legal order, neither has
+//! the whole history. Then [`graph`] decides if each value is written once, and the general search decides
+//! otherwise.
 //!
-//! Read next: [`transactions`] for how histories record them, `explain` for the sentences.
+//! Read next: [`transactions`] for the format in histories, `explain` for the explanations.
 
 mod explain;
 mod graph;
@@ -59,14 +60,14 @@ pub struct MultiRegister<'h> {
     history: &'h History,
     transactions: Arc<Transactions>,
     values: Arc<Values>,
-    /// By register, the initial value if it is known.
+    /// The initial value of each register, if known.
     initial: Vec<Option<Value>>,
 }
 
 impl SequentialSpec for MultiRegister<'_> {
     type Input = Op;
     type Output = Response;
-    /// By register, its value if it is known.
+    /// The value of each register, if known.
     type State = SmallVec<[Option<Value>; 4]>;
 
     fn initial(&self) -> Self::State {
@@ -93,7 +94,7 @@ impl SequentialSpec for MultiRegister<'_> {
     }
 
     fn is_pure(&self, input: &Op, output: Option<&Response>) -> bool {
-        // The read of an unknown register makes its value known.
+        // Reading a register with an unknown value changes the state, by making the value known.
         input.iter().all(|step| match *step {
             Step::Read(register) => output.is_none() || self.initial[register as usize].is_some(),
             Step::Write(..) => false,
@@ -122,8 +123,8 @@ impl SequentialSpec for MultiRegister<'_> {
         size_of::<Self::State>() + heap
     }
 
-    /// Only writes matter that the core reads, and before each call of the core none is needed
-    /// twice.
+    /// A free transaction is relevant only if the core reads one of its writes. Identical transactions are
+    /// needed at most once per call of the core.
     fn relevant(&self, core: &[&CallOf<Self>], free: &[&CallOf<Self>]) -> Vec<usize> {
         let mut read: FxHashSet<(u32, Value)> = FxHashSet::default();
         for call in core {
@@ -193,7 +194,7 @@ impl SequentialSpec for MultiRegister<'_> {
     }
 }
 
-/// The values that a call read, by register, without those that it had written itself.
+/// The registers and values that a call read, except for reads of its own writes.
 fn reads(call: &CallOf<MultiRegister>) -> SmallVec<[(u32, Value); 4]> {
     read_values(&call.input, call.output.as_ref())
 }
@@ -288,8 +289,8 @@ impl MultiRegister<'_> {
         }
     }
 
-    /// By register, the initial value if it is known: the one that was read before any call began
-    /// to write it.
+    /// The initial value of each register, if known. A value that was read before any write of it was invoked
+    /// must be the initial value.
     fn initial_values(&self, calls: &[CallOf<Self>]) -> Vec<Option<Value>> {
         let mut written: FxHashMap<(u32, Value), u32> = FxHashMap::default();
         for call in calls {
@@ -300,7 +301,7 @@ impl MultiRegister<'_> {
                 }
             }
         }
-        // Of several such values, which cannot all be right, the one that was read first.
+        // If several such values contradict each other, the value that was read first wins.
         let mut found: Vec<Option<(u32, Value)>> = vec![None; self.initial.len()];
         for call in calls {
             for (register, value) in reads(call) {
@@ -319,14 +320,14 @@ impl MultiRegister<'_> {
         given.zip(found).map(|(given, found)| given.or(found)).collect()
     }
 
-    /// The calls of each register alone; `None` if its initial value is unknown.
+    /// The calls projected onto each register; `None` for a register with an unknown initial value.
     fn registers_alone(&self, calls: &[CallOf<Self>]) -> Vec<Option<RegisterCalls>> {
         let initials = self.initial.iter();
         let mut registers: Vec<Option<RegisterCalls>> = initials
             .map(|initial| Some(RegisterCalls::new((*initial)?)))
             .collect();
         for (call, index) in calls.iter().zip(0u32..) {
-            // What the call read in each of its registers, and what it left there.
+            // For each register of the call, the value that it read and the last value that it wrote.
             let mut changes: SmallVec<[Change; 4]> = SmallVec::new();
             for (register, value) in reads(call) {
                 if !changes.iter().any(|(other, ..)| *other == register) {
@@ -351,11 +352,11 @@ impl MultiRegister<'_> {
     }
 }
 
-/// A register, the value that a call read in it, and the value that the call left there.
+/// A register, the value that a call read from it, and the last value that the call wrote to it.
 type Change = (u32, Option<Value>, Option<Value>);
 
 struct RegisterCalls {
-    /// Their indices among all calls.
+    /// The indices of the register's calls among all calls.
     calls: Vec<u32>,
     entries: Vec<op_table::Entry>,
     numbers: FxHashMap<Value, u32>,

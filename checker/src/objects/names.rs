@@ -4,7 +4,7 @@ use crate::proof::format::value;
 use history::History;
 use history::text::capitalized;
 
-/// Words that names begin with unless they are the key itself.
+/// The first words of generated names. Any other name is a key, and must keep its case.
 const FIRST_WORDS: [&str; 5] = ["the", "key", "priority", "queue", "stack"];
 
 /// The name of an object: `alone` if it has no key, such as "The lock", otherwise "Lock 7".
@@ -15,8 +15,8 @@ pub(super) fn with_noun(history: &History, key: u32, alone: &str, noun: &str) ->
     }
 }
 
-/// The name for the start of a sentence: "The object" for "the object". A key such as `x` stays as
-/// it is.
+/// Capitalizes a name for the start of a sentence: "The object" for "the object". A key such as `x` is
+/// unchanged.
 pub(super) fn upper_first(name: &str) -> String {
     let first_word = name.split(' ').next().unwrap_or_default();
     match name.contains(' ') && FIRST_WORDS.contains(&first_word) {

@@ -1,4 +1,4 @@
-//! How long two clients held the same lock, as the clients saw it. Shared by `lock` and
+//! Describes how long two clients held the same lock, from the clients' point of view. Shared by `lock` and
 //! `semaphore`.
 
 use crate::proof::format::duration;
@@ -6,8 +6,8 @@ use crate::sentence::lower_first;
 use history::holds::{HoldEnd, holds};
 use history::{History, Outcome};
 
-/// The sentence for two successful acquires whose holds overlap: "Clients 1 and 5 held the lock at
-/// the same time for 210 ms, until client 1 released it."
+/// The sentence for two overlapping holds: "Clients 1 and 5 held the lock at the same time for 210 ms, until
+/// client 1 released it."
 pub(super) fn two_holders(history: &History, name: &str, first: u32, second: u32) -> String {
     let operation = |number: u32| &history.operations[number as usize];
     let client = |number: u32| history.client(operation(number));

@@ -1,4 +1,4 @@
-//! The operations of a history behind the calls of a core, for explanations.
+//! Looks up the history operations that correspond to the calls of a core, for explanations.
 
 use crate::Call;
 use crate::proof::format::gap;

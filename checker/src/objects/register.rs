@@ -1,19 +1,19 @@
-//! A register per key with `read`, `write` and `cas` (compare-and-set); null at first, unless the
-//! history gives another initial value ([`Values::initial`]).
+//! A register per key with `read`, `write` and `cas` (compare-and-set). It is initially null, unless the
+//! history sets another initial value ([`Values::initial`]).
 //!
-//! Six procedures decide, the cheapest first. Each leaves to the next what it cannot decide:
+//! Six algorithms are tried, cheapest first, until one reaches a verdict:
 //!
 //! | name in results | decides | time |
 //! |---|---|---|
-//! | `zones` | registers whose values show which call wrote them ([`zones`]) | sorting |
+//! | `zones` | registers whose values identify the call that wrote them ([`zones`]) | sorting |
 //! | `values with one writer` | contradictions among such values, if others repeat ([`refute`]) | sorting |
 //! | `narrow frontier` | most legal histories, with few configurations ([`beam`]) | linear |
-//! | `relaxed frontier` | most others, by calls that may take effect repeatedly ([`beam`]) | linear |
-//! | `frontier` | the rest, with ever more configurations ([`beam`]) | exponential at worst |
+//! | `relaxed frontier` | most others, by letting calls take effect repeatedly ([`beam`]) | linear |
+//! | `frontier` | the rest, with increasingly many configurations ([`beam`]) | exponential at worst |
 //! | `frontier search` | more pending calls than [`beam`] can hold ([`search`]) | exponential at worst |
 //!
-//! Read next: [`judge`] for this choice, [`op_table`] for the input of the procedures, `explain` for the
-//! sentences, [`relevant`] for the calls that can matter to a counterexample.
+//! Read next: [`judge`] for this choice, [`op_table`] for the input of the algorithms, `explain` for the
+//! explanations, [`relevant`] for the calls that are relevant to a counterexample.
 
 pub(crate) mod beam;
 mod explain;
@@ -37,13 +37,13 @@ use std::borrow::Cow;
 
 const CAS_ARGUMENT: &str = "the argument of a cas must be [old, new]";
 
-/// The numbers of recent calls that are judged alone if a narrow search gets stuck.
+/// Sizes of the windows of recent calls that are checked separately if a narrow search gets stuck.
 const RECENT: [u32; 2] = [16, 64];
 
 #[derive(Clone, Debug)]
 pub struct Register<'h> {
     history: &'h History,
-    /// The values of the history, with the elements of its arrays added.
+    /// The values of the history, extended by the elements of its cas arguments.
     values: Cow<'h, Values>,
     functions: Vec<Function>,
     /// The pairs of all compare-and-sets, by argument.
@@ -63,7 +63,7 @@ enum Function {
 pub enum Op {
     Read,
     Write(Value),
-    /// Replaces the first value by the second; fails if the register holds another.
+    /// Replaces the first value by the second; fails if the register holds a different value.
     Cas(Value, Value),
 }
 
@@ -230,8 +230,8 @@ impl<'h> HistoryModel<'h> for Register<'h> {
 }
 
 impl Register<'_> {
-    /// The latest of the first `begun` calls, if they have no order even when all others may take
-    /// effect at any time or never.
+    /// Returns the last few of the first `begun` calls, if they have no legal order even when all other calls
+    /// may take effect at any time or never.
     fn recent(&self, calls: &[CallOf<Self>], begun: u32, budget: &Budget) -> Option<Vec<u32>> {
         RECENT.into_iter().find_map(|count| {
             let kept: Vec<u32> = (begun.saturating_sub(count)..begun).collect();
@@ -256,8 +256,8 @@ impl Register<'_> {
     }
 }
 
-/// Judges a register by the best algorithm for its calls, and names that algorithm. `None` if only
-/// the general search can decide. For `recent` see [`beam::judge`].
+/// Checks a register with the best algorithm for its calls, and returns the name of that algorithm with the
+/// result. `None` if only the general search can decide. For `recent`, see [`beam::judge`].
 pub(crate) fn judge(
     table: &OpTable,
     budget: &Budget,

@@ -1,20 +1,20 @@
-//! Tells a dirty read from a stale one: whether an update that somebody saw was rolled back.
+//! Distinguishes a dirty read from a stale read, by checking whether an observed update was rolled back.
 //!
-//! A dirty read returns an update that never commits, and all others miss it. A stale read misses an
-//! update that others see. Two operations that contradict each other can be either, so the answer is
-//! in what all other operations on the object saw.
+//! A dirty read returns an update that never commits, and all other operations miss that update. A stale read
+//! misses an update that other operations observe. Two contradicting operations can be either case, so the
+//! decision depends on all other operations on the object.
 
 use history::Operation;
 use rustc_hash::FxHashSet;
 
-/// Minimum number of operations that miss the update later on. A single one may be stale itself.
+/// Minimum number of later operations that must miss the update. A single such operation may itself be stale.
 const MISSED_MIN: usize = 2;
 
-/// Whether no operation saw an update again, and several that began later missed it.
+/// Whether several operations missed an update after the last operation that observed it.
 ///
-/// A single node can lag behind the others. So one of them has to be on a node that had the update,
-/// or they have to be on several nodes. `sees` returns whether an operation shows the update, and
-/// `None` if it does not tell.
+/// A single node can lag behind the others. So one of these operations must run on a node that had the
+/// update, or they must run on several nodes. `sees` returns whether an operation observed the update, and
+/// `None` if its response does not show that.
 pub(super) fn is_rolled_back(operations: &[&Operation], sees: impl Fn(&Operation) -> Option<bool>) -> bool {
     let seen = operations
         .iter()
@@ -38,7 +38,7 @@ mod tests {
     use super::*;
     use history::{History, Outcome, read_bytes};
 
-    /// Reads one after the other, each by a client on a node, and whether it shows the update.
+    /// Runs `is_rolled_back` on sequential reads, each given as its node and whether it observes the update.
     fn judged(reads: &[(&str, bool)]) -> bool {
         let mut lines = String::new();
         for (node, shows) in reads {
@@ -56,7 +56,7 @@ mod tests {
     }
 
     #[test]
-    fn an_update_that_several_miss_for_good_was_rolled_back() {
+    fn an_update_that_all_later_reads_miss_was_rolled_back() {
         assert!(judged(&[("n1", true), ("n1", false), ("n1", false)]));
         assert!(judged(&[
             ("n1", false),
@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn an_update_that_one_lagging_node_misses_was_not() {
+    fn a_lagging_node_does_not_prove_a_rollback() {
         assert!(!judged(&[("n1", true), ("n2", false), ("n2", false)]));
         assert!(!judged(&[
             ("n1", true),

@@ -1,21 +1,19 @@
-//! A semaphore, and a mutex whose owner is not recorded. All permits are free at first.
+//! A semaphore, and a mutex without a recorded owner. All permits are initially free.
 //!
-//! Any client may release a permit, so a mutex is a semaphore with one permit. The number of
-//! permits comes from the history: for each key an operation `permits` records it, which is no
-//! operation on the semaphore. `acquire` and `release` move one permit, or as many as their
-//! argument says.
+//! Any client may release a permit, so a mutex is a semaphore with one permit. The number of permits comes
+//! from the history: a pseudo-operation `permits` records it for each key. `acquire` and `release` move one
+//! permit, or the number in their argument.
 //!
-//! If each call moves one permit, [`greedy`] decides, even with thousands of unknown outcomes. If
-//! calls move several permits, or if failed calls count and there is more than one permit, the
-//! general search does.
+//! If each call moves one permit, [`greedy`] decides, even with thousands of unknown outcomes. The general
+//! search decides if calls move several permits, or if failed calls count and there is more than one permit.
 //!
-//! If every other call could take effect at any time, a counterexample would be the whole history,
-//! because a release of long ago could explain any acquire. So calls of the distant past are left
-//! out ([`Semaphore::project`]). Take a point at which the completed calls, without as many
-//! acquires of the core as there are permits, are as many acquires as releases. A legal order stays
-//! legal without them. All other calls that had taken effect by then were pending at that point.
-//! They can take effect there, after those acquires of the core: an acquire whenever a permit is
-//! free, otherwise a release. That leads to the same state.
+//! If all calls outside the core could take effect at any time, a counterexample would need the whole
+//! history, because an old release could explain any acquire. Old calls are therefore dropped
+//! ([`Semaphore::project`]). Consider a point where the completed acquires and releases balance, not counting
+//! up to `permits` acquires of the core. A legal order stays legal without those balanced calls. All other
+//! calls that had taken effect by then were pending at that point. They can take effect there, after those
+//! acquires of the core: an acquire whenever a permit is free, and otherwise a release. That leads to the
+//! same state.
 //!
 //! Read next: [`greedy`], then `explain`.
 
@@ -35,7 +33,7 @@ const NO_COUNT: &str = "the argument must be a number of permits; if it is alway
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct Op {
-    /// Whether it acquires permits or releases them.
+    /// True for an acquire, false for a release.
     acquire: bool,
     count: u32,
     permits: u32,
@@ -62,7 +60,7 @@ enum Function {
 pub(crate) struct Semaphore<'h, const MUTEX: bool> {
     history: &'h History,
     functions: Vec<Function>,
-    /// By key, the number of permits.
+    /// The number of permits of each key.
     permits: FxHashMap<u32, u32>,
     strict_fail: bool,
 }
@@ -102,7 +100,7 @@ impl<const MUTEX: bool> SequentialSpec for Semaphore<'_, MUTEX> {
             .map_or(Some(Response::Failed), |_| Some(Response::Done))
     }
 
-    /// Leaves out the calls before the latest point at which they cancelled each other out.
+    /// Drops the longest prefix of calls with equally many acquires and releases.
     fn project(&self, core: &[&SemaphoreCall], others: &[&SemaphoreCall]) -> Vec<usize> {
         let cancelled = cancelled_until(core, others);
         (0..others.len())
@@ -161,13 +159,13 @@ fn is_greedy(calls: &[SemaphoreCall]) -> bool {
     calls.iter().all(fits)
 }
 
-/// The last completion up to which the other calls can be left out; 0 if there is none.
+/// The calls that completed up to this event can be dropped. 0 if no calls can be dropped.
 fn cancelled_until(core: &[&SemaphoreCall], others: &[&SemaphoreCall]) -> u32 {
     let calls = || core.iter().chain(others);
     if calls().any(|call| call.input.count != 1) {
         return 0;
     }
-    // A failed call can depend on what was pending when it began.
+    // A failed call can depend on the calls that were pending at its invocation.
     let failed = core.iter().filter(|call| call.output == Some(Response::Failed));
     let until = failed.map(|call| call.invoke).min().unwrap_or(u32::MAX);
     let mut ends: Vec<(u32, bool, &SemaphoreCall)> =
@@ -249,7 +247,7 @@ impl<'h, const MUTEX: bool> HistoryModel<'h> for Semaphore<'h, MUTEX> {
                 .ok()
                 .filter(|count| *count > 0)
                 .ok_or("the number of permits to acquire or release must be 1 or more")?,
-            // A string names the client.
+            // A string argument is the name of the client.
             None if !MUTEX
                 && !operation.input.is_null()
                 && !self.history.values.json(operation.input).starts_with('"') =>

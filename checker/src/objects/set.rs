@@ -1,14 +1,14 @@
 //! A set per key with `add`, `remove`, `contains`, and a `read` that returns all elements.
 //!
-//! Without such reads every element is an object of its own. Reads connect the elements, but only
-//! at the points at which they take effect. [`scan`] decides both cases with one scan over the
-//! events, however many outcomes are unknown.
+//! Without reads, every element is an independent object. Reads couple the elements, but only at their
+//! linearization points. [`scan`] decides both cases in one scan over the events, however many outcomes are
+//! unknown.
 //!
-//! An `add` or `remove` returns `[v, true]` if it changed the set, `[v, false]` if it did not, and
-//! `v` or null if the system does not say. A read returns an array of all elements, in any order.
+//! An `add` or `remove` returns `[v, true]` if it changed the set, `[v, false]` if it did not, and `v` or
+//! null if the system does not report that. A read returns an array of all elements, in any order.
 //!
-//! Read next: `scan` for the algorithm, `context` for how thousands of updates around a
-//! counterexample are merged, `explain` for the sentences.
+//! Read next: `scan` for the algorithm, `context` for how thousands of updates around a counterexample are
+//! merged, `explain` for the explanations.
 
 mod context;
 mod explain;
@@ -34,22 +34,22 @@ pub struct Set<'h> {
     history: &'h History,
     functions: Vec<Function>,
     elements: Elements,
-    /// By argument, the element.
+    /// The element number of each argument.
     arguments: FxHashMap<Value, u32>,
-    /// By response about one element: the element, and whether it changed or is present.
+    /// The element and the flag of each `[v, flag]` response. The flag means "changed" or "present".
     element_responses: FxHashMap<Value, (u32, bool)>,
-    /// By response to a read, the index of its set.
+    /// The index in `read_sets` of each read response.
     read_responses: FxHashMap<Value, u32>,
     read_sets: Vec<ReadSet>,
-    /// By key, the elements that some operation saw.
+    /// Pairs of a key and an element that some operation observed.
     seen: FxHashSet<(u32, u32)>,
-    /// By key, the elements of which some `add` failed.
+    /// Pairs of a key and an element that has a failed `add`.
     failed: FxHashSet<(u32, u32)>,
 }
 
 #[derive(Debug)]
 pub(crate) struct ReadSet {
-    /// The elements in order, without duplicates.
+    /// The elements, sorted and without duplicates.
     pub elements: Box<[u32]>,
     /// A hash of the elements; see [`Members`].
     fingerprint: u64,
@@ -71,9 +71,9 @@ pub enum Op {
     Remove(u32),
     Contains(u32),
     Read,
-    /// All adds of these elements by other calls; made by `context` only.
+    /// The merged adds of these elements. Only `context` creates this variant.
     AddAll(Arc<[u32]>),
-    /// All removes of these elements by other calls.
+    /// The merged removes of these elements.
     RemoveAll(Arc<[u32]>),
 }
 
@@ -306,7 +306,7 @@ impl Set<'_> {
         &self.read_sets[number as usize]
     }
 
-    /// Records what an operation added or returned. Leaves out responses that are no elements.
+    /// Records the argument and the response of an operation. Ignores malformed responses.
     fn record(&mut self, operation: &Operation) {
         let values = &self.history.values;
         let f = self.functions[operation.f as usize];

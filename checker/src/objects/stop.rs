@@ -1,8 +1,8 @@
-//! The outcome of a fast procedure, which leaves to a search what it cannot decide.
+//! The outcome of a fast algorithm, which may leave a history undecided for a search.
 
 use crate::{Limit, SearchResult};
 
-/// The reason why a procedure has no legal order to return.
+/// The reason why an algorithm returns no legal order.
 pub(crate) enum Stop {
     /// These calls have no legal order.
     Illegal(Vec<u32>),
@@ -16,7 +16,7 @@ impl From<Limit> for Stop {
     }
 }
 
-/// The result of a procedure that returned a legal order or stopped; `None` if it is undecided.
+/// Converts the outcome of an algorithm to a search result; `None` if it is undecided.
 pub(crate) fn result(found: Result<Vec<u32>, Stop>) -> Result<Option<SearchResult>, Limit> {
     match found {
         Ok(order) => Ok(Some(SearchResult::Legal { order })),

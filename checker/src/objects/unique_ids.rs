@@ -1,9 +1,9 @@
-//! A generator of ids per key. No two ids may be the same.
+//! An id generator per key. All ids must be distinct.
 //!
-//! A history is legal exactly when no two `generate` of one key returned the same id. Their order
-//! does not matter, and a call of unknown outcome can have returned any other id. O(n).
+//! A history is legal if and only if no two `generate` calls of one key returned the same id. Their order
+//! does not matter, and a call with an unknown outcome may have returned any unused id. The check takes O(n).
 //!
-//! A state holds the ids issued so far that occur more than once.
+//! A state holds only those issued ids that occur more than once in the history.
 
 use crate::consistency::RemainingGuarantees;
 use crate::history_model::{HistoryModel, KeyHistory, ParsedCall};
@@ -124,7 +124,7 @@ impl<'h> HistoryModel<'h> for UniqueIds<'h> {
         })
     }
 
-    // There is no weaker guarantee between unique and not unique.
+    // Uniqueness has no weaker consistency model.
     fn remaining_guarantees(&self, _: &KeyHistory<'_, Self>, _: &[u32], _: &Budget) -> RemainingGuarantees {
         RemainingGuarantees::default()
     }

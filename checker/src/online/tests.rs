@@ -1,5 +1,5 @@
-//! The online check notices a contradiction at the event that completes it, like a check of each
-//! prefix of the history.
+//! The online check must detect a contradiction at the event that completes it, like a check of each prefix
+//! of the history.
 
 use super::{Decree, Decrees};
 use crate::{CheckError, Model, Verdict, check};
@@ -136,8 +136,8 @@ fn failed_proposals_are_forgotten() {
     for number in 0..50 {
         lines.push(line(number, "invoke", "propose", 7, Some(number)));
     }
-    // There are two proposals of 3, of which one fails. The one of 8 stays open, and the one of 9
-    // has an unknown outcome.
+    // One of the two proposals of 3 fails. The proposal of 8 stays pending, and the proposal of 9 has an
+    // unknown outcome.
     lines.push(line(50, "invoke", "propose", 7, Some(3)));
     for number in (0..50).filter(|number| *number != 8) {
         let kind = if number == 9 { "info" } else { "fail" };

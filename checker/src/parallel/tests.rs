@@ -46,7 +46,7 @@ fn searches_that_only_fit_one_at_a_time_are_repeated_alone() {
     );
 }
 
-/// Registers with three values and four clients, some of whose reads return a random value.
+/// Registers with three values and four clients. Some reads return a random value.
 fn faulty_registers(keys: usize, rounds: usize) -> history::History {
     let mut rng = ChaCha8Rng::seed_from_u64(1);
     let mut lines = String::new();
@@ -99,7 +99,7 @@ fn the_analysis_is_the_same_with_any_number_of_threads() {
 }
 
 #[test]
-fn of_several_malformed_keys_the_first_is_reported() {
+fn the_first_malformed_key_is_reported() {
     let line = |key, kind| {
         format!("{{\"process\":0,\"type\":\"{kind}\",\"f\":\"enqueue\",\"key\":{key},\"value\":null}}\n")
     };
@@ -111,7 +111,7 @@ fn of_several_malformed_keys_the_first_is_reported() {
     assert!(error.to_string().starts_with("event 0:"), "{error}");
 }
 
-/// A register whose first search stalls, as on an overloaded machine.
+/// A register that stalls in its first search, as on an overloaded machine.
 struct Stalling(AtomicBool);
 
 impl SequentialSpec for Stalling {

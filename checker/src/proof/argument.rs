@@ -1,4 +1,4 @@
-//! A graph of operations with "must come before" edges, in which a cycle is a proof.
+//! A graph of operations with "must come before" edges. A cycle in it proves a violation.
 //!
 //! If A must come before B, and B before A, no order is legal. The shortest cycle is shown.
 
@@ -21,7 +21,7 @@ pub struct Argument {
 pub struct Edge {
     /// Kind of the reason.
     pub kind: ReasonKind,
-    /// Effort to understand the reason. Real time has the least.
+    /// How hard the reason is to understand. Real time has the lowest weight.
     pub weight: u32,
 }
 
@@ -36,9 +36,8 @@ impl Argument {
         self.graph.add_edge(from, to, Edge { kind, weight });
     }
 
-    /// Returns the cycle with the fewest edges, and among these the one with the lowest weight;
-    /// empty if there is none. Each operation number comes with the kind of the edge that leaves
-    /// it.
+    /// Returns the cycle with the fewest edges, breaking ties by the lowest weight; empty if there is no
+    /// cycle. Each operation number is paired with the kind of its outgoing edge.
     pub fn shortest_cycle(&self) -> Vec<(u32, ReasonKind)> {
         let edges = || self.graph.edge_references();
         let entry = |edge: EdgeReference<'_, Edge>| (self.graph[edge.source()], edge.weight().kind);
@@ -59,8 +58,7 @@ impl Argument {
         cycle
     }
 
-    /// The edge that begins the shortest path to its goal. Each edge comes with a goal, and one of them
-    /// has to lead there.
+    /// The edge that begins the shortest path to its goal node. At least one edge must lead to its goal.
     fn first_step<'a>(
         &self,
         edges: impl Iterator<Item = (EdgeReference<'a, Edge>, NodeIndex)>,
@@ -75,7 +73,7 @@ impl Argument {
     }
 }
 
-/// Whether the reasons form a cycle: each begins where the last one ended.
+/// Whether the reasons form a cycle: each begins where the previous reason ended.
 pub fn is_cycle(reasons: &[Reason]) -> bool {
     let ends = reasons.iter().map(|reason| reason.to);
     let starts = reasons.iter().cycle().skip(1).map(|reason| reason.from);

@@ -16,9 +16,9 @@ pub(crate) struct Context {
     pub unchanged: Vec<u32>,
 }
 
-/// Writes the setup and configuration, then the free updates with unknown outcome, then the core
-/// and the operations that it depends on unchanged. `exported_input` returns the input of an
-/// operation if it differs from the original.
+/// Builds the events of the export: the configuration and setup, the free updates with an unknown outcome,
+/// and then the unmodified core and the operations that it depends on. `exported_input` returns the input of
+/// an operation if it differs from the original.
 pub(crate) fn events(
     history: &History,
     violation: &Violation,

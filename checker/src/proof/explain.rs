@@ -1,8 +1,8 @@
 //! Explains an illegal history: the core, the cycle of reasons, and where each order breaks.
 //!
-//! Specifications contribute the kind of violation ([`SequentialSpec::tell`]) and reasons that
-//! follow from values ([`SequentialSpec::why`]). Read next: `reasons` for the cycle,
-//! `longest_prefix` for cores with too many orders, `local` for histories whose values repeat.
+//! Specifications contribute the kind of violation ([`SequentialSpec::tell`]) and reasons that follow from
+//! values ([`SequentialSpec::why`]). Read next: `reasons` for the cycle, `longest_prefix` for cores with too
+//! many orders, `local` for histories with repeated values.
 
 mod longest_prefix;
 mod reasons;
@@ -11,7 +11,7 @@ use super::format::Subject;
 use super::free_updates::{FreeUpdates, ReachedState};
 use super::shrink::{Core, free, relaxation, shrink, shrink_within};
 use super::{local, parts, verify};
-use crate::call::{select, unanswered};
+use crate::call::{select, with_unknown_outcome};
 use crate::sentence::{expectation, response};
 use crate::{BrokenOrder, Budget, CallOf, SequentialSpec, Shrink, ShrinkEnd, Violation};
 use reasons::REASONED_MAX;
@@ -27,21 +27,22 @@ pub use linearizable_core::Explanation;
 const ORDERED_MAX: usize = 6;
 /// For larger cores, only orders that respect real time are reported.
 const PERMUTED_MAX: usize = 3;
-/// Maximum number of operations that are described in a sentence each.
+/// Maximum number of operations that each get a descriptive sentence.
 const DESCRIBED_MAX: usize = 12;
 const ORDERS_MAX: usize = 24;
-/// Steps to shrink a core before a local counterexample is looked for, and more for each call of the object.
+/// Step limit for shrinking a core before trying a local counterexample: a base, plus an amount per call of
+/// the object.
 const FIRST_ATTEMPT_STEPS: u64 = 1_000_000;
 const FIRST_ATTEMPT_STEPS_PER_CALL: u64 = 20;
-/// Steps to find a local counterexample.
+/// Step limit for finding a local counterexample.
 const LOCAL_STEPS: u64 = 5_000_000;
-/// Orders are not reported if the updates around the core lead to more states.
+/// Orders are not reported if the updates around the core lead to more than this many states.
 const STATES_MAX: usize = 2_000;
 
-/// Explains why the calls have no legal order, given `suspects` that have none.
+/// Explains why the calls have no legal order, starting from `suspects`, an illegal subset.
 ///
 /// # Errors
-/// If the independent checker disagrees.
+/// Fails if the independent checker disagrees.
 pub fn explain<S: SequentialSpec + ?Sized>(
     spec: &S,
     subject: &Subject,
@@ -50,7 +51,7 @@ pub fn explain<S: SequentialSpec + ?Sized>(
     budget: &Budget,
 ) -> Result<Violation, String> {
     let began = Instant::now();
-    // Short histories shrink in no time, and without shrinking the core stays as it was found.
+    // Short histories shrink quickly. If shrinking is disabled, the core stays as it was found.
     if calls.len() <= verify::CORE_MAX || budget.for_shrinking().is_none() {
         let core = shrink(spec, calls, suspects, budget);
         return explain_core(spec, subject, calls, core, began, budget);
@@ -118,12 +119,12 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         let mut kept = select(calls, &core.members);
         for (call, answer_counts) in kept.iter_mut().zip(&core.answer_counts) {
             if !answer_counts {
-                *call = unanswered(call);
+                *call = with_unknown_outcome(call);
             }
         }
         let members: Vec<&CallOf<S>> = kept.iter().collect();
         Counterexample {
-            // No order of a larger core is tried.
+            // The orders of a larger core are never tried, so it needs no free updates.
             free: match kept.len() <= verify::CORE_MAX {
                 true => spec.around(&members, free(spec, calls, &core.members)),
                 false => Vec::new(),
@@ -138,7 +139,8 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
     }
 
-    /// Whether there is no time left to try the updates around the core. Without any, all orders are quick.
+    /// Whether there is no time left to try the updates around the core. Without such updates, trying all
+    /// orders is fast.
     fn is_late(&self) -> bool {
         !self.free.is_empty() && self.budget.is_late()
     }
@@ -172,8 +174,8 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         }
     }
 
-    /// Describes the operations, and the broken rule as an expectation. Of a large core, only the last
-    /// operations are described, since the search had placed the earlier ones.
+    /// Describes the operations, and states the violated rule as an expectation. For a large core, only the
+    /// last operations are described, since the search had placed the earlier ones.
     fn detail(&self, originals: &[&CallOf<S>], rule: &str) -> Vec<String> {
         let skipped = originals.len().saturating_sub(DESCRIBED_MAX);
         let mut detail = Vec::new();
@@ -193,8 +195,8 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         self.kept[first].precedes(&self.kept[second])
     }
 
-    /// Every order of the core, and where it breaks. Of larger cores only those that respect real
-    /// time, and none if there are too many.
+    /// Every order of the core, and where it breaks. For a larger core, only the orders that respect real
+    /// time; for a very large core, none.
     fn orders(&self) -> Vec<BrokenOrder> {
         let size = self.kept.len();
         let mut orders = Vec::new();
@@ -274,7 +276,7 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
         let mut expected: Vec<String> = expected.collect();
         expected.sort_unstable();
         expected.dedup();
-        // Beside several, none is the right one.
+        // If several responses are possible, none of them is reported as the expected response.
         let only = answers.first().filter(|_| expected.len() == 1);
         let was = call.output.as_ref().map(|output| show(output, only));
         let must = expected.pop().filter(|_| expected.is_empty());

@@ -1,4 +1,4 @@
-//! Formats operations and values for sentences; [`history::text`] needs no history for its texts.
+//! Formats operations and values for sentences. Formatting that needs no history is in [`history::text`].
 
 use crate::sentence::{self, response, unmarked};
 use crate::{CallOf, Label, ReasonKind, SequentialSpec};
@@ -15,7 +15,7 @@ pub fn value(values: &Values, value: Value) -> String {
     plain(&values.json(value))
 }
 
-/// Formats a value like [`value`], cut around the first difference from `others`.
+/// Formats a value like [`value`], but shortens it around the first difference from `others`.
 pub fn value_beside(values: &Values, value: Value, others: impl IntoIterator<Item = Value>) -> String {
     let json = values.json(value);
     if json.len() <= VALUE_CHARS_MAX {
@@ -26,12 +26,12 @@ pub fn value_beside(values: &Values, value: Value, others: impl IntoIterator<Ite
     plain_beside(&json, others.iter().map(|other| &**other))
 }
 
-/// Formats a text like [`plain`], cut around the first difference from `others`.
+/// Formats a string like [`plain`], but shortens it around the first difference from `others`.
 pub fn plain_beside<'a>(text: &str, others: impl IntoIterator<Item = &'a str>) -> String {
     text::beside(text, others, VALUE_CHARS_MAX)
 }
 
-/// Makes a text of the system under test printable, and truncates it.
+/// Makes a string from the system under test printable, and truncates it.
 pub fn plain(text: &str) -> String {
     text::visible(text, VALUE_CHARS_MAX)
 }
@@ -51,8 +51,8 @@ pub fn through(history: &History, operation: &Operation) -> String {
     node.map_or_else(String::new, |node| format!(" through {}", plain(node)))
 }
 
-/// The time from the completion of one operation to the invocation of another, with a leading space:
-/// ` 386 ms`. Empty if their times do not tell it, as in a history without times.
+/// The time from the completion of one operation to the invocation of another, with a leading space: ` 386
+/// ms`. Empty if the gap is zero, as in a history without timestamps.
 pub fn gap(first: &Operation, second: &Operation) -> String {
     match second.start_ns.saturating_sub(first.end_ns) {
         0 => String::new(),
@@ -68,9 +68,9 @@ pub fn list(words: &[&str]) -> String {
     }
 }
 
-/// The object that an explanation is about.
+/// The object that an explanation describes.
 pub struct Subject<'a> {
-    /// The history, if the calls come from one. It has clients, nodes and times.
+    /// The history, if the calls come from one. It provides clients, nodes and times.
     pub history: Option<&'a History>,
     /// Index of the object in `History::keys`.
     pub key: u32,

@@ -1,4 +1,5 @@
-//! The updates around a core, by input: it matters how many took effect, not which ones.
+//! The free updates around a core, grouped by input. Only the number of applied updates in each group
+//! matters.
 
 use crate::{CallOf, SequentialSpec};
 use indexmap::IndexMap;
@@ -12,8 +13,8 @@ pub(super) struct FreeUpdates<'a, S: SequentialSpec + ?Sized> {
     pub all: Vec<(&'a S::Input, u32)>,
 }
 
-/// A state, and the number of updates of each group that led to it. The numbers are empty if they
-/// are not tracked; then each update may take effect any number of times.
+/// A state, with the number of updates of each group that led to it. The vector is empty if updates are not
+/// tracked; each update may then take effect any number of times.
 pub(super) type ReachedState<S> = (Vec<u32>, <S as SequentialSpec>::State);
 
 impl<'a, S: SequentialSpec + ?Sized> FreeUpdates<'a, S> {

@@ -1,12 +1,12 @@
-//! Finds a counterexample around one moment, for histories whose values repeat.
+//! Finds a local counterexample, for histories with repeated values.
 //!
-//! Relaxing hardly shrinks such a history: any write can stand in for the one that is missing. But
-//! the states that were possible at some moment often contradict the next few operations: "At 9.59
-//! ms x was certainly 1 or 4; since then only write(3) was under way; client 3 read 2."
+//! Relaxation hardly shrinks such a history, because any write can replace a relaxed write of the same value.
+//! But the states that were possible at some moment often contradict the next few operations: "At 9.59 ms x
+//! was certainly 1 or 4; since then only write(3) was under way; client 3 read 2."
 //!
-//! Only the last events before the contradiction are examined, beginning with every state that the
-//! object can have at all. If a few dozen events are not enough, there are more of them, up to the
-//! whole history. Then each moment is tried, and the clearest one wins.
+//! Only a window of the last events before the contradiction is examined, starting from every state that the
+//! object can ever have. If a few dozen events are not enough, the window grows, up to the whole history.
+//! Then several moments in the window are tried, and the clearest counterexample wins.
 //!
 //! Read next: [`configurations`] for the justification, [`explain`] for the sentences.
 
@@ -23,14 +23,15 @@ use std::collections::VecDeque;
 
 /// Maximum number of operations in a local counterexample.
 const CORE_MAX: usize = 10;
-/// Maximum number of operations that are shrunk to one.
+/// Maximum number of operations in a candidate before it is shrunk.
 const CANDIDATES_MAX: usize = 24;
-/// Number of moments that are compared, and of events before the contradiction to find them in.
+/// Maximum number of moments that are compared, and of events before the contradiction that are searched for
+/// them.
 const MOMENTS_MAX: usize = 16;
 const EVENTS_MAX: usize = 256;
 /// Number of events that are examined first. Each further attempt doubles it.
 const WINDOW: usize = 32;
-/// With more states than these, the whole history is examined.
+/// If the object has more than this many states, the whole history is examined.
 const STATES_MAX: usize = 64;
 /// Maximum number of steps to examine a window, to check a few operations, and in total. A million
 /// take about a tenth of a second.
@@ -38,11 +39,11 @@ const WINDOW_STEPS_MAX: usize = 1_000_000;
 const CORE_STEPS_MAX: usize = 120_000;
 const STEPS_MAX: usize = 3_000_000;
 
-/// Possible states, and a few calls after them that contradict these.
+/// The possible states at one moment, and a few later calls that contradict all of them.
 pub(super) struct LocalProof<T> {
-    /// The states are those right before this event.
+    /// The states are the possible states immediately before this event.
     pub event: u32,
-    /// Event from which on all calls count, whatever happened before; 0 for the whole history.
+    /// The first event of the window; earlier calls are irrelevant. 0 for the whole history.
     pub since: u32,
     pub states: Vec<T>,
     /// Indices of the calls, in the order of their invocations.
@@ -53,8 +54,8 @@ pub(super) struct LocalProof<T> {
     pub checks: usize,
 }
 
-/// Finds a counterexample with at most [`CORE_MAX`] calls. `suspects` are calls that have no legal
-/// order; the contradiction is looked for before the next update after them.
+/// Finds a counterexample with at most [`CORE_MAX`] calls. `suspects` are calls that have no legal order. The
+/// search for the contradiction ends at the next update after them.
 pub(super) fn find<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -69,7 +70,7 @@ pub(super) fn find<S: SequentialSpec + ?Sized>(
     };
     finder.explorer.budget = Some(budget);
     let last_suspect = *suspects.iter().max()? as usize;
-    // Reads may have been left out of the suspects, and begin before the contradiction is complete.
+    // The suspects may omit reads that were invoked before the contradiction was complete.
     let mut later = calls[last_suspect + 1..].iter();
     let next_update = later.find(|call| !is_pure(spec, call));
     let until = next_update.map_or(NEVER, |next| next.invoke);
@@ -96,13 +97,13 @@ struct Finder<'a, S: SequentialSpec + ?Sized> {
     checks: usize,
 }
 
-/// Events that contradict each other whatever happened before them.
+/// A range of events that has no legal order, regardless of earlier events.
 struct Window {
     /// First event; 0 for the whole history.
     since: u32,
-    /// Event at which no configuration is left.
+    /// The event that eliminates the last configuration.
     end: u32,
-    /// The last events before it, each with the possible states.
+    /// The last events before `end`, each with its possible states.
     moments: VecDeque<(u32, Vec<u32>)>,
 }
 
@@ -126,7 +127,7 @@ impl<S: SequentialSpec + ?Sized> Finder<'_, S> {
         let events = events_before(self.calls, until);
         let initial = vec![self.explorer.initial()];
         let all_states = self.explorer.all_states(STATES_MAX);
-        // The first of so many events, and the states in which they can begin.
+        // The first of the last `length` events, and the states that are possible there.
         let begin = |length: usize| match (&all_states, events.len().saturating_sub(length)) {
             (Some(all), start) if start > 0 => (events[start], all),
             _ => (0, &initial),
@@ -196,7 +197,7 @@ impl<S: SequentialSpec + ?Sized> Finder<'_, S> {
                 updates: self.updates_between(*event, window.end, &core),
                 core,
             };
-            // Nothing is easier than one operation after one state.
+            // One operation after one state is the simplest possible counterexample.
             let is_simple = candidate.effort() <= (1, 1);
             if best
                 .as_ref()

@@ -9,8 +9,8 @@ pub fn letter(index: usize) -> String {
     sentence::operation(Label::new(index))
 }
 
-/// A violation that consists of its sentence and the operations of its core, found among `from`. All
-/// their responses matter.
+/// A violation with only a sentence and a core. All responses of the core matter. `from` is the number of
+/// operations before shrinking.
 pub fn violation(key: u32, code: &'static str, sentence: &str, core: &[u32], from: usize) -> Violation {
     let member = |(index, operation): (usize, &u32)| CoreOperation {
         label: Label::new(index),
@@ -55,7 +55,8 @@ pub fn reason(from: usize, to: usize, kind: ReasonKind, sentence: &str, short: &
     }
 }
 
-/// The reason that `from` completed before `to` began. Both have their operation numbers.
+/// The reason that `from` completed before `to` was invoked. Each argument pairs a core index with an
+/// operation number.
 pub fn by_real_time(subject: &Subject, (from, first): (usize, u32), (to, second): (usize, u32)) -> Reason {
     let (a, b) = (letter(from), letter(to));
     let fact = format!("{a} completed{} before {b} began", subject.delay(first, second));
@@ -69,7 +70,7 @@ pub fn by_value(from: usize, to: usize, why: &str) -> Reason {
     reason(from, to, ReasonKind::Value, &sentence, why.trim_end_matches('.'))
 }
 
-/// An order that breaks at a member, which returned `was` instead of `must`, as far as these are known.
+/// An order that breaks at a member that returned `was` instead of `must`. Either may be unknown.
 pub fn broken_order(
     order: &[usize],
     fails_at: usize,
@@ -88,7 +89,7 @@ pub fn broken_order(
     }
 }
 
-/// The same with the usual sentence.
+/// Like `broken_order`, with the standard sentence.
 pub fn wrong_response(
     order: &[usize],
     fails_at: usize,

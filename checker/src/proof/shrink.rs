@@ -1,11 +1,11 @@
 //! Shrinks an illegal history to a few calls that contradict each other, by relaxing the others.
 //!
-//! A call is either *kept* unchanged or relaxed: calls that leave the state unchanged are removed,
-//! and any other may take effect at any time or never. Relaxing can only make a history more legal.
-//! So if the kept calls have no legal order, the history has none. The core is minimal when no
+//! A call is either *kept* unchanged or *relaxed*. A relaxed call is removed if it leaves the state
+//! unchanged, and otherwise may take effect at any time or never. Relaxing never makes a legal history
+//! illegal. So if the kept calls have no legal order, neither has the history. The core is minimal when no
 //! further call can be relaxed.
 
-use crate::call::{metered_search, select, unanswered};
+use crate::call::{metered_search, select, with_unknown_outcome};
 use crate::spec::is_pure;
 use crate::{Budget, Call, CallOf, Relaxation, SearchResult, SequentialSpec, ShrinkEnd};
 use history::NEVER;
@@ -13,12 +13,12 @@ use history::NEVER;
 /// Maximum number of calls in all relaxed histories together. If values repeat thousands of times,
 /// hardly any call can be relaxed, since any other could replace it; then the core stays large.
 const CALLS_MAX: usize = 2_000_000;
-/// Steps for shrinking one counterexample, and more for each call of the object. A relaxed history can be much
-/// harder to decide than the original one.
+/// Step limit for shrinking one counterexample: a base, plus an amount per call of the object. A relaxed
+/// history can be much harder to decide than the original.
 const STEPS_MAX: u64 = 50_000_000;
 const STEPS_PER_CALL: u64 = 1_000;
-/// Steps to confirm suspects that are not shrunk, and the same for each call of the object. A verdict
-/// should not wait for a search that only leaves out some of its operations.
+/// Step limit for confirming suspects that are not shrunk: a base, plus an amount per call of the object. The
+/// verdict should not wait long for a search that only makes the counterexample smaller.
 const CONFIRM_STEPS: u64 = 500_000;
 const CONFIRM_STEPS_PER_CALL: u64 = 1_000;
 
@@ -27,20 +27,19 @@ const CONFIRM_STEPS_PER_CALL: u64 = 1_000;
 pub struct Core {
     /// Indices of the calls, in the order of their invocations.
     pub members: Vec<u32>,
-    /// Whether each member's response matters, or only that it has no effect before its invocation.
+    /// Whether each member's response matters. If not, only the time of its invocation matters.
     pub answer_counts: Vec<bool>,
     /// Number of kept calls: at first, and after each pass over chunks of one size.
     pub steps: Vec<usize>,
     pub checks: usize,
     /// Whether relaxing any further call would make the rest legal.
     pub minimal: bool,
-    /// Reason why shrinking stopped before that was known.
+    /// The reason why shrinking stopped before minimality was established.
     pub ended_early: Option<ShrinkEnd>,
 }
 
-/// Number of suspects in the first attempt, which takes the last ones. Each further attempt doubles
-/// it. A search that fails at some event suspects all calls up to there, but usually the last few
-/// suffice.
+/// The first attempt keeps this many of the last suspects, and each further attempt doubles the number. A
+/// search that fails at some event suspects all earlier calls, but the last few usually suffice.
 const FIRST_ATTEMPT: usize = 16;
 
 /// Shrinks the `suspects`, which have no legal order, as far as the budget allows.
@@ -90,7 +89,7 @@ pub(crate) fn shrink_within<S: SequentialSpec + ?Sized>(
             }
         }
     }
-    // Only the kept calls and those that can matter to them are needed from here on.
+    // From here on, only the kept calls and the calls relevant to them are needed.
     let relevant: Vec<u32> = with_free(spec, calls, &kept);
     let calls = select(calls, &relevant);
     let mut kept: Vec<u32> = (0..relevant.len() as u32)
@@ -132,13 +131,13 @@ pub(crate) fn relaxation<S: SequentialSpec + ?Sized>(
     }
 }
 
-/// Relaxes the calls that are not kept. Calls that cannot matter are removed: those that change
-/// nothing, and those that were invoked after all kept calls had completed.
+/// Relaxes the calls that are not kept. Irrelevant calls are removed: calls that change nothing, and calls
+/// that were invoked after all kept calls had completed.
 pub fn free<S: SequentialSpec + ?Sized>(spec: &S, calls: &[CallOf<S>], kept: &[u32]) -> Vec<CallOf<S>> {
     free_until(spec, calls, kept, last_completion(calls, kept))
 }
 
-/// Like [`free`], without calls invoked after this event ([`NEVER`] if real time is ignored).
+/// Like [`free`], but drops the calls invoked after the event `last`. Pass [`NEVER`] if real time is ignored.
 pub(crate) fn free_until<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -220,8 +219,8 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
         }
     }
 
-    /// Returns the suspects without shrinking them. If the other calls can explain them, or that is
-    /// not known, returns all calls, which have no legal order according to the verdict.
+    /// Returns the suspects without shrinking them. If they cannot be confirmed to be illegal by themselves,
+    /// returns all calls, which the verdict has shown to be illegal.
     fn unshrunk(self, suspects: Vec<u32>, reason: ShrinkEnd) -> Core {
         let all = self.calls.len();
         let budget = self
@@ -242,7 +241,7 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
         }
     }
 
-    /// Keeps the last few calls that have no legal order together; `false` if there are none.
+    /// Keeps a short illegal suffix of the calls; returns `false` if even all of them together are legal.
     fn keep_last(&mut self, kept: &mut Vec<u32>) -> Result<bool, ShrinkEnd> {
         let mut count = FIRST_ATTEMPT;
         loop {
@@ -277,8 +276,8 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
         }
     }
 
-    /// Relaxes chunks of calls: first halves, then ever smaller ones, until no single call can be
-    /// relaxed (delta debugging: Zeller and Hildebrandt, 2002). Adds the number of kept calls after
+    /// Relaxes chunks of calls, starting with halves and then halving the chunk size, until no single call
+    /// can be relaxed (delta debugging: Zeller and Hildebrandt, 2002). Appends the number of kept calls after
     /// each pass to `steps`.
     fn minimise(&mut self, kept: &mut Vec<u32>, steps: &mut Vec<usize>) -> Result<(), ShrinkEnd> {
         let mut chunk = kept.len().div_ceil(2);
@@ -312,8 +311,8 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
         Ok(())
     }
 
-    /// Finds the kept calls whose response matters; of the others, only the invocation does. Also
-    /// returns the reason if it stopped early.
+    /// Determines for each kept call whether its response matters, or only its invocation. Also returns the
+    /// reason for stopping early, if any.
     fn relax_responses(&mut self, kept: &[u32]) -> (Vec<bool>, Result<(), ShrinkEnd>) {
         let mut core = select(self.calls, kept);
         let mut counts = vec![true; kept.len()];
@@ -322,7 +321,7 @@ impl<'a, S: SequentialSpec + ?Sized> Shrinker<'a, S> {
                 return (counts, Err(ShrinkEnd::Steps));
             }
             let original = core[index].clone();
-            core[index] = unanswered(&original);
+            core[index] = with_unknown_outcome(&original);
             match self.is_illegal_with(core.clone(), kept) {
                 Ok(true) => counts[index] = false,
                 Ok(false) => core[index] = original,

@@ -1,9 +1,9 @@
 //! A small, independent checker that verifies proofs without knowing how they were found.
 //!
-//! *Valid* is proven by an order, which [`linearization`] checks step by step. *Invalid* is proven
-//! by a core of a few calls: [`no_order_works`] tries every order of them, while every other update
-//! may take effect at any time or never. The history itself allows at most that much freedom. So if
-//! no order works even then, the history has none.
+//! The proof of *valid* is an order, which [`linearization`] checks step by step. The proof of *invalid* is a
+//! core of a few calls: [`no_order_works`] tries every order of them, while every other update may take
+//! effect at any time or never. The real history allows at most that much freedom, so if no order works even
+//! then, the history has no legal order.
 
 use super::free_updates::FreeUpdates;
 use crate::{CallOf, SequentialSpec};
@@ -16,18 +16,18 @@ const STATES_MAX: usize = 20_000;
 pub(crate) const CONFIGURATIONS_MAX: usize = 500_000;
 /// Maximum number of distinct updates around a core that are counted exactly.
 const GROUPS_MAX: usize = 256;
-/// Maximum number of calls in a core for which every order is tried.
+/// Maximum core size for the exhaustive search over all orders.
 pub const CORE_MAX: usize = 12;
 /// Number of configurations between two checks of the time limit.
 const CONFIGURATIONS_PER_CHECK: usize = 64;
 
 /// Verifies that `order`, which holds indices of `calls`, is a legal order.
 ///
-/// Every call that took effect has to be in it exactly once, every response has to be correct, and
-/// no call may come after one that was invoked when it had already completed.
+/// Every call that took effect must occur exactly once, every response must be correct, and no call may
+/// follow a call that was invoked after its completion.
 ///
 /// # Errors
-/// The first problem with the order.
+/// Returns the first problem with the order.
 pub fn linearization<S: SequentialSpec + ?Sized>(
     spec: &S,
     calls: &[CallOf<S>],
@@ -70,10 +70,10 @@ pub fn linearization<S: SequentialSpec + ?Sized>(
     }
 }
 
-/// Whether no order of `core` is legal, whenever each update of `free` takes effect, if at all.
+/// Whether no order of `core` is legal, even if each update in `free` may take effect at any time or never.
 ///
 /// # Errors
-/// If there are too many orders or states to try.
+/// Fails if there are too many orders or states to try.
 pub fn no_order_works<S: SequentialSpec + ?Sized>(
     spec: &S,
     core: &[CallOf<S>],
@@ -83,11 +83,11 @@ pub fn no_order_works<S: SequentialSpec + ?Sized>(
     Ok(some_order(spec, core, free, &before)?.is_none())
 }
 
-/// Searches for a legal order of `core`, and returns it as indices. `before` tells whether one call
-/// completed before the other was invoked.
+/// Searches for a legal order of `core`, and returns it as indices. `before(a, b)` means that call `a`
+/// completed before call `b` was invoked.
 ///
 /// # Errors
-/// If there are too many orders or states to try.
+/// Fails if there are too many orders or states to try.
 pub fn some_order<S: SequentialSpec + ?Sized>(
     spec: &S,
     core: &[CallOf<S>],
@@ -99,8 +99,8 @@ pub fn some_order<S: SequentialSpec + ?Sized>(
     })
 }
 
-/// Like [`some_order`], with a limit that the tried configurations are subtracted from. A long
-/// search also ends when `is_late` returns true.
+/// Like [`some_order`], but subtracts each tried configuration from `remaining`. A long search also ends when
+/// `is_late` returns true.
 pub(crate) fn some_order_within<S: SequentialSpec + ?Sized>(
     spec: &S,
     core: &[CallOf<S>],
@@ -115,9 +115,9 @@ pub(crate) fn some_order_within<S: SequentialSpec + ?Sized>(
             core.len()
         ));
     }
-    // If each update may take effect any number of times, there are fewer configurations. If no
-    // order works then, none works at all. If one does, it may use an update too often, so the
-    // updates are counted in a second attempt. With few updates, that attempt alone is fast.
+    // Allowing each update to take effect any number of times gives fewer configurations. If no order works
+    // then, none works at all. If an order works, it may use an update too often, so a second attempt counts
+    // the updates. With few updates, the counting attempt alone is fast.
     let updates = FreeUpdates::<S>::new(free);
     let attempts: &[bool] = if updates.are_tracked() {
         &[true]

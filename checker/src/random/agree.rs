@@ -11,8 +11,8 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use rayon::prelude::*;
 
-/// One in this number of histories is also checked by the general search, and the claim of its
-/// counterexample by brute force. Of a legal history, a part is checked.
+/// One in this many histories gets extra checks: the general search, brute force on the claim of its
+/// counterexample, and, if the history is legal, a check of a random subset.
 const THOROUGH_EVERY: u64 = 8;
 
 /// The options for the histories of an object.
@@ -88,7 +88,7 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
         "the counterexample is legal: {}",
         shown()
     );
-    // If an object has reads, a counterexample holds whatever the other operations did.
+    // For an object with reads, a counterexample must hold regardless of the other operations.
     if number.is_multiple_of(THOROUGH_EVERY) && spec.final_read().is_some() {
         let claim = claim(&history, &events, violation);
         let is_legal = brute::is_legal(spec, &super::history(&claim));
@@ -97,10 +97,10 @@ fn compare_one(context: &str, spec: &dyn Spec, seed: u64, number: u64) -> Option
     Some(violation.core.len())
 }
 
-/// Checks that a random part of a legal history, converted like a counterexample, is legal. So the
-/// operations that an object omits or replaces around it make no order impossible.
+/// Checks that a random subset of a legal history, exported like a counterexample, is legal. This shows that
+/// the operations that an object drops or merges around a core never rule out an order.
 fn parts_are_legal(context: &str, spec: &dyn Spec, history: &History, rng: &mut ChaCha8Rng) {
-    // Every part has the number of permits of a semaphore.
+    // The `permits` operation of a semaphore is always exported, and never part of a core.
     let can_be_in_core = |operation: &Operation| {
         (operation.outcome != Outcome::Fail || spec.strict_fail())
             && history.function_name(operation) != "permits"
@@ -155,7 +155,7 @@ fn claim(history: &History, events: &[Event], violation: &Violation) -> Vec<Even
         .filter(|operation| operation.outcome != Outcome::Info)
         .map(|operation| operation.complete);
     let end = ends.max().unwrap_or(0);
-    // Operations without a completion need processes of their own.
+    // Each operation without a completion needs a separate process.
     let mut process = events.iter().map(|event| event.process).max().unwrap_or(0);
     let mut claimed: Vec<(u32, Event)> = Vec::new();
     for (operation, number) in history.operations.iter().zip(0u32..) {

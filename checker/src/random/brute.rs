@@ -1,4 +1,4 @@
-//! The checker without any optimisation: tries every order, and only remembers where it has failed.
+//! A brute-force checker that tries every order, and only memoizes failures.
 
 use super::spec::{Response, Spec};
 use history::{History, Operation, Outcome};
@@ -20,7 +20,7 @@ pub fn is_legal(spec: &dyn Spec, history: &History) -> bool {
     is_legal_from(spec, history, &spec.possible_initials())
 }
 
-/// The same, from one of these initial states.
+/// Like `is_legal`, starting from any of the given initial states.
 pub fn is_legal_from(spec: &dyn Spec, history: &History, initials: &[Value]) -> bool {
     let keys = 0..history.keys.len() as u32;
     keys.into_iter().all(|key| {
@@ -54,7 +54,7 @@ fn is_conditional(history: &History, operation: &Operation) -> bool {
 struct Search<'a> {
     spec: &'a dyn Spec,
     calls: Vec<Call<'a>>,
-    /// Linearized calls and the state after them, from which no legal order continues.
+    /// Memoized dead ends: the set of linearized calls and the state after them.
     failed: HashSet<(u32, Value)>,
 }
 

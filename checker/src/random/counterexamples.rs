@@ -1,8 +1,7 @@
-//! Every counterexample is minimal: without one more of its operations or responses, the rest is
-//! legal.
+//! Checks that every counterexample is minimal: removing any operation or response makes the rest legal.
 //!
-//! Brute force decides that for short histories. For longer ones it is the checker, whose legal
-//! orders are verified. So the test does not trust the search that shrinks counterexamples.
+//! Brute force decides that for short histories. For longer histories, the checker decides, and its legal
+//! orders are verified. The test therefore does not trust the search that shrinks counterexamples.
 
 use super::agree;
 use super::sizes::Sizes;
@@ -12,7 +11,7 @@ use crate::{Options, Verdict, Violation, check_with, counterexample_events};
 use history::{Event, History};
 use rayon::prelude::*;
 
-/// Number of illegal histories of each object, for 100,000 random ones elsewhere.
+/// Number of illegal histories to check per object, for every 100,000 random histories in the other tests.
 const ILLEGAL: u64 = 1_000;
 /// Maximum median size of a counterexample: a reader can check it on paper.
 const MEDIAN_MAX: usize = 8;
@@ -22,8 +21,8 @@ const LONGER: (u64, usize) = (40, 5);
 const SHORT_PER_LONGER: u64 = 50;
 const SEED: u64 = 11;
 
-/// The options of the checks. The little memory ends the search for consistency models that still
-/// hold, which is not tested here.
+/// The options of the checks. The low memory limit cuts short the search for weaker consistency models, which
+/// is not tested here.
 fn options(spec: &dyn Spec) -> Options {
     const MEMORY_BYTES: usize = 4 << 20;
     let mut options = agree::options(spec);
@@ -45,8 +44,8 @@ pub fn of_short_histories(name: &str, spec: &dyn Spec) {
     assert!(sizes.median() <= MEDIAN_MAX, "{sizes}");
 }
 
-/// Checks the counterexamples of longer histories: those that are marked as verified and minimal
-/// are. The others reached a limit on memory or on the independent checker.
+/// Checks that the counterexamples of longer histories are verified and minimal if they are marked as such.
+/// The others reached the memory limit or a limit of the independent checker.
 pub fn of_longer_histories(name: &str, spec: &dyn Spec) {
     let (operations, clients) = LONGER;
     let random = |number| generate::random_with(spec, clients, operations, &mut rng_of(SEED, number));
@@ -62,8 +61,8 @@ pub fn of_longer_histories(name: &str, spec: &dyn Spec) {
     );
 }
 
-/// Checks the counterexamples of the first `count` illegal histories. Returns their sizes, and the
-/// number of those that are not verified and minimal.
+/// Checks the counterexamples of the first `count` illegal histories. Returns their sizes, and how many are
+/// not verified and minimal.
 fn counterexamples(
     spec: &dyn Spec,
     count: u64,

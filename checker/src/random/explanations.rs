@@ -1,17 +1,18 @@
-//! The explanation of a counterexample is correct: the number of relaxed operations, the reasons
-//! from real time, and the operation at which each order fails. Brute force decides the latter.
+//! Checks the explanation of a counterexample: the number of relaxed operations, the real-time reasons, and
+//! the failing operation of each order. Brute force determines the failing operation.
 
 use super::spec::Spec;
 use super::{brute, history};
 use crate::{Label, Options, Reason, ReasonKind, SpanKind, Violation, counterexample_events};
 use history::{Event, History, Operation, Outcome};
 
-/// Maximum size of a core of which all orders are listed.
+/// All orders are listed for cores up to this size.
 const ALL_ORDERS_MAX: usize = 3;
 /// Maximum number of operations for brute force.
 const BRUTE_FORCE_MAX: usize = 12;
 
-/// Checks that the explanation of a violation agrees with the history. `shown` formats both.
+/// Checks that the explanation of a violation agrees with the history. `shown` formats both for failure
+/// messages.
 pub fn agree(
     spec: &dyn Spec,
     history: &History,
@@ -62,8 +63,8 @@ pub fn agree(
     }
 }
 
-/// Checks a reason that names operations. If these ran in the opposite order, they alone have no
-/// legal order, whatever all others did.
+/// Checks a reason that names operations. If they ran in the opposite order, they alone must have no legal
+/// order, regardless of all other operations.
 fn check_reason(
     spec: &dyn Spec,
     history: &History,
@@ -79,7 +80,7 @@ fn check_reason(
         .filter(|span| span.kind == SpanKind::Operation)
         .map(|span| span.text.as_str())
         .collect();
-    // The first two are the ends of the reason. The general reason is about the whole core.
+    // The first two labels are the ends of the edge. The general reason covers the whole core.
     let names_others = labels.len() > 2 && !reason.sentence.contains("no order with");
     let is_reversed = operation(reason.to).complete < operation(reason.from).invoke
         && violation.core[reason.to].answer_counts;
@@ -120,7 +121,7 @@ fn check_orders(
     if is_short && size <= ALL_ORDERS_MAX {
         assert_eq!(known.len(), (1..=size).product::<usize>(), "{}", shown());
     }
-    // Only completed operations whose responses count can be arranged as events.
+    // The core can be arranged as events only if all its operations completed and their responses count.
     let is_whole = violation
         .core
         .iter()
@@ -173,10 +174,10 @@ fn core_outcome(history: &History, operation: u32) -> Outcome {
     history.operations[operation as usize].outcome
 }
 
-/// A history in which operations of the core run one after another, with the other operations
-/// around them.
+/// A history that runs the operations of the core sequentially in `order`, with the other operations around
+/// them.
 fn sequential(counterexample: &[Event], core: &[&Operation], order: &[usize]) -> History {
-    // All others were invoked before the core.
+    // All other operations were invoked before the core.
     let (around, own) = counterexample.split_at(counterexample.len() - 2 * core.len());
     let mut events = around.to_vec();
     for index in order {

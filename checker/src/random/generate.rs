@@ -1,5 +1,5 @@
-//! Random small histories. An object responds at random moments; then, often, one response is
-//! changed.
+//! Generates small random histories. A reference implementation responds at random moments, and then one
+//! response is usually replaced at random.
 
 use super::spec::{Response, Spec};
 use history::{Event, EventType};
@@ -137,7 +137,7 @@ fn change_response(spec: &dyn Spec, events: &mut [Event], rng: &mut ChaCha8Rng) 
     events[index].value = spec.wrong_result(&original.f, &argument, rng);
 }
 
-/// Makes the outcome of a random successful operation unknown. Returns false if there is none left.
+/// Makes the outcome of a random successful operation unknown. Returns false if no such operation is left.
 pub fn relax(events: &mut [Event], rng: &mut ChaCha8Rng) -> bool {
     let successes: Vec<usize> = (0..events.len())
         .filter(|index| events[*index].kind == EventType::Ok)

@@ -11,13 +11,13 @@ use std::time::Duration;
 
 /// Numbers of operations and concurrent clients: enough for searches to check their limits.
 const SIZE: (u64, usize) = (40, 5);
-/// One history is checked here for this number of short ones elsewhere.
+/// One history is checked here for this many short histories in the other tests.
 const SHORT_PER_LONG: u64 = 4_000;
 /// Memory limit for the reference verdict.
 const MEMORY_BYTES: usize = 4 << 20;
 const SEED: u64 = 13;
 
-/// Checks histories with little memory and without time, and compares the verdicts.
+/// Checks histories with little memory and with no time, and compares the verdicts with a reference.
 pub fn never_make_a_verdict_wrong(spec: &dyn Spec) {
     let (operations, clients) = SIZE;
     (0..(histories() / SHORT_PER_LONG).max(2))
@@ -60,7 +60,7 @@ pub fn never_make_a_verdict_wrong(spec: &dyn Spec) {
                     undecided.placed <= undecided.of && undecided.of <= completed(&history),
                     "{context}"
                 );
-                // Only operations that had been invoked can have widened the search.
+                // Only operations that were already invoked can be blamed for the width of the search.
                 let is_invoked =
                     |number: &u32| history.operations[*number as usize].invoke <= undecided.event;
                 assert!(undecided.suspects.iter().all(is_invoked), "{context}");

@@ -1,7 +1,8 @@
-//! Data that is lost for good is a violation under every model, and its kind says so.
+//! Permanently lost data must be a violation under every model, and must be classified as lost data.
 //!
 //! Each model gets correct histories with final reads. Then one acknowledged update disappears from all later
-//! responses, or one node keeps an old state. The histories are random if the model has a second implementation.
+//! responses, or one node keeps an old state. The histories are random if the model has a reference
+//! implementation.
 
 use super::{Response, Spec, brute, generate, histories, history_of, rng_of, seed};
 use crate::{IsolationLevel, Model, Settings, Severity, Verdict};
@@ -15,7 +16,7 @@ use std::path::Path;
 /// A successful operation: function, argument and response.
 type Operation = (&'static str, Value, Value);
 
-/// What a model shows in the end.
+/// Updates, and a final read with its correct response and its response after a loss.
 struct Case {
     updates: Vec<Operation>,
     /// The final read, with its correct response.
@@ -45,7 +46,8 @@ impl Case {
         events
     }
 
-    /// Checks that the correct history is valid, and that the others have a finding as severe as `mildest`.
+    /// Checks that the correct history is valid, and that the others have a finding at least as severe as
+    /// `mildest`.
     fn check(&self, model: Model, mildest: Severity, history: impl Fn(&[Event]) -> History) {
         let settings = Settings {
             // A level that allows stale reads.
@@ -69,7 +71,7 @@ impl Case {
     }
 }
 
-/// Draws up to four updates, of which the last one changes what a read returns.
+/// Draws up to four updates that each change the result of a read.
 fn random_case(spec: &dyn Spec, rng: &mut ChaCha8Rng) -> Option<Case> {
     let (f, argument) = spec.final_read()?;
     let read = |state: &Value| match spec.apply(&mut state.clone(), f, &argument) {
@@ -95,7 +97,7 @@ fn random_case(spec: &dyn Spec, rng: &mut ChaCha8Rng) -> Option<Case> {
 }
 
 /// Checks random histories of an object, if it has a final read.
-pub fn is_called_lost_data(spec: &dyn Spec) {
+pub fn is_classified_as_data_loss(spec: &dyn Spec) {
     if spec.final_read().is_none() {
         return;
     }
@@ -112,8 +114,8 @@ pub fn is_called_lost_data(spec: &dyn Spec) {
     }
 }
 
-/// A history for each model that has reads and no second implementation.
-fn written_cases() -> Vec<(Model, Case)> {
+/// A fixed history for each model that has reads but no reference implementation.
+fn fixed_cases() -> Vec<(Model, Case)> {
     let case = |updates: &[Operation], read, lost| Case {
         updates: updates.to_vec(),
         read,
@@ -154,9 +156,9 @@ fn written_cases() -> Vec<(Model, Case)> {
 }
 
 #[test]
-fn a_lost_update_is_lost_data_in_models_without_a_second_implementation() {
-    for (model, case) in written_cases() {
-        // A decision cannot be replaced, so it may only be called undone.
+fn a_lost_update_is_lost_data_in_models_without_a_reference_implementation() {
+    for (model, case) in fixed_cases() {
+        // A decision cannot be overwritten, so its loss may be classified as merely undone.
         let mildest = match model {
             Model::Decree => Severity::UpdateUndone,
             _ => Severity::DataLost,
@@ -166,15 +168,15 @@ fn a_lost_update_is_lost_data_in_models_without_a_second_implementation() {
 }
 
 #[test]
-fn every_model_has_a_second_implementation_or_a_written_case() {
-    // What these lose shows when elements are missing, which their own tests cover.
+fn every_model_has_a_reference_implementation_or_a_fixed_case() {
+    // These models detect loss as missing elements, which their own tests cover.
     let without_reads = [Model::Echo, Model::Kafka, Model::TotalQueue];
-    // What it reads is ordered by the revisions of its changes, which these cases do not have.
+    // This model orders reads by the revisions of changes, which these cases do not have.
     let by_revision = [Model::Watch];
-    // Maelstrom promises nothing about the end of these.
+    // Maelstrom guarantees nothing about the final state for these models.
     let without_end = [Model::ReadUncommitted, Model::ReadCommitted];
     let mut others = [&without_reads[..], &by_revision, &without_end].concat();
-    others.extend(written_cases().iter().map(|(model, _)| *model));
+    others.extend(fixed_cases().iter().map(|(model, _)| *model));
 
     let objects = fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("src/objects")).unwrap();
     let sources =

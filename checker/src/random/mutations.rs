@@ -1,8 +1,8 @@
-//! Changes one result or one field of a valid history. Then the file has to be refused, or its verdict
-//! has to change, unless brute force finds it still legal.
+//! Mutates one result or one field of a valid history. The file must then be rejected or its verdict must
+//! change, unless brute force finds that it is still legal.
 //!
-//! New values occur nowhere else in the history, so none is an acknowledgement or correct by chance.
-//! Models without a second implementation get a script in which every value matters.
+//! The new values occur nowhere else in the history, so they cannot be an acknowledgement or correct by
+//! chance. Models without a reference implementation use a script where every value matters.
 
 use super::generate::{event, random, show};
 use super::spec::Spec;
@@ -20,7 +20,7 @@ const NEW_TEXT: &str = "new";
 /// Number of changes that are tried on each history.
 const CHANGES: usize = 4;
 
-/// Checks random changes of the random histories of a second implementation.
+/// Checks random mutations of the random histories of a reference implementation.
 pub fn are_noticed(spec: &dyn Spec) {
     let settings = Settings {
         strict_fail: spec.strict_fail(),
@@ -110,7 +110,7 @@ fn change(model: Model, events: &mut [Event], rng: &mut ChaCha8Rng) {
         (_, 1) => event.f = other_function,
         (EventType::Ok, 2) => event.kind = EventType::Fail,
         (_, 3..6) => change_leaf(&mut event.value, rng),
-        // Any number may be a fencing token, even if the second implementation has none.
+        // Any number may be a fencing token, even if the reference implementation has no tokens.
         _ if model == Model::ReentrantMutex => event.value = json!({"acquired": false}),
         _ => event.value = new_result(rng),
     }
@@ -246,14 +246,14 @@ fn script_events(model: Model) -> Vec<Event> {
     events
 }
 
-/// All changes of one event of a script, each of which matters.
+/// All mutations of one event of a script. The checker must notice each of them.
 fn changes_of(model: Model, event: &Event, rng: &mut ChaCha8Rng) -> Vec<Event> {
     let with_value = |value| Event {
         value,
         ..event.clone()
     };
     let mut changes = Vec::new();
-    // Null in an argument only holds the place of a result.
+    // Null in an argument is only a placeholder for a result.
     let matters =
         |pointer: &String| event.kind == EventType::Ok || event.value.pointer(pointer) != Some(&Value::Null);
     for pointer in leaves(&event.value).into_iter().filter(matters) {
@@ -268,7 +268,7 @@ fn changes_of(model: Model, event: &Event, rng: &mut ChaCha8Rng) -> Vec<Event> {
             ..event.clone()
         });
     }
-    // An addition may return the value of its own node, which need not be the final one.
+    // An addition may return the local value of its node, which need not be the final value.
     let is_local = model == Model::EventualCounter && event.f == "add" && event.kind == EventType::Ok;
     changes.retain(|change| !(is_local && change.value == NEW_NUMBER));
     changes

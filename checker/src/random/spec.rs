@@ -1,4 +1,5 @@
-//! The interface of the second implementations: simple, in JSON, and independent of the checker.
+//! The interface of the reference implementations, which are simple, JSON-based, and independent of the
+//! checker.
 
 use crate::Model;
 use rand_chacha::ChaCha8Rng;
@@ -9,11 +10,11 @@ use serde_json::Value;
 pub enum Response {
     /// The operation succeeded, with this result.
     Ok(Value),
-    /// Its condition was not met: the history has `fail`.
+    /// The operation's condition was not met. The history records `fail`.
     Fail,
 }
 
-/// A second implementation of an object.
+/// A reference implementation of an object.
 pub trait Spec: Sync {
     /// The checker's model.
     fn model(&self) -> Model;
@@ -36,7 +37,7 @@ pub trait Spec: Sync {
         vec![self.initial()]
     }
 
-    /// Initial state for generating a history, if [`Spec::initial`] leaves something open.
+    /// Initial state for generating a history, if [`Spec::initial`] is underspecified.
     fn concrete_initial(&self) -> Value {
         self.initial()
     }
@@ -58,7 +59,7 @@ pub trait Spec: Sync {
         self.apply(state, f, argument) == Response::Ok(result.clone())
     }
 
-    /// Applies an operation of unknown outcome. Returns false if it cannot have taken effect.
+    /// Applies an operation with an unknown outcome. Returns false if it cannot take effect.
     fn apply_unknown(&self, state: &mut Value, f: &str, argument: &Value) -> bool {
         self.apply(state, f, argument);
         true

@@ -1,4 +1,4 @@
-//! Explanations of histories without times have neither times nor durations.
+//! Explanations of histories without timestamps must mention neither times nor durations.
 
 use super::generate::{random, show};
 use super::spec::Spec;

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 /// Registers with an initial value that the checker is given.
 pub struct WithInitial<S> {
-    /// The registers without it.
+    /// The underlying registers.
     pub spec: S,
     pub value: i64,
 }

@@ -1,11 +1,11 @@
 //! Queue, priority queue and stack.
 
-use crate::script::{analysis, assert_told, assert_valid, history, violation};
+use crate::script::{analysis, assert_explained, assert_valid, history, violation};
 use checker::{CheckError, Model, check};
 use history::EventType;
 
 #[test]
-fn what_is_not_an_operation_or_an_element_is_refused_with_its_place() {
+fn unknown_operations_and_invalid_elements_are_rejected() {
     let read = check(&history("0 invoke read\n 0 ok read 3"), Model::Queue).unwrap_err();
     let text = "model `queue` has no operation `read`; its operations are enqueue and dequeue";
     assert_eq!(read.to_string(), text);
@@ -29,7 +29,7 @@ fn what_is_not_an_operation_or_an_element_is_refused_with_its_place() {
 }
 
 #[test]
-fn thousands_of_crashed_calls_do_not_hurt() {
+fn thousands_of_unknown_outcomes_are_handled() {
     let mut script = String::new();
     for number in 0..3000 {
         let (one, other) = (10 * number, 10 * number + 1);
@@ -60,7 +60,7 @@ fn thousands_of_crashed_calls_do_not_hurt() {
 }
 
 #[test]
-fn the_result_says_what_was_used() {
+fn the_result_names_the_algorithm() {
     let once = "0 invoke enqueue 1\n 0 ok enqueue 1";
     let algorithm = |script: &str| analysis(Model::Queue, script, false).stats.algorithm;
     assert_eq!(algorithm(once), "queue, intervals");
@@ -79,7 +79,7 @@ fn a_counterexample_leaves_the_other_elements_out() {
     }
     let it = violation(Model::Queue, &script);
     let sentence = "20 was enqueued but never dequeued, although 21, enqueued later, was.";
-    assert_told(&it, "queue.lost", sentence, 3);
+    assert_explained(&it, "queue.lost", sentence, 3);
     let few =
         checker::counterexample_events(&history(&script), Model::Queue, &checker::Options::default(), &it)
             .unwrap();

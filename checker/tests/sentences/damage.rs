@@ -1,4 +1,4 @@
-//! The worst finding leads, and a sentence about lost data is true.
+//! The worst finding comes first, and a sentence about lost data appears only if data was lost.
 
 use checker::{Analysis, Model, check};
 use history::read_bytes;
@@ -34,7 +34,7 @@ fn sentences(analysis: &Analysis) -> Vec<(&str, &str)> {
 }
 
 #[test]
-fn lost_data_leads_before_a_stale_read() {
+fn lost_data_is_reported_before_a_stale_read() {
     let found = analysis(
         "0 n1 x write 1
         0 n1 x write 2
@@ -66,7 +66,7 @@ fn lost_data_leads_before_a_stale_read() {
 }
 
 #[test]
-fn the_worst_damage_to_one_key_is_told() {
+fn the_worst_damage_to_a_key_is_reported() {
     // First a read is stale for a moment. Then the last write is lost.
     let found = analysis(
         "0 n1 x write 1
@@ -104,7 +104,7 @@ fn a_value_that_was_replaced_is_not_called_lost() {
 }
 
 #[test]
-fn of_several_contradictions_the_earliest_is_told() {
+fn the_earliest_contradiction_is_reported() {
     // n2 lags behind for a moment, and again at the end, before it has the latest value.
     let found = analysis(
         "0 n1 x write 1
@@ -128,7 +128,7 @@ fn of_several_contradictions_the_earliest_is_told() {
         .map(|member| member.operation)
         .collect();
     assert_eq!(core, [0, 1, 2]);
-    // The counts are about all operations, not only those up to the third.
+    // The counts cover all operations, not only the first three.
     let violation = &found.violations[0];
     assert_eq!((violation.shrink.from, violation.weakened.dropped_reads), (7, 4));
 }
@@ -168,7 +168,7 @@ fn a_value_under_the_wrong_key_names_the_key_and_the_node() {
 
 #[test]
 fn a_newer_value_is_not_called_old() {
-    // 3 was read, and later 2 again. Nothing says that 3 is older than 2.
+    // 3 was read, and later 2 again. That does not make 3 older than 2.
     let found = analysis(
         "0 n1 x write 1
         0 n1 x write 2

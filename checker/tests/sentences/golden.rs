@@ -1,15 +1,15 @@
-//! The sentences of violations, word for word. The files in `violations` have histories in the notation
-//! of [`script`](crate::script), each below its model, and after `---` what the checker found.
+//! Snapshot tests of the exact sentences of violations. In the files in `violations`, each case is a model
+//! name, a history in the notation of [`script`](crate::script), `---`, and the checker's output.
 //!
-//! To add a case, write down its history, followed by `---`, and let
-//! `INSTA_UPDATE=always cargo test -p checker --test sentences golden` add the sentences. Review them.
+//! To add a case, write its history followed by `---`, and run `INSTA_UPDATE=always cargo test -p checker
+//! --test sentences golden` to add the sentences. Then review them.
 
 use crate::script::{analysis, proven};
 use checker::{EXPECTED, Model, Verdict};
 
 use std::path::Path;
 
-/// The sentences about a history whose first line names the model; `strict` after it makes failed
+/// The sentences for one case. Its first line names the model; `strict` after the name makes failed
 /// operations count.
 fn sentences(case: &str) -> String {
     let lines = case.lines().filter(|line| !line.starts_with('#'));
@@ -40,7 +40,7 @@ fn every_violation_is_explained_as_in_its_file() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/sentences/violations");
     for (name, text) in test_support::snapshot_cases(&folder) {
         let found = text.split_inclusive("---\n").filter_map(|part| {
-            // The sentences that belong to the case before.
+            // Skip the sentences of the previous case.
             let case = match part.split_once("\n\n") {
                 Some((_, case)) => case.trim_start(),
                 None => part,

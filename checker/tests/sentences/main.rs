@@ -1,6 +1,6 @@
-//! Histories that are written down by hand: what the checker says of them, word for word.
+//! Tests of the checker's exact explanations for fixed histories.
 //!
-//! Read next: [`script`] for how they are written, [`golden`] for most of them.
+//! Read next: [`script`] for the notation, [`golden`] for most of the cases.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 

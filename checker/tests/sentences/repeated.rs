@@ -1,5 +1,5 @@
-//! Histories whose values repeat. Any write can stand in for a missing one, so a counterexample is
-//! told as the states that were possible at one moment, and what contradicts them.
+//! Histories with repeated values. Any write can replace a relaxed write of the same value, so a
+//! counterexample consists of the possible states at one moment and the operations that contradict them.
 
 use crate::script::{analysis, history};
 use checker::{Model, Options, Violation, check, counterexample_events};
@@ -38,7 +38,8 @@ fn a_read_contradicts_the_values_that_a_register_can_have_held() {
     let possible = found.possible.as_ref().unwrap();
     assert_eq!(possible.states, ["1", "4"]);
     assert_eq!(possible.updates.len(), 1);
-    // On its own it is still illegal, with everything that the states depend on.
+    // The exported counterexample is illegal too, because it includes all operations that the states depend
+    // on.
     let events =
         counterexample_events(&history(&script), Model::CasRegister, &Options::default(), &found).unwrap();
     let lines: Vec<String> = events

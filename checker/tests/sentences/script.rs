@@ -1,11 +1,11 @@
-//! A history as lines: process, invoke, ok, fail or info, the function, and the value as JSON (null when there is
-//! none). `1 dequeue -> 31` is short for an operation that completed at once; without an arrow it returned its
-//! argument. Ten milliseconds pass from event to event.
+//! A compact notation for histories. Each line has the process, the type (invoke, ok, fail or info), the
+//! function, and the value as JSON (null if omitted). `1 dequeue -> 31` is short for an operation that
+//! completes immediately; without an arrow, it returns its argument. Events are ten milliseconds apart.
 
 use checker::{Analysis, Model, Options, Verdict, Violation, check_with};
 use history::{History, read_bytes};
 
-/// The history.
+/// Parses a script.
 pub fn history(script: &str) -> History {
     let lines = script.lines().map(str::trim).filter(|line| !line.is_empty());
     let events = lines.flat_map(events).enumerate().map(|(number, event)| {
@@ -29,7 +29,7 @@ fn events(line: &str) -> Vec<[&str; 4]> {
     vec![[process, "invoke", f, argument], [process, "ok", f, result]]
 }
 
-/// What the checker says of it.
+/// Checks a script.
 pub fn analysis(model: Model, script: &str, strict_fail: bool) -> Analysis {
     let options = Options {
         strict_fail,
@@ -38,12 +38,12 @@ pub fn analysis(model: Model, script: &str, strict_fail: bool) -> Analysis {
     check_with(&history(script), model, &options).unwrap()
 }
 
-/// What is wrong with it, proven and as small as it can be.
+/// The violation of a script, which must be verified and minimal.
 pub fn violation(model: Model, script: &str) -> Violation {
     proven(analysis(model, script, false))
 }
 
-/// The first violation, which has to be proven and as small as it can be.
+/// The first violation, which must be verified and minimal.
 pub fn proven(mut analysis: Analysis) -> Violation {
     assert_eq!(analysis.verdict, Verdict::Invalid);
     let violation = analysis.violations.remove(0);
@@ -54,14 +54,13 @@ pub fn proven(mut analysis: Analysis) -> Violation {
     violation
 }
 
-/// That nothing is wrong with it.
 pub fn assert_valid(model: Model, script: &str) {
     assert_eq!(analysis(model, script, false).verdict, Verdict::Valid);
 }
 
-/// Compares the kind, the sentence and the labels of the core's operations by function.
-pub fn assert_told(violation: &Violation, code: &str, sentence: &str, core: usize) {
-    let told = (violation.code, violation.sentence.as_str(), violation.core.len());
-    assert_eq!(told, (code, sentence, core), "{violation:#?}");
+/// Asserts the code, the sentence and the core size of a violation, and that the sentence is short.
+pub fn assert_explained(violation: &Violation, code: &str, sentence: &str, core: usize) {
+    let actual = (violation.code, violation.sentence.as_str(), violation.core.len());
+    assert_eq!(actual, (code, sentence, core), "{violation:#?}");
     assert!(sentence.len() <= 110);
 }

@@ -1,10 +1,10 @@
 //! Semaphore, and mutex without owner.
 
-use crate::script::{assert_told, assert_valid, history, violation};
+use crate::script::{assert_explained, assert_valid, history, violation};
 use checker::{Model, check};
 
 #[test]
-fn what_is_long_over_is_no_part_of_a_counterexample() {
+fn a_counterexample_omits_old_balanced_calls() {
     let mut script = String::new();
     for _ in 0..500 {
         script += "1 invoke acquire\n 1 ok acquire\n 1 invoke release\n 1 ok release\n";
@@ -12,11 +12,11 @@ fn what_is_long_over_is_no_part_of_a_counterexample() {
     script += "1 invoke acquire\n 1 ok acquire\n 5 invoke acquire\n 5 ok acquire\n";
     let it = violation(Model::Mutex, &script);
     let sentence = "Clients 1 and 5 held the lock at the same time.";
-    assert_told(&it, "mutex.two-holders", sentence, 2);
+    assert_explained(&it, "mutex.two-holders", sentence, 2);
 }
 
 #[test]
-fn how_many_permits_there_are_has_to_be_said() {
+fn the_number_of_permits_must_be_recorded() {
     let refused = |script: &str| check(&history(script), Model::Semaphore).unwrap_err().to_string();
     assert_eq!(
         refused("1 invoke acquire"),
@@ -37,7 +37,7 @@ fn how_many_permits_there_are_has_to_be_said() {
 }
 
 #[test]
-fn thousands_of_crashed_calls_do_not_hurt() {
+fn thousands_of_unknown_outcomes_are_handled() {
     let mut script = String::new();
     for number in 0..5000 {
         let process = 10 * number;

@@ -1,7 +1,7 @@
-//! Transfers that were acknowledged and are gone in the end. The total does not show them.
+//! Detects acknowledged transfers that are missing from the final balances. The total does not reveal them.
 //!
-//! The balances at some moment and the transfers after it determine the last ones, but for transfers of
-//! unknown outcome, which give each account a range.
+//! The final balances follow from one earlier read and the transfers after it. Transfers with an unknown
+//! outcome widen each expected balance to a range.
 
 use super::{Bank, Read};
 use crate::anomalies::{Anomaly, json, marked};
@@ -11,9 +11,9 @@ use history::timeline::{CATCH_UP_NS, settled_ns};
 use history::{History, Operation, Outcome};
 use std::collections::BTreeMap;
 
-const TRANSFERS_STAY: &str = "An acknowledged transfer stays.";
+const TRANSFERS_STAY: &str = "An acknowledged transfer is never lost.";
 
-/// The possible last balances of an account.
+/// The range of possible final balances of an account.
 #[derive(Clone, Copy, Debug)]
 struct Range {
     least: i128,
@@ -35,12 +35,12 @@ impl Range {
     }
 }
 
-/// Finds a last read whose balances do not follow from the transfers and known first balances.
+/// Finds a final read that contradicts the first known balances and the later transfers.
 pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
     let first = bank.first_balances()?;
     let expected = expected(bank, first)?;
     let settled_ns = settled_ns(bank.history, bank.transfers.iter().copied(), CATCH_UP_NS)?;
-    // One without an answer may still take effect, but its client has given up.
+    // A transfer without a response may still take effect, but its client has given up.
     let ends = bank.transfers.iter().map(|transfer| match transfer.outcome {
         Outcome::Ok => transfer.complete,
         _ => transfer.invoke,
@@ -64,7 +64,7 @@ pub(super) fn lost(bank: &Bank<'_>) -> Option<Anomaly> {
     let node = |read: &Read<'_>| bank.history.node_name(read.operation).map(plain);
     let sentence = if let Some((wrong, right)) = node(read).zip(right.and_then(node)) {
         format!(
-            "Nodes differ for good: in the end, {wrong} returned {} from account {account}, and {right} did not.",
+            "Nodes diverged permanently: in the end, {wrong} returned {} from account {account}, and {right} did not.",
             marked(&balance.to_string())
         )
     } else if read.balances == first.balances {
@@ -113,7 +113,7 @@ pub(super) fn parse(history: &History, transfer: &Operation) -> Option<[(String,
     Some([(account("from")?, -amount), (account("to")?, amount)])
 }
 
-/// The possible last balances by account. `None` if a transfer has no argument.
+/// The possible final balances by account. `None` if a transfer has no argument.
 fn expected(bank: &Bank<'_>, first: &Read<'_>) -> Option<BTreeMap<String, Range>> {
     let balances = first.balances.iter();
     let range = |balance: i64| Range {
@@ -138,8 +138,8 @@ fn expected(bank: &Bank<'_>, first: &Read<'_>) -> Option<BTreeMap<String, Range>
 mod tests {
     use crate::{Model, Severity, check};
 
-    /// Transfers 5 from account 1 to 2 three times, the last time with unknown outcome, then reads
-    /// through these nodes.
+    /// Transfers 5 from account 1 to account 2 three times, the last time with an unknown outcome, then runs
+    /// `reads` (node and result).
     fn sentences(reads: &[(&str, &str)], pause_s: u64) -> Vec<String> {
         let transfer = r#"{"from":1,"to":2,"amount":5}"#;
         let mut operations = vec![("n1", "read", "null", "ok", r#"{"1":20,"2":0}"#)];
@@ -197,7 +197,7 @@ mod tests {
         let reads = [("n1", r#"{"1":10,"2":10}"#), ("n2", r#"{"1":20,"2":0}"#)];
         assert_eq!(
             sentences(&reads, 5),
-            ["Nodes differ for good: in the end, n2 returned 20 from account 1, and n1 did not."]
+            ["Nodes diverged permanently: in the end, n2 returned 20 from account 1, and n1 did not."]
         );
     }
 }

@@ -10,9 +10,9 @@ use std::collections::BTreeMap;
 /// Returns polls that skipped messages, went back, or repeated a message.
 pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
     let process = |operation: u32| history.operations[operation as usize].process;
-    // By process and log, the last polled message and the poll that returned it.
+    // The last polled message and the poll that returned it, by process and log.
     let mut last: FxHashMap<u32, BTreeMap<u32, (u32, u32)>> = FxHashMap::default();
-    // Processes whose logs the system assigns.
+    // Processes that have subscribed, so that the system assigns their logs.
     let mut subscribed: FxHashSet<u32> = FxHashSet::default();
     let mut assigns = logs.assigns.iter().peekable();
     let (mut skips, mut backwards) = (Vec::new(), Vec::new());
@@ -22,7 +22,7 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
             let is_kept = |log: &u32| assign.position == Position::Kept && assign.logs.contains(log);
             last.entry(client).or_default().retain(|log, _| is_kept(log));
             match assign.position {
-                Position::OfSystem => _ = subscribed.insert(client),
+                Position::ChosenBySystem => _ = subscribed.insert(client),
                 Position::Kept | Position::Given => _ = subscribed.remove(&client),
             }
         }
@@ -51,14 +51,15 @@ pub fn anomalies(history: &History, logs: &Logs) -> Vec<Anomaly> {
 struct Step<'a> {
     client: u64,
     log: &'a Log,
-    /// Their positions in the log.
+    /// Positions of the two messages in the log.
     before: usize,
     after: usize,
     polls: [u32; 2],
 }
 
 impl<'a> Step<'a> {
-    /// Each message comes with the poll that returned it. `None` if one has no single position.
+    /// `previous` and `next` are pairs of a message and the poll that returned it. `None` if either message
+    /// has no unique position.
     fn new(
         history: &History,
         logs: &'a Logs,

@@ -1,4 +1,4 @@
-//! Reads the logs from a history: the messages, their offsets, and who sent and polled them.
+//! Parses the logs in a history: the messages, their offsets, and the operations that sent and polled them.
 
 use super::super::{json, require_functions};
 use crate::CheckError;
@@ -17,7 +17,7 @@ const FUNCTIONS: &[&str] = &[
     "crash",
     "debug-topic-partitions",
 ];
-/// What is wrong with an operation that does not belong to this workload.
+/// Error message for an operation that does not belong to this workload.
 const PROBLEM: &str = "a send, poll or txn has to be a list of [\"send\", log, message] and [\"poll\"], and return [\"send\", log, \
                        [offset, message]] and [\"poll\", {log: [[offset, message], ...]}] in their places; an assign has to \
                        be [log, ...] or {log: offset, ...}, and a subscribe [log, ...]";
@@ -51,11 +51,11 @@ pub struct Logs {
 #[derive(Default)]
 pub struct Log {
     pub name: String,
-    /// By offset, the messages that were returned with it, each with an operation that returned it.
+    /// The messages that were returned at each offset, each with an operation that returned it.
     pub offsets: BTreeMap<u64, Vec<(u32, u32)>>,
     /// The keys of `offsets`, by position.
     pub offset_at: Vec<u64>,
-    /// Indices of its messages in [`Logs::messages`].
+    /// Indices of the log's messages in [`Logs::messages`].
     pub messages: Vec<u32>,
 }
 
@@ -63,18 +63,18 @@ pub struct Log {
 #[derive(Default)]
 pub struct Message {
     pub text: String,
-    /// First operation that sent it.
+    /// The first operation that sent the message.
     pub sender: Option<u32>,
     pub acknowledged: Option<u32>,
     pub reader: Option<u32>,
-    /// Its first two offsets, each with an operation that returned it.
+    /// The first two offsets of the message, each with an operation that returned it.
     pub offsets: [Option<(u64, u32)>; 2],
     pub first: Option<usize>,
     pub last: Option<usize>,
 }
 
 impl Message {
-    /// Its position, if there is only one. A duplicate has no order.
+    /// The position of the message. `None` for a duplicated message, which has no place in the order.
     pub fn position(&self) -> Option<usize> {
         self.first.filter(|first| self.last == Some(*first))
     }
@@ -93,7 +93,7 @@ pub struct Poll {
     pub messages: Vec<(u32, Vec<u32>)>,
 }
 
-/// Logs that a client polls from then on.
+/// An assign or subscribe, which sets the logs that a client polls.
 pub struct Assign {
     pub operation: u32,
     pub logs: BTreeSet<u32>,
@@ -103,11 +103,11 @@ pub struct Assign {
 /// Where a client continues in its logs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Position {
-    /// Where it was, in the logs that it had before.
+    /// The client keeps its position in logs that were already assigned to it.
     Kept,
     Given,
-    /// Where the system wants, which may change at any time.
-    OfSystem,
+    /// The system chooses the position, and may change it at any time.
+    ChosenBySystem,
 }
 
 impl Log {
@@ -118,10 +118,10 @@ impl Log {
 }
 
 impl Logs {
-    /// Reads all operations.
+    /// Parses all operations.
     ///
     /// # Errors
-    /// At the first operation that does not belong to this workload.
+    /// Fails at the first operation that does not belong to this workload.
     pub fn read(history: &History) -> Result<Logs, CheckError> {
         require_functions(history, "kafka", FUNCTIONS)?;
         let mut logs = Logs::default();
@@ -154,7 +154,7 @@ impl Logs {
         }
     }
 
-    /// Reads the sends and polls of an operation. Polls of one that did not end `ok` are unknown.
+    /// Parses the sends and polls of an operation. Poll results are known only if the outcome is `ok`.
     fn read_steps(&mut self, history: &History, number: u32, operation: &Operation) -> Option<()> {
         let input = json(history, operation.input);
         let output = (operation.outcome == Outcome::Ok).then(|| json(history, operation.output));
@@ -259,7 +259,7 @@ impl Logs {
         let (logs, position) = match json(history, operation.input) {
             Value::Array(names) => {
                 let position = match is_subscription {
-                    true => Position::OfSystem,
+                    true => Position::ChosenBySystem,
                     false => Position::Kept,
                 };
                 (names.iter().map(|name| self.log(name)).collect(), position)
@@ -349,14 +349,14 @@ impl Logs {
     }
 }
 
-/// Returns the nodes through which all logs were read at the end of a run. There, a client starts
-/// at given offsets and polls until there are no more messages.
+/// Returns the nodes through which all logs were read completely in the final phase. In that phase, a client
+/// starts at given offsets and polls until there are no more messages.
 pub fn read_out(history: &History) -> BTreeSet<u16> {
     let phases = phases(history);
     let Some((_, from_ns, _)) = phases.iter().find(|(phase, ..)| *phase == Phase::Final) else {
         return BTreeSet::new();
     };
-    // By process and node, whether the last poll returned no messages.
+    // Whether the last poll was empty, by process and node.
     let mut is_done: BTreeMap<(u32, u16), bool> = BTreeMap::new();
     for operation in history
         .operations

@@ -58,8 +58,8 @@ fn an_assign_may_change_the_position() {
         poll(1, r#"[["poll",{"x":[[0,5],[1,6]]}]]"#),
         (1, "assign", r#"{"x":0}"#, r#"{"x":0}"#),
         poll(1, r#"[["poll",{"x":[[0,5]]}]]"#),
-        // The client keeps its position in a log that it had, and starts anywhere in one that it
-        // had given up.
+        // The client keeps its position in a log that stays assigned, and may start anywhere in a reassigned
+        // log.
         ASSIGN,
         poll(1, r#"[["poll",{"x":[[1,6]]}]]"#),
         (1, "assign", r#"["y"]"#, r#"["y"]"#),
@@ -202,7 +202,7 @@ fn the_system_may_reassign_the_logs_of_a_subscription_between_polls() {
 }
 
 #[test]
-fn steps_that_are_no_sends_or_polls_are_refused() {
+fn steps_other_than_send_and_poll_are_rejected() {
     for (input, output) in [
         ("5", "5"),
         (r#"[["push","x",5]]"#, "[]"),

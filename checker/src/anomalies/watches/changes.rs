@@ -1,5 +1,4 @@
-//! All changes that are known to have happened, from acknowledged writes and from events, in the order of
-//! their revisions.
+//! All known changes in revision order, collected from acknowledged writes and from events.
 
 use super::writes::{self, Writer, Writes};
 use super::{Found, Place, about_change, described, receiver, value};
@@ -8,10 +7,10 @@ use history::{History, Outcome, Value};
 use rustc_hash::FxHashMap;
 use std::collections::hash_map::Entry;
 
-/// Two changes with one revision of a key, or one write with two revisions.
+/// Two different changes of a key have the same revision, or one write has two revisions.
 pub const DIFFERENT: &str = "watch.different-events";
 
-const RULE: &str = "All clients are told the same about a revision.";
+const RULE: &str = "All clients receive the same change for a revision.";
 
 /// A change of a key. Its number is its index in [`Changes::all`].
 #[derive(Clone, Copy, Debug)]
@@ -20,18 +19,18 @@ pub struct Change {
     pub key: Value,
     /// The new value; null for a deletion.
     pub value: Value,
-    /// The operation that made it, if that is known.
+    /// The operation that made the change, if known.
     pub writer: Option<u32>,
-    /// Whether the response to its write named this revision.
+    /// Whether the response to the write contained this revision.
     pub is_acknowledged: bool,
-    /// The first event about it, as an index in `History::watch_events`.
+    /// The first event that reported the change, as an index in `History::watch_events`.
     pub first_event: Option<u32>,
-    /// The time at which the first client knew of it: by an event, or by the answer to its write.
+    /// When a client first learned of the change, from an event or from the response to the write.
     pub known_ns: u64,
 }
 
 pub struct Changes {
-    /// In the order of revisions, and by key among those of one transaction.
+    /// Sorted by revision, then by key within a transaction.
     pub all: Vec<Change>,
     /// The revision that each operation created, according to its response or else its events; 0 if
     /// none is known.
@@ -53,7 +52,7 @@ impl Changes {
                 continue;
             }
             for (key, value) in writes::changed(history, operation) {
-                // A deletion of nothing may return the revision of the previous change.
+                // Deleting an absent key may return the revision of the previous change.
                 if !value.is_null() || !known.contains_key(&(*revision, key)) {
                     created[number as usize] = *revision;
                 }
@@ -113,7 +112,7 @@ impl Changes {
             by_key.entry(change.key).or_default().push(number);
         }
         Changes {
-            // Revisions of different keys cannot be compared if each key counts its own.
+            // Revisions of different keys are not comparable if each key has a separate counter.
             every: match counts_by_key {
                 true => Vec::new(),
                 false => (0..all.len() as u32).collect(),
@@ -142,17 +141,17 @@ impl Changes {
     }
 }
 
-/// An event that tells something else than the answer to the write, or than the event of another client.
+/// Builds the anomaly for an event that contradicts the response to the write, or another client's event.
 fn different(history: &History, change: &Change, event: u32) -> (Anomaly, Option<Place>) {
     let (client, described) = (receiver(history, event), described(history, change));
     let event = &history.watch_events[event as usize];
-    let told = value(history, event.value);
+    let received = value(history, event.value);
     let source = match change.first_event {
         Some(first) => format!("client {} received {described}", receiver(history, first)),
         None => format!("{described} was acknowledged"),
     };
     let sentence = format!(
-        "Client {client} received {told} in revision {}, but {source}.",
+        "Client {client} received {received} in revision {}, but {source}.",
         change.revision
     );
     let place = (event.subscription, event.event);

@@ -1,7 +1,6 @@
-//! Compares what each subscription received with the changes that it covers.
+//! Compares the events of each subscription with the changes that it subscribed to.
 //!
-//! One pass over its events, beside one over the changes. Both are in the order of revisions, unless a
-//! promise is broken.
+//! One pass merges the events with the changes. Both are in revision order, unless a guarantee is violated.
 
 mod sentences;
 
@@ -29,8 +28,8 @@ pub const OTHER_PREVIOUS: &str = "watch.other-previous";
 pub const BEFORE_START: &str = "watch.before-start";
 pub const OTHER_KEY: &str = "watch.other-key";
 
-/// Time within which an acknowledged change has to arrive once all faults have ended, in addition to the
-/// length of the longest fault: a connection that was cut off may wait as long again before it resends.
+/// Deadline for delivering an acknowledged change after all faults have ended. The duration of the longest
+/// fault is added, because a partitioned connection may back off that long before it retransmits.
 const DELIVERED_WITHIN_NS: u64 = 5_000_000_000;
 
 /// Checks each subscription, given the indices of its events. Returns false if the time limit was reached
@@ -44,7 +43,7 @@ pub fn check(
     budget: &Budget,
     found: &mut Found,
 ) -> bool {
-    let due_ns = due_ns(history).filter(|_| promised.has(EventPromise::Delivered));
+    let delivery_deadline = delivery_deadline(history).filter(|_| promised.has(EventPromise::Delivered));
     for (number, subscription) in (0u32..).zip(&history.subscriptions) {
         if budget.is_late() {
             return false;
@@ -66,20 +65,20 @@ pub fn check(
                 next: from.map(|from| changes.since(numbers, from)),
                 last: 0,
                 first: None,
-                together: FxHashSet::default(),
+                last_revision_keys: FxHashSet::default(),
                 progress: 0,
                 seen: None,
                 gaps: Vec::new(),
                 late: BTreeSet::new(),
                 values: FxHashMap::default(),
             };
-            pass.run(events, due_ns);
+            pass.run(events, delivery_deadline);
         };
         if !promised.counts_by_key() {
             check(subscription.key, subscription.from, events);
             continue;
         }
-        // The revisions of different keys cannot be compared, nor can a common first one.
+        // Revisions of different keys are not comparable, so a common start revision has no meaning either.
         let mut by_key: FxHashMap<Value, Vec<u32>> = FxHashMap::default();
         for index in events {
             let event = &history.watch_events[*index as usize];
@@ -96,37 +95,37 @@ pub fn check(
     true
 }
 
-/// When every change that had been acknowledged by the end of the faults must have arrived. `None` if it
-/// is unknown when the faults ended.
-fn due_ns(history: &History) -> Option<Due> {
+/// The delivery deadline for changes that were acknowledged before the faults ended. `None` if the end of the
+/// faults is unknown.
+fn delivery_deadline(history: &History) -> Option<DeliveryDeadline> {
     let mut notes = history.notes.iter();
-    let calm_ns = notes.find_map(|(time_ns, note)| {
-        let is_calm = matches!(note, Note::Phase(Phase::Recover | Phase::Final));
-        is_calm.then_some(*time_ns)
+    let faults_end_ns = notes.find_map(|(time_ns, note)| {
+        let is_after_faults = matches!(note, Note::Phase(Phase::Recover | Phase::Final));
+        is_after_faults.then_some(*time_ns)
     })?;
     let faults = history::timeline::faults(history);
     let lengths = faults.iter().map(|fault| {
-        let end_ns = fault.healed_ns.unwrap_or(calm_ns);
+        let end_ns = fault.healed_ns.unwrap_or(faults_end_ns);
         end_ns.saturating_sub(fault.installed_ns.unwrap_or(end_ns))
     });
     let within_ns = DELIVERED_WITHIN_NS + lengths.max().unwrap_or(0);
-    Some(Due { calm_ns, within_ns })
+    Some(DeliveryDeadline { faults_end_ns, within_ns })
 }
 
 #[derive(Clone, Copy)]
-struct Due {
-    /// The end of all faults.
-    calm_ns: u64,
+struct DeliveryDeadline {
+    /// The end time of the last fault.
+    faults_end_ns: u64,
     within_ns: u64,
 }
 
-/// Consecutive changes that did not come before an event that should have followed them.
+/// Consecutive changes that the subscription skipped: they had not arrived before a later event.
 struct Gap {
     /// Indices in [`Pass::numbers`]; never empty.
     changes: Range<usize>,
-    /// The event, as an index in `History::watch_events`.
+    /// The later event, as an index in `History::watch_events`.
     event: u32,
-    /// The change that came in its place: another operation's, with the same revision.
+    /// A change with the same revision, made by another operation, that arrived instead.
     instead: Option<u32>,
 }
 
@@ -139,34 +138,34 @@ struct Pass<'a> {
     found: &'a mut Found,
     number: u32,
     subscription: &'a Subscription,
-    /// The key whose changes are compared; `None` for all.
+    /// The key to compare; `None` for all keys.
     key: Option<Value>,
-    /// The first revision that it covers, if that is known.
+    /// The start revision of the subscription, if known.
     from: Option<u64>,
-    /// The changes of the key.
+    /// Indices of the changes of `key`, in revision order.
     numbers: &'a [u32],
-    /// Index in `numbers` of the first change that no event has reached yet. `None` before the first event
-    /// of a subscription whose first revision is unknown.
+    /// Index in `numbers` of the first change that no event has reached yet. If the start revision is
+    /// unknown, this is `None` until the first event.
     next: Option<usize>,
-    /// The highest revision that came.
+    /// The highest revision received.
     last: u64,
-    /// The first revision that came.
+    /// The first revision received.
     first: Option<u64>,
-    /// The keys that came with the highest revision.
-    together: FxHashSet<Value>,
+    /// The keys received with the highest revision.
+    last_revision_keys: FxHashSet<Value>,
     /// The highest revision of a progress note.
     progress: u64,
-    /// All events so far, once one of them went back.
+    /// All changes received so far. Built only after an event has arrived out of order or twice.
     seen: Option<FxHashSet<(u64, Value)>>,
     gaps: Vec<Gap>,
-    /// Changes that came after an event that should have followed them.
+    /// Changes that arrived after an event that should have followed them.
     late: BTreeSet<(u64, Value)>,
-    /// The last value of each key, if events name the value before.
+    /// The last received value of each key, to compare with the previous value in the next event.
     values: FxHashMap<Value, Value>,
 }
 
 impl Pass<'_> {
-    fn run(mut self, events: &[u32], due: Option<Due>) {
+    fn run(mut self, events: &[u32], due: Option<DeliveryDeadline>) {
         let mut before: Option<&WatchEvent> = None;
         for (position, index) in events.iter().enumerate() {
             let event = &self.history.watch_events[*index as usize];
@@ -206,7 +205,7 @@ impl Pass<'_> {
         }
         let key = (event.revision, event.key);
         let goes_back =
-            event.revision < self.last || event.revision == self.last && self.together.contains(&event.key);
+            event.revision < self.last || event.revision == self.last && self.last_revision_keys.contains(&event.key);
         if goes_back || self.seen.is_some() {
             let watch_events = &self.history.watch_events;
             let seen = self.seen.get_or_insert_with(|| {
@@ -233,18 +232,19 @@ impl Pass<'_> {
         self.reach(event.revision, index);
         self.check_previous(event);
         if event.revision > self.last {
-            // Clearing a set takes as long as its largest content.
-            match self.together.capacity() > 64 {
-                true => self.together = FxHashSet::default(),
-                false => self.together.clear(),
+            // Clearing a set takes time proportional to its capacity.
+            match self.last_revision_keys.capacity() > 64 {
+                true => self.last_revision_keys = FxHashSet::default(),
+                false => self.last_revision_keys.clear(),
             }
             self.last = event.revision;
             self.first.get_or_insert(event.revision);
         }
-        self.together.insert(event.key);
+        self.last_revision_keys.insert(event.key);
     }
 
-    /// All changes before this revision should have come by now. `event` shows that.
+    /// Records as gaps all changes before `revision` that have not arrived, although `event` implies that
+    /// they should have.
     fn reach(&mut self, revision: u64, event: u32) {
         let (changes, numbers) = (self.changes, self.numbers);
         let Some(mut next) = self.next else {
@@ -256,11 +256,11 @@ impl Pass<'_> {
                 .get(index)
                 .is_some_and(|it| changes.get(*it).revision < revision)
         };
-        // Only changes of the last revision can have come. They are the first ones that are due.
+        // Only the first due changes, with revision `last`, may already have arrived.
         let mut received = None;
         while is_due(next) && changes.get(numbers[next]).revision == self.last {
             let change = changes.get(numbers[next]);
-            if !self.together.contains(&change.key) {
+            if !self.last_revision_keys.contains(&change.key) {
                 let received = received.get_or_insert_with(|| self.received_by_writer());
                 let mut others = received
                     .iter()
@@ -285,24 +285,26 @@ impl Pass<'_> {
         self.next = Some(next);
     }
 
-    /// The changes that came with the last revision and have a known writer, without further ones of the
-    /// same writer in a row.
+    /// The received changes of the last revision that have a known writer. Consecutive changes of one writer
+    /// count once.
     fn received_by_writer(&self) -> Vec<u32> {
         let change = |number: &u32| self.changes.get(*number);
         let since_last = self.numbers[self.changes.since(self.numbers, self.last)..].iter();
         let mut received: Vec<u32> = since_last
             .take_while(|it| change(it).revision == self.last)
-            .filter(|it| change(it).writer.is_some() && self.together.contains(&change(it).key))
+            .filter(|it| change(it).writer.is_some() && self.last_revision_keys.contains(&change(it).key))
             .copied()
             .collect();
         received.dedup_by_key(|it| change(it).writer);
         received
     }
 
-    /// Checks that a progress note does not go back. A client that resumed from it would get events twice.
+    /// Checks that the revision of a progress note does not decrease. A client that resumed from it
+    /// would receive events twice.
     fn check_progress(&mut self, note: &WatchEvent) {
         let has = |promise| self.promised.has(promise);
-        // Where events may repeat or overtake each other, a note is only a lower bound and may lag behind them.
+        // If events may be repeated or reordered, a note is only a lower bound and may lag behind
+        // them.
         let follows_events =
             has(EventPromise::Unique) && (has(EventPromise::Ordered) || has(EventPromise::OrderedByKey));
         let (earlier, revision) = match note.revision {
@@ -327,7 +329,7 @@ impl Pass<'_> {
         });
     }
 
-    /// Two changes of one revision are those of a transaction.
+    /// Two changes with the same revision belong to one transaction, and must arrive in one message.
     fn check_transaction(&mut self, before: &WatchEvent, event: &WatchEvent) {
         let is_split = before.revision == event.revision && before.key != event.key && !before.has_more;
         if is_split {
@@ -335,8 +337,8 @@ impl Pass<'_> {
         }
     }
 
-    /// Compares the value before the change, if the event names it, with the last one that came. For the first
-    /// event of a key, it compares the value with the writes.
+    /// Compares the event's previous value, if present, with the last received value of the key. For the
+    /// first event of a key, compares it with the writes.
     fn check_previous(&mut self, event: &WatchEvent) {
         let known = self.values.insert(event.key, event.value);
         if event.previous.is_null() || known == Some(event.previous) {
@@ -363,8 +365,8 @@ impl Pass<'_> {
         }
     }
 
-    /// Whether the previous value of an event cannot have been written between the latest known change
-    /// `before` it and the event.
+    /// Whether no write between `before`, the latest known change, and the event explains the event's
+    /// previous value.
     fn is_impossible_previous(&self, event: &WatchEvent, before: Option<&Change>) -> bool {
         match self.writes.of(event.key, event.previous) {
             // The key may have had a value before the history began.
@@ -388,7 +390,7 @@ impl Pass<'_> {
             let event = &self.history.watch_events[gap.event as usize];
             let (code, promise) = match event.kind {
                 WatchEventKind::Progress => (EARLY_PROGRESS, EventPromise::Bookmarkable),
-                // Without an order, it might still have come.
+                // Without an ordering guarantee, the change might still have arrived later.
                 _ if !is_ordered => continue,
                 _ if self.from.is_some() && self.first.is_some_and(|first| revision < first) => {
                     (RESUME_GAP, EventPromise::Resumable)
@@ -402,7 +404,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Adds an anomaly for each change of a gap that did not come later either.
+    /// Adds an anomaly for each change in a gap that never arrived.
     fn report_gap(&mut self, gap: &Gap, code: &'static str, promise: EventPromise) {
         let (changes, numbers) = (self.changes, self.numbers);
         let event = &self.history.watch_events[gap.event as usize];
@@ -434,28 +436,28 @@ impl Pass<'_> {
         }
     }
 
-    /// Changes that should have come in the end.
-    fn check_end(&mut self, due: Due) {
+    /// Finds changes that missed the delivery deadline before the subscription ended.
+    fn check_end(&mut self, due: DeliveryDeadline) {
         let Subscription {
             start_ns,
             end_ns,
             outcome,
             ..
         } = *self.subscription;
-        if outcome != Outcome::Ok || end_ns < due.calm_ns.saturating_add(due.within_ns) {
+        if outcome != Outcome::Ok || end_ns < due.faults_end_ns.saturating_add(due.within_ns) {
             return;
         }
         let (changes, numbers) = (self.changes, self.numbers);
         let next = match (self.next, self.from) {
             (Some(next), _) => next,
             (None, Some(from)) => changes.since(numbers, from),
-            // Nothing shows which changes it covers.
+            // The start revision is unknown, so no change is certain to be covered.
             (None, None) => return,
         };
         for number in &numbers[next..] {
             let change = changes.get(*number);
-            let since_ns = change.known_ns.max(due.calm_ns).max(start_ns);
-            let has_come = change.revision == self.last && self.together.contains(&change.key);
+            let since_ns = change.known_ns.max(due.faults_end_ns).max(start_ns);
+            let has_come = change.revision == self.last && self.last_revision_keys.contains(&change.key);
             if has_come || since_ns.saturating_add(due.within_ns) > end_ns {
                 continue;
             }
@@ -466,7 +468,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Adds an anomaly of an event that came.
+    /// Adds an anomaly about a received event.
     fn add(&mut self, code: &'static str, promise: Option<EventPromise>, event: &WatchEvent) {
         let last = self.last;
         self.add_with(code, promise, event, |sentences| {
@@ -488,7 +490,7 @@ impl Pass<'_> {
         }
     }
 
-    /// Adds an anomaly about a change, unless it breaks only a promise that was not given.
+    /// Adds an anomaly about a change, unless `promise` is a guarantee that the system does not give.
     fn add_change(
         &mut self,
         code: &'static str,

@@ -1,4 +1,4 @@
-//! What a subscription received around an anomaly, beside the changes that it was about.
+//! An excerpt of a subscription around an anomaly: the received events next to the changes in the store.
 
 use super::changes::Changes;
 use super::{Place, about, key_name};
@@ -7,8 +7,8 @@ use crate::proof::format::plain;
 use crate::{Stream, StreamRow};
 use history::{History, Value};
 
-/// Number of changes to show before and after the one that the anomaly is about.
-const BESIDE: usize = 4;
+/// Number of changes shown before and after the anomalous change.
+const CONTEXT_ROWS: usize = 4;
 
 pub fn around(history: &History, events: &Groups, changes: &Changes, place: Place) -> Stream {
     let subscription = &history.subscriptions[place.subscription as usize];
@@ -24,7 +24,7 @@ pub fn around(history: &History, events: &Groups, changes: &Changes, place: Plac
         .iter()
         .filter(|event| event.kind.is_change())
         .map(|event| event.revision);
-    // What came before the subscription, or after its last event, says nothing.
+    // Changes before the start of the subscription or after its last event are irrelevant.
     let first = subscription.from.or(revisions.clone().min()).unwrap_or(0);
     let last = revisions.max().unwrap_or(0);
     let covered = changes.since(numbers, first.min(place.revision));
@@ -36,7 +36,7 @@ pub fn around(history: &History, events: &Groups, changes: &Changes, place: Plac
     };
     let since = changes.since(numbers, place.revision);
     let at = since + numbers[since..].iter().position(is_place).unwrap_or(0);
-    let shown = &numbers[at.saturating_sub(BESIDE)..(at + BESIDE + 1).min(numbers.len())];
+    let shown = &numbers[at.saturating_sub(CONTEXT_ROWS)..(at + CONTEXT_ROWS + 1).min(numbers.len())];
     let rows = shown.iter().map(|number| {
         let change = changes.get(*number);
         let events = received.iter().filter(|event| {

@@ -1,8 +1,8 @@
 //! Compares the order of revisions with real time and with the results of reads.
 //!
-//! The revisions name one order of all changes. So no search is needed: one pass over the history keeps the
-//! highest revision that some client knew of. An operation that begins afterwards must not come before it.
-//! [`Anomaly`]s name the client that knew.
+//! Revisions define a total order of all changes, so no search is needed. One pass over the history tracks
+//! the highest revision that any client has observed. An operation that is invoked afterwards must not be
+//! ordered before that revision. Each [`Anomaly`] names the client that observed the revision.
 
 use super::changes::Changes;
 use super::writes::{Writer, Writes};
@@ -13,22 +13,22 @@ use history::text::capitalized;
 use history::{EventPromise, History, NEVER, Outcome, Value};
 use rustc_hash::FxHashMap;
 
-/// A write that began after a client knew of a later revision.
+/// A write was invoked after a client had observed a later revision.
 pub const CONTRADICTS_TIME: &str = "watch.revision-order";
-/// A read of a value although a client knew of a later one before.
+/// A read returned a value although a client had already observed a later value.
 pub const STALE_READ: &str = "watch.stale-read";
 
-/// What shows that a revision existed.
+/// The evidence that a revision existed.
 #[derive(Clone, Copy)]
 enum Witness {
     Nothing,
-    /// The answer to an operation.
+    /// The response to an operation.
     Operation(u32),
     /// An event, as an index in `History::watch_events`.
     Event(u32),
 }
 
-/// The highest revision that some client knew of.
+/// The highest revision that any client has observed.
 #[derive(Clone, Copy)]
 struct Known {
     revision: u64,
@@ -49,15 +49,15 @@ struct Order<'a> {
     changes: &'a Changes,
     /// See [`Changes::created`].
     created: &'a [u64],
-    /// For each change, whether its key is deleted later.
+    /// For each change, the next deletion of its key, if any.
     next_deletion: Vec<Option<u32>>,
-    /// By key, the first invocation of a deletion whose revision is unknown.
+    /// The first invocation of a deletion with an unknown revision, by key.
     unplaced_deletions: FxHashMap<Value, u32>,
 }
 
 pub fn check(history: &History, writes: &Writes, changes: &Changes, found: &mut Found) {
     let order = Order::new(history, writes, changes);
-    // What was known when each operation began.
+    // The highest observed revision at the invocation of each operation.
     let nothing = Known {
         revision: 0,
         witness: Witness::Nothing,
@@ -122,7 +122,8 @@ impl<'a> Order<'a> {
         }
     }
 
-    /// Checks a read that began when `before` was known. Returns the revision of its value.
+    /// Checks a read. `before` is the highest revision observed at its invocation. Returns the revision of
+    /// the value that it read.
     fn read(&self, number: u32, before: Known, found: &mut Found) -> u64 {
         let operation = &self.history.operations[number as usize];
         let key = self.history.keys[operation.key as usize];
@@ -145,7 +146,7 @@ impl<'a> Order<'a> {
         let writer = match self.writes.of(key, operation.output) {
             Some(Writer::Several) => return 0,
             Some(Writer::Only(writer)) if may_have_written(writer) => writer,
-            // The value can only be the initial one, which any change replaces.
+            // The value can only be the initial value, which any change replaces.
             _ => {
                 if let Some(latest) = latest {
                     found.add(STALE_READ, || (self.stale(number, latest, before), None));
@@ -163,7 +164,7 @@ impl<'a> Order<'a> {
         revision
     }
 
-    /// Whether a key may have had no value between its `latest` known change and an event.
+    /// Whether the key may have been absent between its `latest` known change and the event `until`.
     fn may_be_absent(&self, key: Value, latest: u32, until: u32) -> bool {
         let has_begun = |number: u32| {
             let writer = self.changes.get(number).writer;
@@ -249,7 +250,7 @@ enum Moment {
     Event(u32),
 }
 
-/// Everything that happened, in the order of the file.
+/// All invocations, completions and subscription events, in file order.
 fn moments(history: &History) -> impl Iterator<Item = Moment> + use<> {
     let mut slots: Vec<Option<Moment>> = Vec::new();
     let mut put = |event: u32, moment: Moment| {

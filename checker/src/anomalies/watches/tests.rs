@@ -1,5 +1,5 @@
-//! The checker of subscriptions beside a simulated store that is right, one with a mistake for each promise,
-//! and the definitions of the promises applied to random events.
+//! Tests the subscription checker with a correct simulated store, with a planted bug for each guarantee, and
+//! against the definitions of the guarantees on random events.
 
 mod definition;
 mod mistakes;
@@ -59,7 +59,7 @@ fn random_events_break_the_promises_that_the_definitions_say() {
     assert!(seen.len() >= 9, "{seen:?}");
 }
 
-/// The revisions name an order. If it explains all reads, the registers are linearizable.
+/// The revisions define an order. If that order explains all reads, the registers are linearizable.
 #[test]
 fn an_order_that_explains_all_reads_is_a_linearization() {
     let mut verdicts = [0, 0];
@@ -98,7 +98,7 @@ fn a_promise_that_was_not_given_cannot_be_broken() {
 }
 
 #[test]
-fn keys_with_revisions_of_their_own_are_compared_alone() {
+fn per_key_revisions_are_compared_per_key() {
     let mut settings = Settings::default();
     settings.promises.events = Some(vec![
         history::EventPromise::OrderedByKey,
@@ -166,9 +166,9 @@ fn an_acknowledged_change_arrives_within_seconds_after_the_faults() {
     );
 }
 
-/// As replicas that have different messages under one number.
+/// Models replicas that store different messages under the same sequence number.
 #[test]
-fn two_operations_with_one_revision_are_told_as_such() {
+fn two_writes_with_one_revision_are_reported_as_different_events() {
     let mut lines = Vec::new();
     for (process, key) in [(1, "x"), (2, "y"), (3, "z")] {
         for kind in ["invoke", "ok"] {

@@ -1,4 +1,5 @@
-//! The operations that change keys. Each value is written once to a key, so an event shows its write.
+//! The operations that change keys. Each value is written to a key only once, so an event identifies its
+//! write.
 
 use super::changes::{Change, Changes, DIFFERENT};
 use super::{Found, Promised, about_change, described, receiver};
@@ -15,7 +16,7 @@ const ONE_REVISION: &str = "A write has one revision, the same in its response a
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Writer {
     Only(u32),
-    /// Several wrote the same value to the same key, so it does not show which one took effect.
+    /// Several operations wrote this value to this key, so the value does not identify the write.
     Several,
 }
 
@@ -54,7 +55,7 @@ impl Writes {
         self.by_value.get(&(key, value)).copied()
     }
 
-    /// All deletions with their keys, those of each key in the order of their invocations.
+    /// All deletions with their keys. The deletions of each key are in invocation order.
     pub fn all_deletions(&self) -> impl Iterator<Item = (Value, u32)> {
         let by_key = self.deletions.iter();
         by_key.flat_map(|(key, numbers)| numbers.iter().map(|number| (*key, *number)))
@@ -75,7 +76,7 @@ pub fn changed(history: &History, operation: &Operation) -> Vec<(Value, Value)> 
             let steps = json(history, operation.input);
             let steps = steps.as_array().map_or(&[][..], Vec::as_slice);
             let written = steps.iter().filter(|step| step[0] == "w");
-            // A value that occurs in no event and no read matters to nothing.
+            // A value that occurs in no event and no read is irrelevant.
             let find = |json| history.values.find(json);
             written
                 .filter_map(|step| Some((find(&step[1])?, find(&step[2])?)))
@@ -85,10 +86,11 @@ pub fn changed(history: &History, operation: &Operation) -> Vec<(Value, Value)> 
     }
 }
 
-/// Finds events about changes that no client made, or only later, or in another revision.
+/// Finds events for changes that no client made, that were made only later, or that have a different
+/// revision.
 pub fn check(history: &History, writes: &Writes, changes: &Changes, promised: &Promised, found: &mut Found) {
     let mut unplaced = unplaced(history, promised);
-    // By key and value, the first change that only events show.
+    // The first change that is known only from events, by key and value.
     let mut received: FxHashMap<(Value, Value), &Change> = FxHashMap::default();
     for change in &changes.all {
         let Some(index) = change.first_event else { continue };
@@ -105,7 +107,7 @@ pub fn check(history: &History, writes: &Writes, changes: &Changes, promised: &P
         if change.is_acknowledged || !promised.applies_writes_once() {
             continue;
         }
-        // Each change that no response names needs a write whose revision is unknown.
+        // Each change that appears in no response must be matched with a write of unknown revision.
         let written = (change.key, change.value);
         let first = *received.entry(written).or_insert(change);
         match unplaced.get_mut(&written) {
@@ -124,7 +126,7 @@ fn unplaced(history: &History, promised: &Promised) -> FxHashMap<(Value, Value),
         let is_placed = match operation.outcome {
             Outcome::Fail => continue,
             Outcome::Info => false,
-            // If each key counts its own revisions, one number cannot describe a transaction.
+            // If each key has a separate revision counter, one revision cannot describe a transaction.
             Outcome::Ok if promised.counts_by_key() && history.function_name(operation) == "txn" => false,
             Outcome::Ok => history.revisions.contains_key(&number),
         };
@@ -137,8 +139,8 @@ fn unplaced(history: &History, promised: &Promised) -> FxHashMap<(Value, Value),
     unplaced
 }
 
-/// Names the other revision of the write behind a change. `first` is the first change with the same key and
-/// value that only events show.
+/// Describes the conflicting revision of the write that made `change`. `first` is the first change with the
+/// same key and value that is known only from events.
 fn other_revision(history: &History, change: &Change, first: &Change) -> String {
     let acknowledged = change.writer.and_then(|writer| history.revisions.get(&writer));
     match (acknowledged, first.first_event) {
@@ -155,7 +157,7 @@ fn other_revision(history: &History, change: &Change, first: &Change) -> String 
     }
 }
 
-/// Why no client can have made a change that somebody was told of at an event.
+/// Returns the reason if no client's write explains the change that was received at `event`.
 fn problem(history: &History, writes: &Writes, change: &Change, event: u32) -> Option<&'static str> {
     if change.value.is_null() {
         let first = writes.deletions(change.key).first();

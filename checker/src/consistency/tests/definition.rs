@@ -3,8 +3,8 @@
 use super::random_history::{RandomHistory, RegisterCall};
 use crate::consistency::Answer;
 
-/// Whether some order of the calls is legal, with or without those of unknown outcome. `before`
-/// tells which of two calls has to come first, and a read returns one of the last `k` states.
+/// Whether some order of the calls is legal, where calls with an unknown outcome are optional. `before(a, b)`
+/// means that `a` must precede `b`. A read may return any of the last `k` states.
 fn has_order(calls: &[RegisterCall], before: &dyn Fn(usize, usize) -> bool, k: usize) -> bool {
     fn can_continue(
         calls: &[RegisterCall],
@@ -28,7 +28,7 @@ fn has_order(calls: &[RegisterCall], before: &dyn Fn(usize, usize) -> bool, k: u
                 (None, Some(value)) => states.iter().rev().take(k).any(|state| *state == value),
                 _ => true,
             };
-            // No call may follow one that it has to precede.
+            // A call cannot be placed after a call that it must precede.
             if !is_legal || placed.iter().any(|other| before(*index, *other)) {
                 return false;
             }

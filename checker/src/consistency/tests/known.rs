@@ -1,4 +1,4 @@
-//! Hand-written histories with known results.
+//! Fixed histories with known results.
 
 use super::random_history::{RegisterCall, all_calls};
 use crate::consistency::*;
@@ -218,7 +218,7 @@ fn events_at_the_same_time_keep_their_order_unless_moved() {
 }
 
 #[test]
-fn more_versions_than_are_tried_are_unknown() {
+fn staleness_beyond_versions_max_is_unknown() {
     let check = |writes: u32| -> Bound<u32> {
         let call = |number, input, output| next_call(number, input, Some(output));
         let mut calls: Vec<RegisterCall> = (0..writes)
@@ -284,7 +284,7 @@ fn only_the_context_is_checked_in_a_long_history() {
         of: Some(CONTEXT_CALLS),
     };
     assert_eq!(violation.still.of, expected.of);
-    // Without the time limit, whose effect depends on the load of the machine.
+    // Repeat without the time limit, because its effect depends on the load of the machine.
     let register = Register::new(&history, &Settings::default()).unwrap();
     let calls = all_calls(&register, &history);
     let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();

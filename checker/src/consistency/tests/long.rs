@@ -1,4 +1,5 @@
-//! Results that are found in parts of a long history agree with those for the whole history.
+//! Results that are derived from excerpts of a long history must agree with the results for the whole
+//! history.
 
 use super::definition::answer;
 use super::random_history::{all_calls, guarantees, long, to_history};
@@ -9,8 +10,8 @@ use crate::{Limits, Settings};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-/// Whether the result agrees with that of checking only the whole history. If that is unknown, a
-/// part may show that the model is violated.
+/// Whether `found` agrees with `whole`, the result of checking only the whole history. If `whole` is unknown,
+/// an excerpt may still show a violation.
 fn agrees(found: &Guarantee, whole: &Guarantee) -> bool {
     use Guarantee::*;
     found == whole

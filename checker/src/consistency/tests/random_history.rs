@@ -1,4 +1,4 @@
-//! Random histories of a register, and how to check them.
+//! Random register histories, and helpers that check them.
 
 use super::super::{RemainingGuarantees, remaining_guarantees};
 use crate::history_model::{self, HistoryModel};
@@ -66,8 +66,8 @@ pub fn small(rng: &mut ChaCha8Rng) -> RandomHistory {
     history
 }
 
-/// More than a hundred calls of three clients. Now and then a call never completes, a read returns
-/// an old value, or one that was never written.
+/// More than a hundred calls of three clients. Occasionally a call never completes, or a read returns a stale
+/// or unwritten value.
 pub fn long(rng: &mut ChaCha8Rng) -> RandomHistory {
     let mut history = RandomHistory::default();
     let mut open: [Option<(usize, u8)>; 3] = [None; 3];
@@ -105,7 +105,7 @@ pub fn long(rng: &mut ChaCha8Rng) -> RandomHistory {
     history
 }
 
-/// Converts the calls to a history of a register, in which null stands for 0.
+/// Converts the calls to a register history, with null for 0.
 pub fn to_history(random: &RandomHistory) -> History {
     let value = |value: u8| match value {
         0 => "null".to_owned(),

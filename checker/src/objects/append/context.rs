@@ -1,18 +1,18 @@
-//! The appends around a core. Thousands of them would make an explanation slow, so all appends
-//! between two lists that matter are merged into one step.
+//! Merges the appends around a core. Thousands of appends would make an explanation slow, so all appends
+//! between two relevant lists become one step.
 //!
-//! A list matters when a read of the core returned it, or when the lists of two reads diverge
-//! there. So does the list before and after an append that the core contains, or whose element is
-//! appended or read more than once. The core does nothing at the lists in between, so they can be
-//! passed in one step.
+//! A list is relevant if a read of the core returned it, or if the lists of two reads diverge there. The
+//! lists before and after an append are also relevant if the core contains the append, or if its element is
+//! appended or read more than once. The core does not observe the lists in between, so one step can skip
+//! them.
 
 use super::lists::{EMPTY, Lists};
 use super::{AppendCall, Op, element_of, list_of};
 use history::NEVER;
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The indices in `free` of the appends whose element a read of the core returned. After any other
-/// append, no read of the core is possible.
+/// The indices in `free` of the appends that a read of the core observed. Any other append would make all
+/// later reads of the core impossible.
 pub(super) fn relevant<'h>(lists: &Lists, core: &[&AppendCall<'h>], free: &[&AppendCall<'h>]) -> Vec<usize> {
     let (mut known, mut read) = (FxHashSet::default(), FxHashSet::default());
     for list in core.iter().copied().filter_map(list_of) {
@@ -25,7 +25,7 @@ pub(super) fn relevant<'h>(lists: &Lists, core: &[&AppendCall<'h>], free: &[&App
     (0..free.len()).filter(is_relevant).collect()
 }
 
-/// The free appends, with those merged that lead from one list that matters to the next.
+/// Returns the free appends, with each run between two relevant lists merged into one call.
 pub(super) fn merge_appends<'h>(
     lists: &Lists,
     core: &[&AppendCall<'h>],
@@ -68,13 +68,13 @@ pub(super) fn merge_appends<'h>(
     merged
 }
 
-/// The lists that matter to the core. `appends` are the free appends by element.
+/// The lists that are relevant to the core. `appends` holds the free appends by element.
 fn relevant_lists(
     lists: &Lists,
     core: &[&AppendCall<'_>],
     appends: &FxHashMap<u32, Vec<usize>>,
 ) -> FxHashSet<u32> {
-    // Elements of which each append has to stay a step of its own.
+    // The appends of these elements must remain separate steps.
     let mut special: FxHashSet<u32> = core.iter().copied().filter_map(element_of).collect();
     // All prefixes of the lists that the core read, and their last elements.
     let mut visited = FxHashSet::from_iter([EMPTY]);

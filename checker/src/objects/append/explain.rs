@@ -14,7 +14,7 @@ type Kind = (&'static str, String);
 const RULE: &str = "Appends go to the end of a list, and a read returns the whole list.";
 
 impl Append<'_> {
-    /// Classifies a core: the kind of violation, its sentence and the rule that is broken.
+    /// Classifies a core: returns the kind of violation, its sentence and the violated rule.
     pub(super) fn classify(&self, name: &str, core: &[&AppendCall<'_>]) -> Explanation {
         let kind = match core {
             [read] => self.explain_read(name, read),
@@ -28,7 +28,7 @@ impl Append<'_> {
         }
     }
 
-    /// A read that returned an element more often than it can have been appended.
+    /// Explains a read that returned an element more often than it had been appended.
     fn explain_read(&self, name: &str, read: &AppendCall<'_>) -> Option<Kind> {
         let elements = self.lists.elements(list_of(read)?);
         let mut returned: FxHashMap<u32, u32> = FxHashMap::default();
@@ -131,7 +131,8 @@ impl Append<'_> {
         }
     }
 
-    /// The first element that a read returned and a later one did not, if it was rolled back.
+    /// The first element that the read `first` returned and the later read `second` did not, if it was rolled
+    /// back.
     fn rolled_back(&self, first: &AppendCall<'_>, second: &AppendCall<'_>) -> Option<u32> {
         let (before, after) = (list_of(first)?, list_of(second)?);
         let (before, after) = (self.lists.elements(before), self.lists.elements(after));
@@ -141,8 +142,8 @@ impl Append<'_> {
         is_gone.then(|| gone[0])
     }
 
-    /// Whether elements that a read returned were rolled back later: no append of them was
-    /// acknowledged, and the others miss the first one.
+    /// Whether `elements`, which `read` returned, were rolled back later: none of their appends was
+    /// acknowledged, and the other reads miss the first element.
     fn is_rolled_back(&self, read: &AppendCall<'_>, elements: &[u32]) -> bool {
         let Some(first) = elements.first() else {
             return false;
@@ -157,7 +158,7 @@ impl Append<'_> {
             })
     }
 
-    /// Two appends, one after the other, that a read returned in the wrong order.
+    /// Two sequential appends that a read returned in the wrong order.
     fn explain_wrong_order(&self, name: &str, core: &[&AppendCall<'_>]) -> Option<Kind> {
         let list = core.iter().find_map(|call| list_of(call))?;
         let mut appends = core.iter().filter(|call| element_of(call).is_some());
@@ -222,7 +223,7 @@ impl Append<'_> {
         self.position(list, element).is_some()
     }
 
-    /// Whether a list has the first element, and the second only after it or not at all.
+    /// Whether `list` contains `first`, and contains `second` either later or not at all.
     fn is_before(&self, list: u32, first: u32, second: u32) -> bool {
         match (self.position(list, first), self.position(list, second)) {
             (Some(first), Some(second)) => first < second,
@@ -231,7 +232,7 @@ impl Append<'_> {
         }
     }
 
-    /// The position at which an element first occurs, from 1 on.
+    /// The 1-based position of the first occurrence of an element.
     fn position(&self, list: u32, element: u32) -> Option<u32> {
         let ends_with_element = |prefix: &u32| {
             self.lists

@@ -1,9 +1,9 @@
-//! The lists that reads returned, as a prefix tree: a node is a list, its parent the list without
-//! the last element.
+//! The lists that reads returned, as a trie: a node is a list, and its parent is the list without the last
+//! element.
 //!
-//! In a legal history all lists of a key are prefixes of one, so the tree has no more nodes than
-//! there were appends. A new list is compared with the text of the longest one so far, byte by
-//! byte; only what differs is parsed.
+//! In a legal history, all lists of a key are prefixes of one list, so the trie has at most one node per
+//! append. A new list is compared bytewise with the text of the longest list so far, and only the differing
+//! suffix is parsed.
 
 use crate::objects::elements::{Elements, array_elements};
 use rustc_hash::FxHashMap;
@@ -12,11 +12,11 @@ pub(super) const EMPTY: u32 = 0;
 /// Any list that no read returned, not even as a prefix.
 pub(super) const UNSEEN: u32 = u32::MAX;
 
-/// The prefix tree of all keys.
+/// One trie for the lists of all keys.
 #[derive(Debug)]
 pub(super) struct Lists<'h> {
     nodes: Vec<Node>,
-    /// By list and element, the list that the append leads to.
+    /// Maps a list and an element to the list that results from the append.
     children: FxHashMap<(u32, u32), u32>,
     /// By key, the longest list so far.
     longest: FxHashMap<u32, Longest<'h>>,
@@ -32,7 +32,7 @@ struct Node {
 #[derive(Debug)]
 struct Longest<'h> {
     text: &'h str,
-    /// For each element, the offset behind it in the text, and the list that ends with it.
+    /// For each element, its end offset in the text, and the list that ends with it.
     prefixes: Vec<(u32, u32)>,
 }
 
@@ -59,7 +59,7 @@ impl<'h> Lists<'h> {
         let mut shared = longest
             .prefixes
             .partition_point(|(end, _)| *end as usize <= common);
-        // "[1,12" begins both [1,12] and [1,123].
+        // "[1,12" is a prefix of both [1,12] and [1,123].
         while shared > 0
             && !matches!(
                 text.as_bytes().get(longest.prefixes[shared - 1].0 as usize),
@@ -120,7 +120,7 @@ impl<'h> Lists<'h> {
         (list != EMPTY).then_some((node.last, node.parent))
     }
 
-    /// All prefixes of a list, from itself down to the empty one.
+    /// All prefixes of a list, from the list itself down to the empty list.
     pub fn prefixes(&self, list: u32) -> impl Iterator<Item = u32> {
         std::iter::successors(Some(list), |prefix| {
             self.split_last(*prefix).map(|(_, parent)| parent)

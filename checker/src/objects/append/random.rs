@@ -1,4 +1,4 @@
-//! Second implementation: a list to which elements are appended.
+//! Reference implementation of an append list, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};

@@ -162,7 +162,7 @@ fn appends_without_reads_are_legal_in_any_order() {
 }
 
 #[test]
-fn a_response_that_is_no_list_is_rejected_with_its_event() {
+fn a_non_list_response_is_rejected_with_its_event() {
     let script = [(0, "invoke", "read", "null"), (0, "ok", "read", "5")];
     let error = check(&history(&script), APPEND).unwrap_err();
     assert!(matches!(error, CheckError::Malformed { event: 1, .. }));

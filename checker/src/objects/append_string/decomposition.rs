@@ -1,6 +1,6 @@
-//! Decomposes the texts that gets returned: each into a put and the appends since.
+//! Decomposes each text that a get returned into a put and the subsequent appends.
 //!
-//! That turns the string into a register, which [`zones`] can judge.
+//! This turns the string into a register, which [`zones`] can check.
 
 use super::{AppendString, Op, text_got};
 use crate::objects::register::op_table::{Action, Entry, INITIAL, OpTable};
@@ -9,17 +9,18 @@ use crate::objects::stop::Stop;
 use crate::{Budget, CallOf};
 use rustc_hash::{FxHashMap, FxHashSet};
 
-/// The calls of a string as those of a register.
+/// The calls on a string, translated to register operations.
 pub struct Decomposition {
     /// An append that some get returned is a compare-and-set. Any other append writes a value that
     /// is never read.
     table: OpTable,
-    /// By append, the first get that returned it.
+    /// For each append, the first get that returned it.
     reader: FxHashMap<u32, u32>,
 }
 
 impl Decomposition {
-    /// Finds a legal order. Suspects come with the gets that show what their appends were appended to.
+    /// Finds a legal order. If there is none, the suspects include the gets that show the position of each
+    /// suspect append.
     pub fn judge(&self, budget: &Budget) -> Result<Vec<u32>, Stop> {
         match zones::judge(&self.table, &mut budget.account()) {
             Err(Stop::Illegal(suspects)) => {
@@ -31,13 +32,12 @@ impl Decomposition {
     }
 }
 
-/// Decomposes all texts. It stops at one that can be decomposed in several ways, and at two gets that
-/// contradict each other.
+/// Decomposes all texts. Stops at an ambiguous text, or at two gets that contradict each other.
 pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Decomposition, Stop> {
     let mut values = Numbers(INITIAL + 1);
     let sources = Sources::new(calls, &mut values).ok_or(Stop::Undecided)?;
     let mut actions = vec![Action::Noop; calls.len()];
-    // By a value and an append to it, the value that results.
+    // Maps a value and an append to the resulting value.
     let mut results: FxHashMap<(u32, u32), u32> = FxHashMap::default();
     let mut reader: FxHashMap<u32, u32> = FxHashMap::default();
     let mut known: FxHashMap<&str, u32> = FxHashMap::default();
@@ -97,7 +97,7 @@ pub fn decompose(calls: &[CallOf<AppendString>]) -> Result<Decomposition, Stop> 
     })
 }
 
-/// Hands out the numbers of values.
+/// Allocates value numbers.
 struct Numbers(u32);
 
 impl Numbers {
@@ -110,23 +110,23 @@ impl Numbers {
 /// How puts and appends produce a text.
 enum Derivation {
     None,
-    /// In one way: from this put's value, by these appends.
+    /// Exactly one derivation: the value of the put, and the appends in order.
     Unique(u32, Vec<u32>),
     Ambiguous,
 }
 
 /// The strings that were put and appended.
 struct Sources<'a> {
-    /// By string put, its value.
+    /// The value number of each string that was put.
     puts: FxHashMap<&'a str, u32>,
-    /// By string appended, the call.
+    /// The call that appended each string.
     appends: FxHashMap<&'a str, u32>,
     put_lengths: Vec<usize>,
     append_lengths: Vec<usize>,
 }
 
 impl<'a> Sources<'a> {
-    /// Collects the strings; `None` if an appended one is empty or occurs twice.
+    /// Collects the strings; `None` if an appended string is empty or occurs twice.
     fn new(calls: &'a [CallOf<AppendString>], values: &mut Numbers) -> Option<Self> {
         let mut appends: FxHashMap<&str, u32> = FxHashMap::default();
         let mut puts: FxHashMap<&str, u32> = FxHashMap::from_iter([("", INITIAL)]);
@@ -149,10 +149,10 @@ impl<'a> Sources<'a> {
         })
     }
 
-    /// Finds out how a text was produced, from its end to its beginning.
+    /// Determines how a text was produced, by dynamic programming from the end of the text.
     fn derive(&self, text: &str) -> Derivation {
-        // By offset, how the rest of the text splits into appends: in how many ways (2 stands for
-        // more), and the first append of the way found last, with the offset behind it.
+        // For each offset: the number of ways to split the rest of the text into appends (capped at 2), the
+        // first append of the last split found, and the offset after that append.
         let mut rests = vec![(0u8, 0u32, 0usize); text.len() + 1];
         rests[text.len()] = (1, 0, 0);
         for from in (0..text.len()).rev() {

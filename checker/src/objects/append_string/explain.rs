@@ -10,7 +10,7 @@ use history::Operation;
 
 type StringCall<'h> = CallOf<AppendString<'h>>;
 
-/// Explains a core: the kind of violation, its sentence and the rule that is broken.
+/// Explains a core: returns the kind of violation, its sentence and the violated rule.
 pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall<'_>]) -> Explanation {
     let client = |call: &StringCall<'_>| recorded::client(string.history, call);
     let gets: Vec<(&StringCall<'_>, &str)> = core
@@ -51,7 +51,8 @@ pub(super) fn explain(string: &AppendString<'_>, name: &str, core: &[&StringCall
     Explanation::new(code, sentence, rule)
 }
 
-/// A string that was written before a get began and is not in its text, with the verb for it.
+/// A string that was put or appended before `get` was invoked but is missing from its text, and the verb for
+/// the sentence.
 fn missed_update<'a>(
     core: &[&'a StringCall<'_>],
     get: &StringCall<'_>,
@@ -68,8 +69,8 @@ fn missed_update<'a>(
     })
 }
 
-/// The end of a text that one get returned and a later one did not. `None` if the later text goes on
-/// in another way and the end may have been committed.
+/// Explains a suffix that one get returned and a later get did not. `None` if the later text continues
+/// differently and the suffix may have been committed.
 fn explain_gone(
     string: &AppendString<'_>,
     name: &str,
@@ -82,7 +83,7 @@ fn explain_gone(
     }
     let history = string.history;
     let [first_get, second_get] = [first, second].map(|call| operation(history, call));
-    // A put may have brought the later text back.
+    // A put may have restored the later text.
     let may_restore = |operation: &Operation| {
         let is_between = operation.invoke < second_get.complete && !operation.precedes(first_get);
         let put = match string.parse(operation) {
@@ -123,8 +124,8 @@ fn shared_bytes(one: &str, other: &str) -> usize {
     differs.map_or(one.len().min(other.len()), |((index, _), _)| index)
 }
 
-/// Whether the end of a text was rolled back after a get had returned it: no update with a part of it
-/// was acknowledged, and the other gets lack it.
+/// Whether the suffix `end` was rolled back after a get had returned it: no update that wrote part of it was
+/// acknowledged, and the other gets lack it.
 fn is_rolled_back(string: &AppendString<'_>, get: &StringCall<'_>, text: &str, end: &str) -> bool {
     let operations = recorded::acknowledged(string.history, get);
     let parsed = |operation: &Operation| string.parse(operation).ok()?;
@@ -141,7 +142,7 @@ fn is_rolled_back(string: &AppendString<'_>, get: &StringCall<'_>, text: &str, e
         })
 }
 
-/// A text in quotes, cut where it differs from another one.
+/// Quotes a text, shortened to the place where it differs from `other`.
 fn quote_beside(text: &str, other: &str) -> String {
     sentence::value(&format!("\"{}\"", plain_beside(text, [other])))
 }

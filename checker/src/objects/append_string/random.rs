@@ -1,4 +1,4 @@
-//! Second implementation: a string to which others are appended.
+//! Reference implementation of an append string, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};
@@ -11,7 +11,6 @@ compare! {
     repetitive_append_string: AppendString { unique: false };
 }
 
-/// The string.
 pub struct AppendString {
     /// Whether each string is appended once.
     pub unique: bool,

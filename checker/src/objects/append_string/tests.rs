@@ -1,4 +1,4 @@
-//! Verdicts and sentences of hand-written histories.
+//! Verdicts and sentences of fixed histories.
 
 use crate::{Model, Verdict, check};
 
@@ -15,8 +15,7 @@ fn event(process: u32, kind: &str, f: &str, value: &str) -> String {
     format!(r#"{{"process":{process},"type":"{kind}","f":"{f}","value":{value},"time":1}}"#)
 }
 
-/// The verdict, sentence and code for calls one after the other, each given as function, argument
-/// and response.
+/// The verdict, sentence and code for sequential calls, each given as function, argument and response.
 fn judge_calls(calls: &[(&str, &str, &str)]) -> (Verdict, String, &'static str) {
     let mut lines = Vec::new();
     for (f, argument, response) in calls {
@@ -95,7 +94,7 @@ fn texts_that_order_appends_differently_are_a_violation() {
 }
 
 #[test]
-fn an_argument_that_is_no_string_is_rejected() {
+fn a_non_string_argument_is_rejected() {
     let line = event(1, "invoke", "append", "7");
     let history = history::read_bytes(line.as_bytes()).unwrap();
     let problem = check(&history, Model::AppendString).unwrap_err().to_string();

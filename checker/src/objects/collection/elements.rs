@@ -1,13 +1,13 @@
-//! When each element was added and removed, as intervals.
+//! The time intervals of each element's addition and removal.
 //!
-//! A *point* is the gap after an event and has that event's number. A call takes effect at one of
-//! the points from its invocation to just before its completion. An element is *certainly present*
-//! from the completion of the call that added it to the invocation of the call that removed it. At
-//! a point at which no element is certainly present the collection can be empty, and the calls
-//! before and after are two independent histories. All three monitors rest on that (Gibbons, Bruno
-//! and Phillips, "Black-box correctness tests for basic parallel data structures", 2002; Henzinger,
-//! Sezgin and Vafeiadis, "Aspect-oriented linearizability proofs", 2013; Lee and Mathur, "Efficient
-//! linearizability monitoring for sets, stacks, queues and priority queues", 2025).
+//! A *point* is the gap after an event, and has that event's number. A call takes effect at one of the points
+//! from its invocation to just before its completion. An element is *certainly present* from the completion
+//! of its addition to the invocation of its removal. At a point where no element is certainly present, the
+//! collection can be empty, and the calls before and after it form two independent histories. All three
+//! interval algorithms rely on this (Gibbons, Bruno and Phillips, "Black-box correctness tests for basic
+//! parallel data structures", 2002; Henzinger, Sezgin and Vafeiadis, "Aspect-oriented linearizability
+//! proofs", 2013; Lee and Mathur, "Efficient linearizability monitoring for sets, stacks, queues and priority
+//! queues", 2025).
 
 use super::{CollectionCall, Op, Response};
 use crate::objects::stop::Stop;
@@ -15,27 +15,26 @@ use history::Value;
 use rangemap::RangeSet;
 use rustc_hash::FxHashMap;
 
-/// The point after the history, at which elements are removed that no call removed.
+/// The point after the end of the history. Elements that no call removed are removed there.
 pub(crate) const AFTER: u32 = u32::MAX;
-/// Stands for no call.
+/// Sentinel for a missing call index.
 pub(crate) const NO_CALL: u32 = u32::MAX;
 
 /// The last point of a call of unknown outcome.
 const LAST: u32 = AFTER - 1;
 
-/// An element that was added once. Each pair is the first and the last point.
+/// An element that was added once. `added` and `removed` each hold the first and last possible point.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Element {
     pub add: u32,
-    /// The call that removed it, or [`NO_CALL`].
+    /// The call that removed the element, or [`NO_CALL`].
     pub remove: u32,
     pub added: (u32, u32),
     pub removed: (u32, u32),
 }
 
 impl Element {
-    /// The points at which it is certainly present: the first, and the first after them. There are
-    /// none unless the second is greater.
+    /// The half-open range of points where the element is certainly present. The range may be empty.
     pub fn present(&self) -> (u32, u32) {
         (self.added.1 + 1, self.removed.0)
     }
@@ -44,7 +43,7 @@ impl Element {
         self.remove == NO_CALL || calls[self.remove as usize].output.is_none()
     }
 
-    /// Assigns its removal to a call that stays pending until the end.
+    /// Assigns the removal of the element to a call that stays pending until the end.
     pub fn assign_removal(&mut self, call: u32, invoke: u32) {
         self.remove = call;
         self.removed = (invoke.max(self.added.0), LAST);
@@ -55,19 +54,19 @@ impl Element {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Empty {
     pub call: u32,
-    /// The points at which it can have taken effect.
+    /// The first and last possible point of the removal.
     pub points: (u32, u32),
 }
 
-/// The elements that were added once and whose addition took effect.
+/// The unique elements of a history. An element is included only if its addition took effect.
 #[derive(Debug)]
 pub(crate) struct Elements<'a> {
     pub calls: &'a [CollectionCall],
-    /// In the order of the calls that added them.
+    /// Sorted by the invocation of their additions.
     pub all: Vec<Element>,
-    /// Removals that found nothing, in the order of invocations.
+    /// Removals that found the collection empty, in invocation order.
     pub empties: Vec<Empty>,
-    /// Removals of unknown outcome, in the order of invocations.
+    /// Removals with an unknown outcome, in invocation order.
     pub unknown: Vec<u32>,
     /// Whether some elements were added more than once. Those are not in `all`.
     pub has_repeated: bool,
@@ -75,7 +74,7 @@ pub(crate) struct Elements<'a> {
 
 #[derive(Clone, Copy)]
 struct ValueCalls {
-    /// How many calls added and removed it.
+    /// Numbers of calls that added and removed the value.
     added: u32,
     removed: u32,
     add: u32,
@@ -83,10 +82,10 @@ struct ValueCalls {
 }
 
 impl<'a> Elements<'a> {
-    /// Finds out which call removed what.
+    /// Matches each removal with the addition of its element.
     ///
     /// # Errors
-    /// Calls that returned an element which cannot have been present, whatever the order.
+    /// Returns the calls that prove that a returned element was not present in any order.
     pub fn new(calls: &'a [CollectionCall]) -> Result<Elements<'a>, Stop> {
         let mut numbers: FxHashMap<Value, u32> =
             FxHashMap::with_capacity_and_hasher(calls.len() / 2, Default::default());
@@ -182,16 +181,16 @@ impl<'a> Elements<'a> {
         !self.unknown.is_empty() && self.all.iter().any(|element| element.remove == NO_CALL)
     }
 
-    /// Assigns missing elements to removals of unknown outcome, both in their order.
+    /// Pairs the missing elements in `wanted` with the removals of unknown outcome, in order.
     pub fn match_unknown(&mut self, wanted: impl Iterator<Item = u32>) {
         for (element, call) in wanted.zip(self.unknown.iter().copied()) {
             self.all[element as usize].assign_removal(call, self.calls[call as usize].invoke);
         }
     }
 
-    /// The calls about some elements. If one of those is missing, the removals of unknown outcome
-    /// can explain as many missing elements as there are such calls. So every element that went
-    /// missing no later is part of the argument, too.
+    /// The calls on the given elements. Each removal with an unknown outcome can explain one missing element.
+    /// So if one of the elements is missing, the result also includes those removals and every missing
+    /// element that was added no later.
     pub fn suspects(&self, elements: &[u32]) -> Vec<u32> {
         let mut suspects = Vec::new();
         let is_missing = |element: &&Element| element.is_missing(self.calls);
@@ -218,10 +217,10 @@ impl<'a> Elements<'a> {
     }
 }
 
-/// For each removal that found nothing, the first point at which that was possible.
+/// For each removal that found the collection empty, the first possible point of an empty collection.
 ///
 /// # Errors
-/// Calls that show that there is none for one of them.
+/// Returns the calls that prove that one of these removals has no such point.
 pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Stop> {
     if elements.empties.is_empty() {
         return Ok(Vec::new());
@@ -245,7 +244,7 @@ pub(crate) fn empty_points(elements: &Elements) -> Result<Vec<u32>, Stop> {
     Ok(points)
 }
 
-/// A smallest set of elements that fills the points from `first` to `last`.
+/// A smallest set of elements such that one is certainly present at every point from `first` to `last`.
 pub(crate) fn chain(elements: &[Element], (first, last): (u32, u32)) -> Vec<u32> {
     let mut intervals: Vec<(u32, u32, u32)> = elements
         .iter()

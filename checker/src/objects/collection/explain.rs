@@ -8,12 +8,12 @@ use crate::{Explanation, sentence};
 use history::text::listed;
 use history::{Operation, Outcome, Value};
 
-/// The codes of violations, stable for machines.
+/// The stable, machine-readable violation codes of a collection.
 #[derive(Debug)]
 pub(crate) struct Codes {
     /// An element was removed that no call had added.
     pub nowhere: &'static str,
-    /// An element was removed whose addition had failed.
+    /// An element was removed although its addition had failed.
     pub failed: &'static str,
     /// An element was removed before it was added.
     pub early: &'static str,
@@ -44,12 +44,12 @@ pub(super) use codes;
 
 /// Larger cores get a general explanation, because comparing their elements takes quadratic time.
 const CLASSIFIED_MAX: usize = 2_000;
-/// Of more elements than these a sentence gives only the number.
+/// Maximum number of elements that a sentence lists. Above that, it gives only their count.
 const NAMED_MAX: usize = 3;
 
 const ADDED_FIRST: &str = "An element must be added before it is removed.";
 
-/// Explains a core: the kind of violation, its sentence and the rule that is broken.
+/// Explains a core: returns the kind of violation, its sentence and the violated rule.
 pub(super) fn explain<D: Discipline>(
     collection: &Collection<'_, D>,
     name: &str,
@@ -89,7 +89,7 @@ pub(super) fn explain<D: Discipline>(
     }
 }
 
-/// A removal that found nothing while the collection held elements.
+/// Explains a removal that found the collection empty while it held elements.
 fn explain_empty<D: Discipline>(
     collection: &Collection<'_, D>,
     name: &str,
@@ -225,7 +225,7 @@ fn counts(core: &[&CollectionCall], value: Value) -> (usize, usize) {
     (adds.len(), removes.len())
 }
 
-/// The calls of a core that add an element and remove it.
+/// The call of a core that adds an element, and the call that removes it.
 pub(super) fn of_element<'a>(
     core: &[&'a CollectionCall],
     value: Value,
@@ -259,7 +259,7 @@ pub(super) fn any_of<D: Discipline>(collection: &Collection<'_, D>, elements: &[
     listed(&shown, "or")
 }
 
-/// Whether some removal on the same key as the call `beside` returned an element.
+/// Whether some removal on the same key as the call `beside` returned `value`.
 pub(super) fn was_removed<D: Discipline>(
     collection: &Collection<'_, D>,
     beside: &CollectionCall,

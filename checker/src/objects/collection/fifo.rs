@@ -1,22 +1,19 @@
-//! The queue: first in, first out.
+//! The FIFO queue.
 //!
-//! If every element is added once, a history is legal exactly when (Henzinger, Sezgin and
-//! Vafeiadis, 2013)
+//! If every element is added once, a history is legal if and only if (Henzinger, Sezgin and Vafeiadis, 2013):
 //!
-//! 1. every element that is dequeued was enqueued before, and is dequeued once
-//!    ([`super::elements`]);
-//! 2. no element is certainly enqueued before another and certainly dequeued after it, or never;
-//! 3. each dequeue that found nothing has a point at which no element is certainly present.
+//! 1. every dequeued element was enqueued before, and is dequeued once ([`super::elements`]);
+//! 2. no element is certainly enqueued before another element and certainly dequeued after it, or never;
+//! 3. each dequeue that found the queue empty has a point at which no element is certainly present.
 //!
-//! Missing elements are assigned to dequeues of unknown outcome. Of two missing elements, the one
-//! that is certainly present first also has to be removed first, by rule 2 and by rule 3. So the
-//! first of them takes the first of these dequeues, and so on. If that is illegal, every other
-//! assignment is, too.
+//! Missing elements are assigned greedily to dequeues with an unknown outcome. By rules 2 and 3, the missing
+//! element that is certainly present first must also be removed first. So the first missing element takes the
+//! first such dequeue, and so on. If that assignment is illegal, every other assignment is illegal too.
 //!
-//! The legal order is built as in the proof. An element comes next if no other has to come before
-//! it, neither by the remaining enqueues nor by the remaining dequeues. All calls then take effect
-//! in that order, as early as possible. A dequeue that found nothing separates the elements before
-//! it from those after it.
+//! The legal order is constructed as in the proof. An element comes next if neither the remaining enqueues
+//! nor the remaining dequeues force another element before it. All calls then take effect in that order, as
+//! early as possible. A dequeue that found the queue empty separates the elements before it from the elements
+//! after it.
 
 use super::elements::{AFTER, Element, Elements, NO_CALL, empty_points};
 use super::explain::{self, Codes, distinct, of_element, was_removed};
@@ -113,15 +110,15 @@ impl Discipline for Fifo {
     }
 }
 
-/// The points of an element. The upper half of each number is the count of empty dequeues before
-/// the point, the lower half is the point.
+/// The intervals of an element. In each number, the upper 32 bits count the empty dequeues before the point,
+/// and the lower 32 bits are the point.
 struct Placed {
     added: (u64, u64),
     removed: (u64, u64),
 }
 
 fn placed(element: &Element, points: &[u32]) -> Placed {
-    // Elements that were certainly enqueued before an empty point come before it, others after it.
+    // Elements that were certainly enqueued before an empty point come before it; all others come after it.
     let part = points.partition_point(|point| *point <= element.added.1);
     let from = part.checked_sub(1).map_or(0, |before| points[before]);
     let until = points.get(part).copied().unwrap_or(AFTER);
@@ -132,10 +129,11 @@ fn placed(element: &Element, points: &[u32]) -> Placed {
     }
 }
 
-/// The order in which the elements pass through the queue.
+/// Computes the queue order of the elements.
 ///
 /// # Errors
-/// Two elements: the first is enqueued before the second, and dequeued after it or never.
+/// Returns two elements that violate FIFO order: the first is enqueued before the second, but dequeued after
+/// it or never.
 fn order_of_elements(elements: &[Element], points: &[u32]) -> Result<Vec<u32>, (u32, u32)> {
     let mut sorted = points.to_vec();
     sorted.sort_unstable();
@@ -148,8 +146,8 @@ fn order_of_elements(elements: &[Element], points: &[u32]) -> Result<Vec<u32>, (
     };
     let (by_first_add, by_last_add) = (by(|placed| placed.added.0), by(|placed| placed.added.1));
     let (by_first_remove, by_last_remove) = (by(|placed| placed.removed.0), by(|placed| placed.removed.1));
-    // One cursor for each of these lists. `ready` counts for each element on how many sides,
-    // enqueues and dequeues, no other has to come before it.
+    // One cursor for each sorted list. `ready` counts, for each element, the sides (enqueue, dequeue) on
+    // which no remaining element must precede it.
     let [mut first_add, mut last_add, mut first_remove, mut last_remove] = [0usize; 4];
     let mut ready = vec![0u8; placed.len()];
     let mut is_done = vec![false; placed.len()];
@@ -183,7 +181,8 @@ fn order_of_elements(elements: &[Element], points: &[u32]) -> Result<Vec<u32>, (
             remove_by,
         );
         let Some(number) = free.pop() else {
-            // Each comes first on one side, and on the other side has to come after the other one.
+            // One element must be enqueued first and the other dequeued first, so the two contradict FIFO
+            // order.
             return Err((by_last_add[last_add], by_last_remove[last_remove]));
         };
         is_done[number as usize] = true;
@@ -216,35 +215,35 @@ fn order_of_calls(elements: &Elements, points: &[u32], order: &[u32]) -> Vec<u32
     schedule.order()
 }
 
-/// Calls in the order in which a queue serves its elements, each as early as possible.
+/// Schedules calls in the queue order of their elements, each as early as possible.
 #[derive(Debug, Default)]
 pub(crate) struct Schedule {
-    /// The number of removals so far that found nothing.
+    /// The number of empty removals so far.
     part: u64,
-    /// The latest points so far of a removal that found nothing, an addition and a removal.
+    /// The latest points so far of an empty removal, an addition and a removal.
     empty: u32,
     added: u32,
     removed: u32,
-    /// Each call with its part and point, and its kind: 0 adds, 1 removes, 2 found nothing.
+    /// For each call: its part and point, its kind (0 addition, 1 removal, 2 empty removal) and its index.
     calls: Vec<(u64, u8, u32)>,
 }
 
 impl Schedule {
-    /// Adds the next element, not before this point.
+    /// Schedules the addition of the next element, at the point `from` or later.
     pub fn add(&mut self, call: u32, from: u32) {
         self.added = self.added.max(from).max(self.empty);
         self.calls
             .push((self.part << 32 | u64::from(self.added), 0, call));
     }
 
-    /// Removes the element that was added last, not before this point.
+    /// Schedules the removal of the most recently scheduled element, at the point `from` or later.
     pub fn remove(&mut self, call: u32, from: u32) {
         self.removed = self.removed.max(from).max(self.added);
         self.calls
             .push((self.part << 32 | u64::from(self.removed), 1, call));
     }
 
-    /// Adds a removal that finds nothing, not before this point.
+    /// Schedules a removal that finds the queue empty, at the point `from` or later.
     pub fn empty(&mut self, call: u32, from: u32) {
         self.empty = self.empty.max(from).max(self.added).max(self.removed);
         self.calls

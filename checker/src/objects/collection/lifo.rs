@@ -1,14 +1,14 @@
-//! The stack: last in, first out.
+//! The LIFO stack.
 //!
-//! If every element is added once, the stack is decided from the outside in (after Lee and Mathur,
-//! 2025). At a point at which no element is certainly present the stack can be empty, and the
-//! elements before and after form stacks of their own. Without such a point one element is at the
-//! bottom all the time: it can be pushed before every other call completes, and popped after every
-//! other call began. Any element that can be at the bottom may be, because the others are legal
-//! without it. If there is none, the history is illegal.
+//! If every element is added once, the stack is decided recursively from the bottom up (following Lee and
+//! Mathur, 2025). At a *cut*, a point where no element is certainly present, the stack can be empty, and the
+//! elements before and after it form independent stacks. Without a cut, one element must be at the bottom the
+//! whole time: it can be pushed before any other call completes, and popped after every other call was
+//! invoked. Any element that qualifies can be chosen, because a legal history stays legal without it. If no
+//! element qualifies, the history is illegal.
 //!
-//! Sorted by the last points of their pushes, the elements of such a part are adjacent. So trees
-//! over that order find a cut and a bottom in O(log n) each.
+//! When the elements are sorted by the last points of their pushes, each part is a contiguous range. Segment
+//! trees over that order find a cut and a bottom element in O(log n) each.
 
 mod tree;
 
@@ -86,9 +86,9 @@ impl Discipline for Lifo {
     }
 }
 
-/// A step that is left to do. The last one in the list comes next.
+/// An item of the work stack that replaces recursion.
 enum Task {
-    /// Orders the elements with these ranks, from and until.
+    /// Orders the elements in this half-open range of ranks.
     Part(u32, u32),
     Call(u32),
 }
@@ -96,7 +96,7 @@ enum Task {
 /// Orders all calls.
 ///
 /// # Errors
-/// The elements of a part that has neither a cut nor a bottom.
+/// Returns the elements of a part that has neither a cut nor a bottom element.
 fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
     let mut ranked: Vec<u32> = (0..elements.all.len() as u32).collect();
     ranked.sort_unstable_by_key(|number| elements.all[*number as usize].added.1);
@@ -132,7 +132,8 @@ fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
             tasks.push(Task::Part(from, cut));
             continue;
         }
-        // What can be pushed before the first push completes can be so in every smaller part, too.
+        // An element that can be pushed before the first push completes keeps that property in every smaller
+        // part.
         let push_by = at(first).added.1;
         while let Some((push, rank)) = earliest_push.max(from, to)
             && !push <= push_by
@@ -167,7 +168,7 @@ fn nest(elements: &Elements, points: &[u32]) -> Result<Vec<u32>, Vec<u32>> {
     Ok(order)
 }
 
-/// The parts between the points at which the stack was seen empty, with those calls, last first.
+/// The initial work stack, in reverse order: the empty pops, and the parts between them.
 fn first_tasks(elements: &Elements, points: &[u32], size: u32, until: &dyn Fn(u32) -> u32) -> Vec<Task> {
     let mut empties: Vec<(u32, u32)> = points
         .iter()
@@ -187,7 +188,7 @@ fn first_tasks(elements: &Elements, points: &[u32], size: u32, until: &dyn Fn(u3
     tasks
 }
 
-/// A small part of a set of elements that is still illegal.
+/// Minimises an illegal set of elements.
 fn smallest_part(elements: &Elements, part: Vec<u32>) -> Vec<u32> {
     minimise(part, |numbers| {
         let numbers = numbers.iter();

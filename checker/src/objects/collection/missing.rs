@@ -1,20 +1,21 @@
-//! Missing elements: added, never returned, and perhaps removed by calls of unknown outcome.
+//! Handles missing elements, which were added and never returned, but may have been removed by calls with an
+//! unknown outcome.
 //!
-//! Which of those calls removed which element is unknown, and finding out may take a search. Two
-//! tests are quick:
+//! Finding out which of those calls removed which element may require a search. Two quick tests often avoid
+//! it:
 //!
-//! * If the history is illegal even though each missing element gets a removal of its own that
-//!   began with the first such call, it is illegal ([`assume_removed`]).
-//! * An order that is legal under that assumption is legal in fact if elements are only removed
-//!   where they are in the way, and enough such calls have begun by then ([`insert_removals`]).
+//! * Assume that each missing element has a separate removal, invoked together with the first such call. If
+//!   the history is still illegal, it is certainly illegal ([`assume_removed`]).
+//! * An order that is legal under that assumption is really legal if elements are removed only where they
+//!   block another removal, and enough such calls have been invoked by then ([`insert_removals`]).
 
 use super::elements::{Elements, NO_CALL};
 use super::{Discipline, Op, Response};
 use history::Value;
 use rustc_hash::FxHashSet;
 
-/// Lets every missing element be removed at any time after the first removal of unknown outcome
-/// began.
+/// Allows every missing element to be removed at any time after the invocation of the first removal with an
+/// unknown outcome.
 pub(super) fn assume_removed(elements: &mut Elements) {
     let Some(first) = elements.unknown.first() else {
         return;
@@ -29,8 +30,8 @@ pub(super) fn assume_removed(elements: &mut Elements) {
     }
 }
 
-/// Inserts removals of unknown outcome into an order, where missing elements have to be removed.
-/// `None` if that gives no legal order.
+/// Inserts removals with an unknown outcome into an order wherever a missing element must be removed. `None`
+/// if the result is not a legal order.
 pub(super) fn insert_removals<D: Discipline>(order: Vec<u32>, elements: &Elements) -> Option<Vec<u32>> {
     let calls = elements.calls;
     let added = |index: u32| match calls[index as usize].input {

@@ -1,4 +1,4 @@
-//! Second implementation: queues, priority queues and stacks.
+//! Reference implementation of queues, priority queues and stacks, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};
@@ -17,11 +17,11 @@ compare! {
 
 /// The element to remove next.
 pub enum Next {
-    /// That of a queue.
+    /// A queue.
     Oldest,
-    /// That of a priority queue.
+    /// A priority queue.
     Smallest,
-    /// That of a stack.
+    /// A stack.
     Newest,
 }
 
@@ -55,7 +55,7 @@ impl Spec for Collection {
             return (remove, json!(null));
         }
         match self.unique {
-            // Each number up to ten once, but not in ascending order.
+            // A permutation of 0 to 10, so that elements are unique but not ascending.
             true => (add, json!(number * 7 % 11)),
             false => (add, json!(rng.random_range(1..=2))),
         }

@@ -1,18 +1,16 @@
-//! The priority queue: the smallest element comes out first.
+//! The priority queue, which returns the smallest element first.
 //!
-//! If every element is added once, a history is legal exactly when each element has a point for its
-//! removal at which nothing smaller is certainly present, and each removal that found nothing has a
-//! point at which nothing is (Gibbons, Bruno and Phillips, 2002; Bouajjani, Enea and Wang,
-//! "Checking linearizability of concurrent priority queues", 2017). So the algorithm goes through
-//! the elements from the smallest on. Each takes the first such point, and then counts as certainly
-//! present for the elements after it.
+//! If every element is added once, a history is legal if and only if each removal has a point at which no
+//! smaller element is certainly present, and each empty removal has a point at which no element is certainly
+//! present (Gibbons, Bruno and Phillips, 2002; Bouajjani, Enea and Wang, "Checking linearizability of
+//! concurrent priority queues", 2017). The algorithm processes the elements in ascending order. Each removal
+//! takes the first such point, and its element then counts as certainly present for all greater elements.
 //!
-//! *Why that suffices*: remove each element at its point, the smaller first at the same point, and
-//! add it as late as possible. Say v is smaller than w, and w is removed at m while v is present.
-//! Then m is not before the last point at which v can be added, and nothing smaller than v is
-//! certainly present at m either. So if v's removal can have begun by m, v can be removed at m, and
-//! took the first such point, which is not after m. If it cannot have begun, v is certainly present
-//! at m.
+//! *Sufficiency*: remove each element at its point, smaller elements first at the same point, and add it as
+//! late as possible. Suppose that v is smaller than w, and w is removed at m while v is present. Then m is
+//! not before the last point at which v can be added, and no element smaller than v is certainly present at
+//! m. If v's removal was invoked by m, v can be removed at m, so the first such point, which v took, is not
+//! after m. Otherwise v is certainly present at m. Both cases are contradictions.
 
 use super::elements::{AFTER, Elements, NO_CALL, chain, empty_points};
 use super::explain::{self, Codes, any_of, distinct, of_element};
@@ -112,16 +110,17 @@ impl Discipline for Ranked {
     }
 }
 
-/// The missing elements that have to be removed by some point, the most urgent first. That is so if
-/// a greater element, or a removal that found nothing, can only have come after they were added.
+/// The missing elements that must be removed by some deadline, earliest deadline first. An element has a
+/// deadline if the removal of a greater element, or an empty removal, can only take effect after its
+/// addition.
 fn urgent_removals(elements: &Elements) -> Vec<u32> {
     let mut ranked: Vec<(i64, u32)> = (0..elements.all.len() as u32)
         .map(|number| (rank(elements, number), number))
         .collect();
     ranked.sort_unstable();
-    // By the first point of each removal that needs them gone, its last point. Those that begin
-    // earlier than another and do not end earlier are left out, so both points ascend, and the next
-    // to begin is the next to end.
+    // Maps the first point of each removal that imposes a deadline to its last point. An interval that
+    // contains another interval is dropped, so both points ascend, and the next interval to begin is also the
+    // next to end.
     let mut deadlines: BTreeMap<u32, u32> = BTreeMap::new();
     let add_deadline = |(first, last): (u32, u32), deadlines: &mut BTreeMap<u32, u32>| {
         if deadlines
@@ -171,7 +170,7 @@ type Position = (u32, bool, u32, bool);
 /// Orders all calls.
 ///
 /// # Errors
-/// Calls that contradict each other.
+/// Returns calls that contradict each other.
 fn order(elements: &Elements) -> Result<Vec<u32>, Stop> {
     let points = empty_points(elements)?;
     let mut ranked: Vec<u32> = (0..elements.all.len() as u32).collect();

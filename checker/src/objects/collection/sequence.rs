@@ -1,18 +1,16 @@
-//! A queue with elements that are added more than once: a search for the order in which it served
-//! them.
+//! Checks a queue with repeated elements, by searching for the order in which the queue served them.
 //!
-//! An order of a queue's calls is a sequence of *pairs*, each an enqueue with the dequeue that
-//! returned its element, and of dequeues that found nothing. Enqueues whose element was not removed
-//! come last. A sequence is legal exactly when no call in it is placed after one that began only
-//! when it had completed. That concerns an enqueue after an enqueue or a dequeue, a dequeue after a
-//! dequeue, and all calls before a dequeue that found nothing. So the search places one pair at a
-//! time, and a configuration only has to know which enqueues and dequeues are placed: two windows,
-//! however long the queue is. (This also gives the bound of Lee and Mathur, 2025, for elements that
-//! are not unique.)
+//! An order of a queue's calls is a sequence of empty dequeues and of *pairs*, each an enqueue with the
+//! dequeue that returned its element. Enqueues of elements that were never removed come last. A sequence is
+//! legal if and only if no call is placed after a call that was invoked after its completion. This condition
+//! applies to an enqueue after an enqueue or a dequeue, to a dequeue after a dequeue, and to all calls before
+//! an empty dequeue. The search therefore places one pair at a time, and a configuration only records which
+//! enqueues and dequeues are placed: two windows, regardless of the length of the queue. (This also gives the
+//! bound of Lee and Mathur, 2025, for repeated elements.)
 //!
-//! Of several calls that could come next and do the same, the one that completes first goes first,
-//! so the search branches by element only. It tries narrow layers first, which find an order
-//! quickly if there are many.
+//! Among equivalent calls that could come next, the call that completes first is placed first, so the search
+//! branches only by element. It tries narrow layers first (a beam search), which quickly finds an order if
+//! there are many.
 
 use super::elements::AFTER;
 use super::fifo::Schedule;
@@ -25,11 +23,11 @@ use history::Value;
 use rustc_hash::{FxHashMap, FxHashSet};
 use smallvec::SmallVec;
 
-/// The number of configurations kept in a layer, one attempt after another; the last keeps all.
+/// The maximum number of configurations per layer in each successive attempt. The last attempt is exhaustive.
 const WIDTHS: [usize; 3] = [8, 512, usize::MAX];
-/// The number of configurations between two looks at the budget.
-const STEPS_PER_LOOK: usize = 256;
-/// The steps of a budget that it takes to build or extend a configuration.
+/// The number of configurations between two budget checks.
+const STEPS_PER_BUDGET_CHECK: usize = 256;
+/// The cost of building or extending a configuration, in budget steps.
 const STEPS_PER_CONFIGURATION: usize = 4;
 
 /// The calls of one kind that are placed: all before `next`, and those in `ahead`.
@@ -52,13 +50,13 @@ impl Window {
         }
     }
 
-    /// The last call that is placed.
+    /// The highest index of a placed call.
     fn latest(&self) -> Option<u32> {
         self.ahead.last().copied().or(self.next.checked_sub(1))
     }
 
-    /// The calls that can come next: not placed, and begun before the first of them completed. With
-    /// them, the point by which that one has to take effect.
+    /// The calls that can come next, which are unplaced and were invoked before the first unplaced call
+    /// completed. Also returns the last point of that first call.
     fn pending(&self, calls: &[Span]) -> (SmallVec<[u32; 16]>, u32) {
         let (mut pending, mut limit) = (SmallVec::new(), AFTER);
         for index in self.next..calls.len() as u32 {
@@ -75,7 +73,7 @@ impl Window {
     }
 }
 
-/// A call that certainly took effect, with the first and the last point at which it can.
+/// A call that certainly took effect, with its first and last possible point.
 #[derive(Clone, Copy, Debug)]
 struct Span {
     call: u32,
@@ -89,10 +87,10 @@ struct Configuration {
     adds: Window,
     removes: Window,
     empties: Window,
-    /// How many removals of unknown outcome, in the order of their invocations.
+    /// Number of placed removals with an unknown outcome. They are placed in invocation order.
     unknown_removes: u32,
-    /// How many additions of unknown outcome by class, in the order of their invocations; sorted by
-    /// class.
+    /// Number of placed additions with an unknown outcome for each class, sorted by class. They are placed in
+    /// invocation order.
     unknown_adds: SmallVec<[(u32, u32); 2]>,
 }
 
@@ -122,11 +120,12 @@ struct Search<'a> {
     removes: Vec<Span>,
     empties: Vec<Span>,
     unknown_removes: Vec<u32>,
-    /// By value, the class of its additions of unknown outcome; by class, the calls.
+    /// The additions with an unknown outcome form one class per value. `classes` maps a value to its class,
+    /// and `unknown_adds` holds the calls of each class.
     classes: FxHashMap<Value, u32>,
     unknown_adds: Vec<Vec<u32>>,
-    /// For the report of a limit: the number of pairs placed by the last layer, its width, and one
-    /// of its configurations.
+    /// Progress to report if a limit is reached: the number of pairs placed in the last layer, its width, and
+    /// one of its configurations.
     depth: usize,
     width: usize,
     last: Configuration,
@@ -163,8 +162,8 @@ impl<'a> Search<'a> {
         search
     }
 
-    /// Places pair by pair, with at most `width` configurations in a layer. `None` if these have no
-    /// order and others were left out.
+    /// Places one pair per layer, with at most `width` configurations in a layer. `None` if no order was
+    /// found but configurations were pruned.
     fn layers(&mut self, width: usize, account: &mut Account<'_>) -> Result<Option<SearchResult>, Limit> {
         let mut trail = Trail::default();
         let mut is_exhaustive = true;
@@ -198,7 +197,7 @@ impl<'a> Search<'a> {
                 }
                 trail.release(reached.by);
                 self.last = reached.configuration;
-                if count % STEPS_PER_LOOK == 0 {
+                if count % STEPS_PER_BUDGET_CHECK == 0 {
                     let each = size_of::<Reached>() + size_of::<Configuration>() * 2;
                     account.set_held_bytes(trail.bytes() + next.len() * each + self.bytes())?;
                 }
@@ -214,7 +213,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Places all dequeues that can have found nothing now. That never rules out a later order.
+    /// Places all empty dequeues that are possible now. This never rules out a legal order.
     fn place_empty_removes(&self, reached: &mut Reached, trail: &mut Trail) {
         loop {
             let configuration = &mut reached.configuration;
@@ -245,8 +244,8 @@ impl<'a> Search<'a> {
             && configuration.empties.next as usize == self.empties.len()
     }
 
-    /// All pairs that can come next, each with the configuration after it. The removal is one that
-    /// returned the element, or one of unknown outcome.
+    /// All pairs that can come next, each with the resulting configuration. The removal either returned the
+    /// element or has an unknown outcome.
     fn pairs(&self, configuration: &Configuration) -> Vec<(u32, u32, Configuration)> {
         let (adds, add_by) = configuration.adds.pending(&self.adds);
         let (removes, remove_by) = configuration.removes.pending(&self.removes);
@@ -254,7 +253,7 @@ impl<'a> Search<'a> {
         let add_limit = add_by.min(remove_by).min(empty_by);
         let remove_limit = remove_by.min(empty_by);
         let mut pairs = Vec::new();
-        // Of several additions of the same element, the one that has to take effect first.
+        // Among several additions of the same element, choose the addition with the earliest deadline.
         let best_add = |value: Value| {
             let fits = |index: &&u32| {
                 let add = &self.adds[**index as usize];
@@ -315,7 +314,8 @@ impl<'a> Search<'a> {
         pairs
     }
 
-    /// The next addition of unknown outcome of a value, with its class, if it had begun.
+    /// The class and the next unplaced addition of `value` with an unknown outcome, if it was invoked by
+    /// `limit`.
     fn unknown_add(&self, configuration: &Configuration, value: Value, limit: u32) -> Option<(u32, u32)> {
         let class = *self.classes.get(&value)?;
         let used = configuration
@@ -326,7 +326,7 @@ impl<'a> Search<'a> {
         (self.calls[add as usize].invoke <= limit).then_some((class, add))
     }
 
-    /// Orders all calls, given the order of the pairs and of the removals that found nothing.
+    /// Orders all calls, given the sequence of pairs and empty removals.
     fn order(&self, sequence: &[u32], configuration: &Configuration) -> Vec<u32> {
         let mut schedule = Schedule::default();
         for index in sequence {

@@ -1,21 +1,21 @@
-//! Finds few calls that prove that a counter cannot have had a value.
+//! Finds a small set of calls that proves a returned counter value impossible.
 //!
-//! *Too little*: a call returned less than had certainly been added when it began, counted from the
-//! start or from the response of an earlier call. *Too much*: it returned more than can have been
-//! added by its end.
+//! *Too little*: a call returned less than had certainly been added before its invocation, counted from zero
+//! or from the response of an earlier call. *Too much*: a call returned more than the sum of all additions
+//! invoked before its completion.
 
 use super::{CounterCall, Op, amount, returned};
 
-/// The number of earlier responses that are tried as the start of the count.
+/// Maximum number of earlier responses that are tried as the base of the count.
 const ANCHORS_MAX: usize = 64;
 
-/// For updates that all add the same amount: calls that contradict `call`. `by` is the call that
-/// took the counter past its value; `None` if the counter could not reach it.
+/// Finds calls that contradict `call`, if all updates add the same amount. `by` is the call that moved the
+/// counter past the value of `call`; `None` if the counter could not reach that value.
 pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by: Option<u32>) -> Vec<u32> {
     let target = &calls[call as usize];
     let all_calls = || (0..calls.len() as u32).collect::<Vec<u32>>();
     let Some(by) = by else {
-        // Too few additions can have begun by then, which the call shows on its own.
+        // Too few additions had been invoked by then, so the call alone is the contradiction.
         return vec![call];
     };
     let Some(value) = returned(target) else {
@@ -29,8 +29,8 @@ pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by
             return vec![a, b];
         }
     }
-    // Counts from the response of an earlier call, the nearest first, and from the start if none of
-    // them proves it.
+    // Count from the response of an earlier call, highest value first. If none yields a proof, count from
+    // zero.
     let mut anchors: Vec<(i128, u32)> = calls
         .iter()
         .zip(0u32..)
@@ -69,8 +69,7 @@ pub(super) fn same_amount(calls: &[CounterCall<'_>], amount: i128, call: u32, by
     all_calls()
 }
 
-/// Whether the first call returned a value beyond the one at which the second, which comes after
-/// it, can be placed.
+/// Whether the value that `first` returned is already too large for `second` to take effect afterwards.
 fn shows_too_much(first: &CounterCall<'_>, second: &CounterCall<'_>, amount: i128) -> bool {
     let (Some(first_value), Some(second_value)) = (returned(first), returned(second)) else {
         return false;
@@ -82,13 +81,13 @@ fn shows_too_much(first: &CounterCall<'_>, second: &CounterCall<'_>, amount: i12
     }
 }
 
-/// For updates of any amounts: the first call whose response lies outside its bounds, with the
-/// updates that prove it.
+/// For updates with arbitrary amounts: finds the first response that is outside its bounds, and the updates
+/// that prove it.
 pub(super) fn bounds(calls: &[CounterCall<'_>]) -> Option<Vec<u32>> {
     let mut by_end: Vec<&CounterCall<'_>> = calls.iter().filter(|call| call.is_required()).collect();
     by_end.sort_unstable_by_key(|call| call.complete);
-    // By event, the sum of the additions and that of the subtractions before it: over all calls
-    // that had completed, and over all that had begun.
+    // Prefix sums of the additions and of the subtractions by event, once over completed calls and once over
+    // invoked calls.
     let sums = |calls: &mut dyn Iterator<Item = &CounterCall<'_>>,
                 event: &dyn Fn(&CounterCall<'_>) -> u32| {
         let mut sums = vec![(0, 0, 0)];
@@ -110,7 +109,7 @@ pub(super) fn bounds(calls: &[CounterCall<'_>]) -> Option<Vec<u32>> {
         let own = amount(call).unwrap_or(0);
         let (certain_up, certain_down) = before(&ended, call.invoke);
         let (all_up, all_down) = before(&begun, call.complete);
-        // The sums over the calls that had begun include the call itself.
+        // The sums over the invoked calls include the call itself.
         let least = certain_up + all_down - own.min(0) + own;
         let most = all_up + certain_down - own.max(0) + own;
         if value < least {
@@ -123,8 +122,8 @@ pub(super) fn bounds(calls: &[CounterCall<'_>]) -> Option<Vec<u32>> {
     None
 }
 
-/// The fewest updates before a call that prove it wrong. The response is off its bound by `excess`,
-/// so updates that add up to less than that can be left out.
+/// The fewest earlier updates that prove a call wrong, and the call itself. The response misses its bound by
+/// `excess`, so updates that sum to less than `excess` can be omitted.
 fn needed_updates(calls: &[CounterCall<'_>], call: u32, excess: i128, upwards: bool) -> Vec<u32> {
     let target = &calls[call as usize];
     let size = |index: &u32| amount(&calls[*index as usize]).unwrap_or(0).abs();
@@ -150,8 +149,8 @@ fn needed_updates(calls: &[CounterCall<'_>], call: u32, excess: i128, upwards: b
     suspects
 }
 
-/// Whether the last of these calls returned less than the others alone had added before it began,
-/// and each of them is needed for that.
+/// Whether `suspects` is a minimal proof: the last call returned less than the other calls had added before
+/// its invocation, and each of them is needed for that.
 pub(super) fn is_proof(calls: &[CounterCall<'_>], suspects: &[u32]) -> bool {
     let Some((last, others)) = suspects.split_last() else {
         return false;

@@ -30,7 +30,7 @@ pub(super) fn explain_order(core: &[&CounterCall<'_>], first: usize, second: usi
 }
 
 impl Counter<'_> {
-    /// Classifies a core: the kind of violation, its sentence and the rule that is broken.
+    /// Classifies a core: returns the kind of violation, its sentence and the violated rule.
     pub(super) fn classify(&self, name: &str, core: &[&CounterCall<'_>]) -> Explanation {
         let kind = match core {
             [call] => self.explain_call(name, call),
@@ -45,7 +45,7 @@ impl Counter<'_> {
         }
     }
 
-    /// A value that no additions add up to.
+    /// Explains a value that no subset of the additions sums to.
     fn explain_call(&self, name: &str, call: &CounterCall<'_>) -> Option<Kind> {
         let value = returned(call)?;
         let returned = match call.input {
@@ -131,7 +131,7 @@ impl Counter<'_> {
         });
         let added: i128 = others.iter().filter_map(|call| amount(call)).sum();
         let sum = read_before.unwrap_or(0) + added + amount(last).unwrap_or(0);
-        // All amounts have one sign, so a greater sum is beyond the value.
+        // All amounts have the same sign, so an update was lost only if the sum exceeds the value.
         if sum.abs() <= value.abs() {
             return Some((
                 "counter.impossible",
@@ -150,9 +150,9 @@ impl Counter<'_> {
         Some(("counter.lost-update", sentence))
     }
 
-    /// Whether the first of two reads counted additions that were rolled back later: the acknowledged
-    /// ones do not add up to its value, the second read lacks none of them, and no later one needs
-    /// more. All updates have to go in one direction.
+    /// Whether the read `first` counted additions that were rolled back later: the acknowledged additions do
+    /// not reach its value, the read `second` includes all completed additions, and no later read exceeds
+    /// them. All updates must have the same sign.
     fn is_rolled_back(&self, first: &CounterCall<'_>, second: &CounterCall<'_>) -> bool {
         let operations = acknowledged(self.history, first);
         let parsed = |operation: &Operation| HistoryModel::parse(self, operation).ok()?;
@@ -181,7 +181,7 @@ impl Counter<'_> {
             && rollback::is_rolled_back(&operations, needs_more)
     }
 
-    /// Whether all updates of a call's counter go in one direction.
+    /// Whether all updates of the call's counter have the same sign.
     fn is_monotone(&self, call: &CounterCall<'_>) -> bool {
         let mut signs = on_same_object(self.history, call).filter_map(|operation| {
             let (input, _) = HistoryModel::parse(self, operation).ok()??;

@@ -1,4 +1,4 @@
-//! Second implementation: a counter.
+//! Reference implementation of a counter, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};

@@ -1,7 +1,8 @@
-//! The element summary of counters to which 1 is added at a time.
+//! The element summary of counters that are always incremented by 1.
 //!
-//! If a read returned too little, that many additions are missing; if it returned too much, that
-//! many were counted twice. An addition has no name, so the summary names counters.
+//! If a read returned too little, the difference is the number of missing additions; if it returned too much,
+//! the difference was counted twice. Additions are anonymous, so the summary lists counters instead of
+//! elements.
 
 use super::{Counter, Function};
 use crate::elements::{Element, ElementSummary};
@@ -12,11 +13,11 @@ use rustc_hash::FxHashMap;
 /// The additions to one counter, and its reads.
 #[derive(Default)]
 struct Sum<'h> {
-    /// The events at which additions were acknowledged.
+    /// The completion events of acknowledged additions.
     acknowledged: Vec<u32>,
-    /// The events at which additions began, without those that failed.
+    /// The invocation events of all additions that did not fail.
     begun: Vec<u32>,
-    /// The events at which additions of unknown outcome began.
+    /// The invocation events of additions with an unknown outcome.
     unknown: Vec<u32>,
     reads: Vec<(&'h Operation, i128)>,
 }
@@ -24,7 +25,7 @@ struct Sum<'h> {
 impl Counter<'_> {
     /// Counts the additions; `None` if some update subtracts, or adds anything but 1.
     pub(super) fn count(&self) -> Option<ElementSummary> {
-        let mut census = ElementSummary::default();
+        let mut summary = ElementSummary::default();
         let mut sums: FxHashMap<u32, Sum<'_>> = FxHashMap::default();
         for operation in &self.history.operations {
             let sum = sums.entry(operation.key).or_default();
@@ -38,18 +39,18 @@ impl Counter<'_> {
                     if !operation.input.is_null() && self.number(operation.input) != Some(1) {
                         return None;
                     }
-                    census.attempts += 1;
+                    summary.attempts += 1;
                     match outcome {
                         Outcome::Ok => {
-                            census.acknowledged += 1;
+                            summary.acknowledged += 1;
                             sum.acknowledged.push(operation.complete);
                         }
                         Outcome::Info => {
-                            census.unknown += 1;
+                            summary.unknown += 1;
                             sum.unknown.push(operation.invoke);
                         }
                         Outcome::Fail => {
-                            census.failed += 1;
+                            summary.failed += 1;
                             continue;
                         }
                     }
@@ -60,12 +61,12 @@ impl Counter<'_> {
         let mut sums: Vec<(u32, Sum<'_>)> = sums.into_iter().collect();
         sums.sort_unstable_by_key(|(key, _)| *key);
         for (key, sum) in sums {
-            self.summarise(key, sum, &mut census);
+            self.summarise(key, sum, &mut summary);
         }
-        Some(census)
+        Some(summary)
     }
 
-    fn summarise(&self, key: u32, mut sum: Sum<'_>, census: &mut ElementSummary) {
+    fn summarise(&self, key: u32, mut sum: Sum<'_>, summary: &mut ElementSummary) {
         sum.acknowledged.sort_unstable();
         sum.begun.sort_unstable();
         let acknowledged = sum.acknowledged.len();
@@ -92,23 +93,23 @@ impl Counter<'_> {
             *value - possible as i128
         };
         let Some(last) = sum.reads.iter().max_by_key(|(read, _)| read.invoke) else {
-            add_counter(&mut census.never_read, acknowledged as i128);
+            add_counter(&mut summary.never_read, acknowledged as i128);
             return;
         };
         let lost = missing(last).max(0);
-        // Each addition of unknown outcome beyond what the read shows may stand in for a lost one.
+        // Each addition with an unknown outcome that the read does not need could hide one lost addition.
         let unknown = sum.unknown.iter().filter(|event| **event < last.0.complete);
         let hidden = (unknown.count() as i128 + missing(last)).clamp(0, acknowledged as i128);
         if lost == 0 {
-            census.hidden += usize::try_from(hidden).unwrap_or(0);
+            summary.hidden += usize::try_from(hidden).unwrap_or(0);
         }
         let most = sum.reads.iter().map(missing).max().unwrap_or(0);
-        add_counter(&mut census.lost, lost);
-        add_counter(&mut census.stale, most - lost);
+        add_counter(&mut summary.lost, lost);
+        add_counter(&mut summary.stale, most - lost);
         add_counter(
-            &mut census.duplicated,
+            &mut summary.duplicated,
             sum.reads.iter().map(surplus).max().unwrap_or(0),
         );
-        census.stable += acknowledged.saturating_sub(usize::try_from(lost).unwrap_or(0));
+        summary.stable += acknowledged.saturating_sub(usize::try_from(lost).unwrap_or(0));
     }
 }

@@ -56,7 +56,7 @@ fn an_addition_since_the_last_read_is_not_lost() {
 }
 
 #[test]
-fn a_counter_never_exceeds_what_was_added() {
+fn a_counter_never_exceeds_the_sum_of_its_additions() {
     assert_explained(
         &[
             (0, "invoke", "inc", "1"),
@@ -183,7 +183,7 @@ fn a_counter_that_does_not_exist_yet_is_0() {
 }
 
 #[test]
-fn a_response_that_is_no_number_is_refused_with_its_own_event() {
+fn a_non_numeric_response_is_rejected_at_its_completion_event() {
     let script = [(0, "invoke", "read", "null"), (0, "ok", "read", "\"six\"")];
     let error = check(&history(&script), COUNTER).unwrap_err();
     assert!(

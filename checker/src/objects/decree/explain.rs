@@ -1,20 +1,20 @@
-//! Explains why a decree has no legal order, by the few operations that contradict each other.
+//! Explains why a decree has no legal order, using the few operations that contradict each other.
 //!
-//! These operations are the *core*. Every other proposal may take effect at any time or never, and
-//! every other read is dropped. That can only make a history more legal, so the core proves the
-//! whole history illegal. Before a violation is reported, the independent checker tries every order
-//! of the core. It does so again with each operation of the core relaxed, which shows that the core
-//! is minimal.
+//! These operations are the *core*. Every other proposal may take effect at any time or never, and every
+//! other read is dropped. This relaxation never makes a legal history illegal, so the core proves the whole
+//! history illegal. Before a violation is reported, the independent checker tries every order of the core. It
+//! repeats that with each operation of the core relaxed in turn, which shows that the core is minimal.
 //!
-//! The rules of a decree name the core at once, so nothing has to be shrunk. They also count a
-//! proposal that failed, which is in no order. Read next: `contradiction` for what can be wrong,
-//! `violation` for how it is reported.
+//! The rules of a decree identify the core directly, so no shrinking is needed. The core may also include a
+//! failed proposal, which appears in no order.
+//!
+//! Read next: `contradiction` for the kinds of contradiction, `violation` for how they are reported.
 
 mod contradiction;
 mod violation;
 
 use super::{Decree, Op};
-use crate::call::unanswered;
+use crate::call::with_unknown_outcome;
 use crate::history_model::{HistoryModel, KeyHistory};
 use crate::proof::format::Subject;
 use crate::proof::verify;
@@ -26,7 +26,7 @@ use std::time::Instant;
 /// Explains why the operations of a decree have no legal order.
 ///
 /// # Errors
-/// If the independent checker finds a legal order.
+/// Fails if the independent checker finds a legal order.
 pub fn explain<'h>(decree: &Decree<'h>, part: &KeyHistory<'_, Decree<'h>>) -> Result<Violation, String> {
     let began = Instant::now();
     let case = Case {
@@ -79,13 +79,13 @@ impl Case<'_> {
     }
 
     /// Whether an operation is a proposal that returned the value it proposed.
-    fn returned_its_own(&self, number: u32) -> bool {
+    fn returned_own_value(&self, number: u32) -> bool {
         self.decree.is_propose(self.operation(number))
             && self.operation(number).input == self.operation(number).output
     }
 
-    /// Whether the `kept` operations of the core have no legal order, while its others and all other
-    /// proposals may take effect at any time or never.
+    /// Whether the `kept` operations of the core have no legal order, even if all other proposals, inside or
+    /// outside the core, may take effect at any time or never.
     fn is_illegal(&self, core: &[CoreOperation], kept: &[CoreOperation]) -> Result<bool, String> {
         let member = |members: &[CoreOperation], number: u32| {
             let mut members = members.iter();
@@ -94,7 +94,7 @@ impl Case<'_> {
         let calls = self.calls.iter().filter_map(|call| {
             Some(match member(kept, call.number)?.answer_counts {
                 true => *call,
-                false => unanswered(call),
+                false => with_unknown_outcome(call),
             })
         });
         let free = self.operations.iter().filter(|number| {
@@ -103,7 +103,7 @@ impl Case<'_> {
                 && member(kept, **number).is_none()
                 && (operation.outcome != Outcome::Fail || member(core, **number).is_some())
         });
-        // Only the value matters, and those that the core does not contain are all alike.
+        // Only the proposed value matters, and all values that do not occur in the core are equivalent.
         let members = core.iter().map(|member| self.operation(member.operation));
         let of_core: Vec<Value> = members.flat_map(|member| [member.input, member.output]).collect();
         let (mut values, mut other) = (BTreeSet::new(), None);

@@ -1,5 +1,5 @@
-//! The check of a decree against brute force on small random histories, and its sentences on known
-//! ones.
+//! Compares the decree check with brute force on small random histories, and tests its sentences on fixed
+//! histories.
 
 use super::NULL_PROPOSED;
 use crate::proof::argument;
@@ -171,7 +171,7 @@ fn a_decision_that_a_later_read_misses_is_undone() {
 }
 
 #[test]
-fn an_unknown_proposal_may_win_long_after_it_was_given_up() {
+fn a_proposal_may_win_long_after_its_timeout() {
     let script = [
         (0, Invoke, "propose", json!(17)),
         (0, Info, "propose", json!(null)),
@@ -253,8 +253,8 @@ fn is_legal(history: &History) -> bool {
     )
 }
 
-/// A random history of two to seven operations. Responses come from a real register whose
-/// operations take effect at random times. Often, one response is then changed.
+/// A random history of two to seven operations. The responses come from a correct implementation that applies
+/// each operation at a random time. In most histories, one response is then replaced at random.
 fn random(rng: &mut ChaCha8Rng) -> History {
     let processes = rng.random_range(2..=4u64);
     let operations = rng.random_range(2..=7);

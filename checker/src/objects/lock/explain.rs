@@ -11,7 +11,7 @@ use history::{History, NEVER};
 const ONE_HOLDER: &str = "Only one owner holds a lock at a time.";
 const OWNER_RELEASES: &str = "Only the owner of a lock can release it.";
 
-/// Explains a core: the kind of violation, its sentence and the rule that is broken.
+/// Explains a core: returns the kind of violation, its sentence and the violated rule.
 pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
     lock: &Lock<'_, REENTRANT, FENCED>,
     name: &str,
@@ -55,7 +55,7 @@ pub(super) fn explain<const REENTRANT: bool, const FENCED: bool>(
             Explanation::new("lock.released-not-held", sentence, OWNER_RELEASES)
         }
         [first, second] if first.input.owner != second.input.owner => {
-            // Locks that can be lost may have two owners for a while, but no wrong token.
+            // A lock that can be lost may temporarily have two owners, but its tokens must still increase.
             let can_be_lost = first.input.lost_from != NEVER;
             if has_wrong_tokens(first, second) && (can_be_lost || first.precedes(second)) {
                 explain_tokens(&lock, first, second)
@@ -107,8 +107,8 @@ fn is_released(core: &[&LockCall], first: &LockCall, second: &LockCall) -> bool 
         .any(|call| !call.input.acquire && call.input.owner == first.input.owner && call.precedes(second))
 }
 
-/// Whether the history has a release by the same owner between two acquires, which need not be part of
-/// the core.
+/// Whether the history has a release by the same owner between two acquires. The release need not be in the
+/// core.
 fn was_released(history: &History, first: &LockCall, second: &LockCall) -> bool {
     let key = history.operations[first.number as usize].key;
     let between = first.number as usize..second.number as usize;
@@ -119,7 +119,7 @@ fn was_released(history: &History, first: &LockCall, second: &LockCall) -> bool 
     })
 }
 
-/// Whether the token of the second acquire is not greater than that of the first.
+/// Whether the second acquire's token fails to exceed the first acquire's token.
 fn has_wrong_tokens(first: &LockCall, second: &LockCall) -> bool {
     token(first).is_some() && token(first) >= token(second)
 }

@@ -1,34 +1,35 @@
-//! The intervals in which owners held a lock.
+//! Decides a lock by comparing its hold intervals.
 //!
-//! An owner that does one thing at a time acquires and releases in turn, so each acquire has its
-//! release. The lock is certainly held from the completion of the acquire to the invocation of the
-//! release. Holds can be ordered if no two of these intervals overlap: when the next acquire
-//! completes, each earlier release has begun. So a history is legal exactly when no two holds
-//! overlap, each has a single fencing token, and the tokens increase from one to the next.
+//! An owner without concurrent calls alternates between acquire and release, so each acquire has a matching
+//! release. A *hold* is the interval from the completion of the acquire to the invocation of the release. The
+//! lock is certainly held during that interval. Holds can be ordered if they do not overlap: when the next
+//! acquire completes, every earlier release has been invoked. So a history is legal if and only if no two
+//! holds overlap, each hold has a single fencing token, and the tokens increase from hold to hold.
 //!
-//! A release of unknown outcome can take effect as soon as that helps. An acquire of unknown
-//! outcome is ignored, because its owner would hold the lock for ever. A hold also ends where its
-//! owner may have lost the lock ([`super::loss`]).
+//! A release with an unknown outcome can take effect as early as needed. An acquire with an unknown outcome
+//! is ignored, because its owner would hold the lock forever. A hold also ends where its owner may have lost
+//! the lock ([`super::loss`]).
 
 use super::{LockCall, Op, Response, by_owner, token};
 use crate::objects::stop::Stop;
 use history::NEVER;
 
-/// An interval in which an owner held the lock.
+/// One owner's hold of the lock, from acquire to release.
 struct Hold {
-    /// The calls. The last one releases the lock, unless it was never released.
+    /// The calls of the hold. The last call releases the lock, unless it was never released.
     calls: Vec<u32>,
     /// The completion of the acquire, and the invocation of the release.
     interval: (u32, u32),
     token: Option<i64>,
 }
 
-/// Finds a legal order, if the holds can decide.
+/// Finds a legal order, or returns `Stop::Undecided` if the intervals do not suffice.
 pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Result<Vec<u32>, Stop> {
     if calls.iter().any(|call| call.output == Some(Response::Failed)) {
         return Err(Stop::Undecided);
     }
-    // Whoever was told too late that it has the lock may have had it before or after others.
+    // If an acquire completed after the lock may already have been lost, its owner may have held the lock
+    // before or after other owners.
     let is_unclear = |call: &LockCall| {
         let is_lost = call.input.acquire && call.input.lost_from != NEVER;
         is_lost && call.is_required() && (reentrant || call.input.lost_from < call.complete)
@@ -68,7 +69,7 @@ pub(super) fn decide(calls: &[LockCall], reentrant: bool) -> Result<Vec<u32>, St
     Ok(holds.into_iter().flat_map(|hold| hold.calls).collect())
 }
 
-/// Adds the holds of one owner. It stops at calls that overlap or contradict each other.
+/// Adds the holds of one owner. Stops at calls that overlap or contradict each other.
 fn holds_of(calls: &[LockCall], indices: &[u32], reentrant: bool, holds: &mut Vec<Hold>) -> Result<(), Stop> {
     let mut current: Option<Hold> = None;
     let mut depth = 0;
@@ -123,8 +124,8 @@ fn holds_of(calls: &[LockCall], indices: &[u32], reentrant: bool, holds: &mut Ve
     Ok(())
 }
 
-/// The calls among `others` that cannot be left out. These are the calls of owners that the core
-/// contains, without each acquire that is followed by its release.
+/// The calls in `others` that cannot be dropped: the calls of owners that occur in the core, except for
+/// matched pairs of acquire and release.
 pub(super) fn project(core: &[&LockCall], others: &[&LockCall]) -> Vec<usize> {
     if core.iter().any(|call| call.output == Some(Response::Failed)) {
         return (0..others.len()).collect();
@@ -143,7 +144,7 @@ pub(super) fn project(core: &[&LockCall], others: &[&LockCall]) -> Vec<usize> {
             kept.extend(indices.iter().filter_map(|index| call_at(index).1));
             continue;
         }
-        // Acquires since the last call of the core whose release may still follow.
+        // Acquires since the last call of the core that are not yet matched with a release.
         let mut unreleased: Vec<(Op, usize)> = Vec::new();
         for index in indices {
             match call_at(&index) {
@@ -153,7 +154,7 @@ pub(super) fn project(core: &[&LockCall], others: &[&LockCall]) -> Vec<usize> {
                 (_, Some(_)) => {}
             }
         }
-        // The rest was not released before the last call of the core, which cannot depend on it.
+        // The remaining acquires follow the owner's last call in the core, which cannot depend on them.
     }
     kept.sort_unstable();
     kept

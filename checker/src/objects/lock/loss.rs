@@ -1,15 +1,14 @@
-//! Locks that their owners lose without a release that took effect.
+//! Locks that their owners lose without a successful release.
 //!
-//! A hold can end in three ways besides a successful release:
+//! Besides a successful release, a hold can end in three ways:
 //!
-//! * its owner tries to release the lock and fails, because the lock had expired or nobody
-//!   answered. Either way the owner uses the lock no longer
-//!   ([`Settings::holds_end_with_release`](crate::Settings));
-//! * its [lease](history::Promises) ends;
-//! * its client ends, and with it the client's session ([`Note::ClientEnd`]).
+//! * the owner's release fails, because the lock had expired or no node responded. In both cases the owner
+//!   stops using the lock ([`Settings::holds_end_with_release`](crate::Settings));
+//! * the [lease](history::Promises) expires;
+//! * the client exits, which ends its session ([`Note::ClientEnd`]).
 //!
-//! From then on another owner may acquire the lock, but need not. Releases that come later prove
-//! nothing, whatever the response: some systems confirm them, others refuse them.
+//! From then on, another owner may acquire the lock. Later releases prove nothing, regardless of the
+//! response: some systems acknowledge them, and others reject them.
 
 use super::Owner;
 use crate::Settings;
@@ -19,9 +18,9 @@ use rustc_hash::{FxHashMap, FxHashSet};
 /// The lost locks of a history. Operations are identified by the event of their invocation.
 #[derive(Debug, Default)]
 pub(super) struct Losses {
-    /// By acquire, the first event at which another owner may have the lock.
+    /// For each acquire, the first event that allows another owner to take over the lock.
     lost_from: FxHashMap<u32, u32>,
-    /// Releases after their hold had ended.
+    /// Releases that were invoked after their hold had ended.
     late_releases: FxHashSet<u32>,
 }
 
@@ -35,7 +34,7 @@ struct Hold {
 }
 
 impl Losses {
-    /// Finds the lost locks. `acquires` tells by function number whether it acquires.
+    /// Finds the lost locks. `acquires` says whether each function is an acquire, by function number.
     pub fn new(history: &History, acquires: &[bool], options: &Settings) -> Losses {
         let ended: FxHashSet<u32> = ended_processes(history).collect();
         let lease_ns = options.promises.lease_ns;
@@ -47,7 +46,7 @@ impl Losses {
         let events = lease_ns.map(|_| EventTimes::new(history));
         let mut losses = Losses::default();
         let mut holds: FxHashMap<(u32, Owner), Hold> = FxHashMap::default();
-        // Acquires of clients that ended, without a release so far.
+        // Acquires of exited clients that have no release so far.
         let mut abandoned: FxHashMap<u32, u32> = FxHashMap::default();
         for operation in &history.operations {
             let key = (operation.key, Owner::new(operation));
@@ -86,7 +85,7 @@ impl Losses {
 
     fn release(&mut self, hold: &mut Hold, operation: &Operation, options: &Settings) {
         if operation.invoke < hold.complete && operation.outcome == Outcome::Fail {
-            // It did not fail because this hold had ended.
+            // The release overlapped the acquire, so its failure does not show that this hold had ended.
             return;
         }
         if hold.is_given_up || operation.start_ns >= hold.expires_ns {
@@ -106,8 +105,8 @@ impl Losses {
         self.lost_from.is_empty()
     }
 
-    /// The first event at which another owner may have the lock of this acquire; [`NEVER`] if it has
-    /// to be released first.
+    /// The first event that allows another owner to take over the lock from `acquire`; [`NEVER`] if a release
+    /// is required.
     pub fn lost_from(&self, acquire: &Operation) -> u32 {
         self.lost_from.get(&acquire.invoke).copied().unwrap_or(NEVER)
     }
@@ -118,7 +117,7 @@ impl Losses {
     }
 }
 
-/// Processes whose client ended while it may have held a lock.
+/// Processes that may have held a lock when their client exited.
 fn ended_processes(history: &History) -> impl Iterator<Item = u32> {
     history.notes.iter().filter_map(|(_, note)| match note {
         Note::ClientEnd { process } => u32::try_from(*process).ok(),
@@ -147,7 +146,7 @@ impl EventTimes {
         EventTimes(times)
     }
 
-    /// The first event at this time or later; the number after the last one if there is none.
+    /// The first event at or after `time_ns`, or the number of events if all are earlier.
     fn first_from(&self, time_ns: u64) -> u32 {
         self.0.partition_point(|time| *time < time_ns) as u32
     }

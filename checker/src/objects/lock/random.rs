@@ -1,4 +1,4 @@
-//! Second implementation: locks with owners.
+//! Reference implementation of locks with owners, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};
@@ -17,7 +17,7 @@ compare! {
     fenced_lock_with_shared_owners: Lock { reentrant: false, fenced: true, by_process: false, strict_fail: false };
 }
 
-/// A lock. Its state has the owner, how often it has acquired the lock, and the last token.
+/// A lock. Its state consists of the owner, the hold count and the last token.
 pub struct Lock {
     /// Whether the owner can acquire the lock again.
     pub reentrant: bool,
@@ -30,7 +30,8 @@ pub struct Lock {
 }
 
 impl Lock {
-    /// The token before the first one. Small numbers are no tokens of a reentrant lock.
+    /// The value before the first token. A reentrant lock starts higher, because small numbers would be taken
+    /// for hold counts or status codes.
     fn first_token(&self) -> i64 {
         if self.reentrant { 100 } else { 0 }
     }
@@ -105,7 +106,7 @@ impl Spec for Lock {
 
     fn allows(&self, state: &mut Value, f: &str, argument: &Value, result: &Value) -> bool {
         let response = self.apply(state, f, argument);
-        // Any greater token is correct, too, unless the owner has one.
+        // Any greater token is also correct, unless the owner already has a token.
         match &response {
             Response::Ok(min) if self.fenced && f == "acquire" => {
                 let is_known = state["is_known"] == true;

@@ -1,10 +1,10 @@
-//! Locks that their owners lose, in small histories.
+//! Small histories with lost locks.
 
 use crate::{Algorithm, Model, Promises, Settings, Verdict};
 use history::{History, read_bytes};
 
-/// A history of events `seconds process type f value`. The line `seconds process end` is the end of
-/// a client.
+/// A history of events `seconds process type f value`. The line `seconds process end` means that the client
+/// exits.
 fn history(script: &str) -> History {
     let line = |line: &str| {
         let words: Vec<&str> = line.split_whitespace().collect();
@@ -59,7 +59,7 @@ const LATE_RELEASE: &str = r#"1 0 invoke acquire "a"
 7 1 ok release "b""#;
 
 #[test]
-fn an_owner_that_could_not_release_a_lock_holds_it_no_longer() {
+fn a_failed_release_ends_the_hold() {
     assert_eq!(violation(Model::OwnedMutex, LATE_RELEASE, settings(None)), None);
     let default = violation(Model::OwnedMutex, LATE_RELEASE, Settings::default());
     assert_eq!(
@@ -67,7 +67,7 @@ fn an_owner_that_could_not_release_a_lock_holds_it_no_longer() {
         Some("lock.two-holders"),
         "a failed release has no effect by default"
     );
-    // Another attempt proves nothing, whatever the response is.
+    // A second release proves nothing, regardless of its response.
     let again = format!("{LATE_RELEASE}\n8 0 invoke release \"a\"\n8 0 ok release \"a\"");
     assert_eq!(violation(Model::OwnedMutex, &again, settings(None)), None);
 }
@@ -102,8 +102,8 @@ fn a_release_after_the_lease_may_be_confirmed() {
 }
 
 #[test]
-fn an_acquire_may_be_answered_after_its_lease() {
-    // Client 0 got the lock first, stood still, and was told later.
+fn an_acquire_may_complete_after_its_lease_expired() {
+    // Client 0 acquired the lock first, but was paused and received the response late.
     let script = "1 0 invoke acquire null
 1 1 invoke acquire null
 5 1 ok acquire 8
@@ -115,7 +115,7 @@ fn an_acquire_may_be_answered_after_its_lease() {
 }
 
 #[test]
-fn a_client_that_ended_holds_nothing() {
+fn an_exited_client_holds_no_lock() {
     let script = r#"1 0 invoke acquire "a"
 1 0 ok acquire "a"
 2 1 invoke acquire "b"
@@ -130,7 +130,7 @@ fn a_client_that_ended_holds_nothing() {
 }
 
 #[test]
-fn a_lease_of_0_promises_growing_tokens_alone() {
+fn a_lease_of_0_guarantees_only_increasing_tokens() {
     let script = "1 0 invoke acquire null
 1 0 ok acquire 7
 2 1 invoke acquire null

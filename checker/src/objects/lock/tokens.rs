@@ -1,18 +1,18 @@
-//! Fencing tokens: whether a history has them, and the check of those alone.
+//! Fencing tokens: detects whether a history has them, and checks a history by its tokens alone.
 //!
-//! Tokens are all that counts if the lease of a lock is 0: then every owner may have lost the lock
-//! before it was told that it has it.
+//! With a lease of 0, only the tokens matter, because every owner may have lost the lock before its acquire
+//! completed.
 
 use super::{LockCall, Owner, Response};
 use crate::objects::stop::Stop;
 use history::{History, Operation, Outcome};
 use rustc_hash::FxHashMap;
 
-/// Results that mean success.
+/// Integer results that are status codes for success rather than tokens.
 pub(crate) const STATUS_CODES: [i64; 3] = [0, 1, 200];
 
-/// Whether the acquires of a reentrant lock return fencing tokens. Some clients return their argument,
-/// a status code, or how often the owner has acquired the lock.
+/// Whether the acquires of a reentrant lock return fencing tokens. Some clients instead return their
+/// argument, a status code or the hold count.
 pub(crate) fn has_tokens(history: &History) -> bool {
     let (mut integers, mut tokens) = (0, 0);
     for (operation, depth) in with_depths(history) {
@@ -25,8 +25,7 @@ pub(crate) fn has_tokens(history: &History) -> bool {
     tokens > 0 && 2 * tokens >= integers
 }
 
-/// For each operation on a reentrant lock, whether its result is a fencing token or the number of times
-/// that the owner now holds the lock.
+/// For each operation on a reentrant lock, whether its result is a fencing token or the owner's hold count.
 pub(crate) fn explained_numbers(history: &History) -> Vec<bool> {
     let has_tokens = has_tokens(history);
     let is_explained = |(operation, depth): (&Operation, i64)| {
@@ -37,7 +36,7 @@ pub(crate) fn explained_numbers(history: &History) -> Vec<bool> {
     with_depths(history).map(is_explained).collect()
 }
 
-/// Each operation with the number of times that its owner holds the lock afterwards.
+/// Each operation with its owner's hold count afterwards.
 fn with_depths(history: &History) -> impl Iterator<Item = (&Operation, i64)> {
     let mut depths: FxHashMap<(u32, Owner), i64> = FxHashMap::default();
     history.operations.iter().map(move |operation| {
@@ -50,7 +49,7 @@ fn with_depths(history: &History) -> impl Iterator<Item = (&Operation, i64)> {
     })
 }
 
-pub(super) fn are_alone(calls: &[LockCall]) -> bool {
+pub(super) fn only_tokens_matter(calls: &[LockCall]) -> bool {
     calls
         .iter()
         .all(|call| call.input.acquire && call.input.lost_from <= call.invoke)
@@ -66,7 +65,7 @@ pub(super) fn decide(calls: &[LockCall]) -> Result<Vec<u32>, Stop> {
         tokens.push((token, index));
     }
     tokens.sort_unstable();
-    // Of the calls with smaller tokens, the one that began last.
+    // The last-invoked call among the calls with smaller tokens.
     let mut latest: Option<u32> = None;
     for (number, (token, index)) in tokens.iter().enumerate() {
         let call = &calls[*index as usize];

@@ -1,4 +1,4 @@
-//! Second implementation: a register that keeps the largest number.
+//! Reference implementation of a max register, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};

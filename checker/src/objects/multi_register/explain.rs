@@ -1,5 +1,5 @@
-//! Explanations of violations of several registers. Most have no simpler story than the transactions
-//! themselves, but one register can go back to an older value.
+//! Explanations of violations of several registers. Most violations get a general explanation, but a register
+//! that returns to an older value gets a specific one.
 
 use super::{MultiRegister, Step, read_values};
 use crate::history_model::HistoryModel;
@@ -15,30 +15,30 @@ const CLASSIFIED_MAX: usize = 12;
 type Transaction<'h> = CallOf<MultiRegister<'h>>;
 
 impl MultiRegister<'_> {
-    /// Explains a core: the kind of violation, its sentence and the rule that is broken.
+    /// Explains a core: returns the kind of violation, its sentence and the violated rule.
     pub(super) fn classify(&self, name: &str, core: &[&Transaction<'_>]) -> Explanation {
         let compared = if core.len() <= CLASSIFIED_MAX { core } else { &[] };
         let pairs = compared
             .iter()
             .flat_map(|first| compared.iter().map(move |second| (*first, *second)));
-        let mut told = pairs
+        let mut explanation = pairs
             .filter(|(first, second)| first.precedes(second))
             .find_map(|(first, second)| self.explain_pair(first, second))
             .unwrap_or_else(|| Explanation::general(name, core.len()));
         if let Some(initial) = self.initial.first().copied().flatten() {
-            let rule = match told.rule.is_empty() {
+            let rule = match explanation.rule.is_empty() {
                 true => "A read returns the latest value.",
-                false => &told.rule,
+                false => &explanation.rule,
             };
-            told.rule = format!(
+            explanation.rule = format!(
                 "{rule} At first, every register held {}.",
                 self.show(initial, initial)
             );
         }
-        told
+        explanation
     }
 
-    /// A register in which one transaction found a value, and a later one an older value.
+    /// Explains a register that went back: `first` read a value, and the later `second` read an older value.
     fn explain_pair(&self, first: &Transaction<'_>, second: &Transaction<'_>) -> Option<Explanation> {
         let found = read_values(&first.input, first.output.as_ref());
         let later = read_values(&second.input, second.output.as_ref());
@@ -84,8 +84,8 @@ impl MultiRegister<'_> {
         writes(older).all(|write| Some(write.complete) < first) && first.is_some()
     }
 
-    /// Whether a value that a transaction found was rolled back to an older one: no write of it was
-    /// acknowledged, and until another one was, all others found the older value.
+    /// Whether `newer`, which the transaction `found` read, was rolled back to `older`: no write of `newer`
+    /// was acknowledged, and all other reads returned `older` until the next acknowledged write.
     fn is_rolled_back(&self, found: &Operation, register: u32, newer: Value, older: Value) -> bool {
         let operations = self.history.operations.iter();
         let operations: Vec<&Operation> = operations
@@ -115,7 +115,7 @@ impl MultiRegister<'_> {
         )
     }
 
-    /// Formats a value beside another one and marks it.
+    /// Formats and marks a value for comparison with `other`.
     fn show(&self, shown: Value, other: Value) -> String {
         sentence::value(&value_beside(&self.values, shown, [other]))
     }

@@ -1,9 +1,8 @@
-//! Decides transactions by their dependency graph, however many of them overlap.
+//! Decides transactions by their dependency graph, regardless of how many overlap.
 //!
-//! The crate `isolation` finds the graph and an order of the transactions, or a cycle in it. It needs
-//! to know whose write each read returned. So each value is written to a register only once, and
-//! never the initial one. A cycle proves nothing if a read may have returned an unknown initial
-//! value.
+//! The crate `isolation` builds the graph and finds either an order of the transactions or a cycle. It must
+//! know which write each read returned, so each value may be written to a register only once, and the initial
+//! value never. A cycle proves nothing if a read may have returned an unknown initial value.
 
 use super::{MultiRegister, Step, reads};
 use crate::{Budget, CallOf, SearchResult};
@@ -11,13 +10,14 @@ use history::{History, NEVER, Operation, Outcome, Value, Values};
 use isolation::{DataType, Level, Verdict};
 use rustc_hash::FxHashMap;
 
-/// Steps of a budget for each transaction: to build the first graph, and for each later pass.
+/// Cost per transaction in budget steps: for building the first graph, and for each later pass.
 const FIRST_PASS_STEPS: usize = 20;
 const PASS_STEPS: usize = 4;
-/// Later passes are usually about a window of at most this many transactions.
+/// Later passes usually cover a window of at most this many transactions.
 const PASS_CALLS_MAX: usize = 2048;
 
-/// Decides whether there is a legal order; `None` if the graph cannot say within the budget.
+/// Decides whether there is a legal order; `None` if the graph does not apply or is inconclusive within the
+/// budget.
 pub(super) fn decide(
     object: &MultiRegister,
     calls: &[CallOf<MultiRegister>],
@@ -26,7 +26,7 @@ pub(super) fn decide(
     let history = to_history(object, calls)?;
     let level = Level::StrictSerializable;
     budget.add_steps(FIRST_PASS_STEPS * calls.len());
-    // The search asks before each pass over the transactions.
+    // The search calls this before each pass over the transactions.
     let is_late = || {
         budget.add_steps(PASS_STEPS * calls.len().min(PASS_CALLS_MAX));
         budget.is_late()
@@ -52,8 +52,8 @@ pub(super) fn decide(
     }
 }
 
-/// The calls as transactions on registers that are null at first, with numbers for their values.
-/// `None` if a value was written twice.
+/// Converts the calls to transactions on initially null registers, with numbered values. `None` if a value
+/// was written twice, or a write stores null or the initial value.
 fn to_history(object: &MultiRegister, calls: &[CallOf<MultiRegister>]) -> Option<History> {
     let mut written: FxHashMap<(u32, Value), usize> = FxHashMap::default();
     for step in calls.iter().flat_map(|call| call.input.iter()) {
@@ -68,7 +68,7 @@ fn to_history(object: &MultiRegister, calls: &[CallOf<MultiRegister>]) -> Option
     let text = |register: u32, value: Value| match written.get(&(register, value)) {
         Some(number) => number.to_string(),
         None if object.initial[register as usize] == Some(value) => "null".to_owned(),
-        // Nobody wrote it.
+        // A value that was never written.
         None => written.len().to_string(),
     };
     let mut values = Values::default();

@@ -1,4 +1,4 @@
-//! Second implementation: two registers that transactions read and write.
+//! Reference implementation of two registers with transactions, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, WithInitial, compare};

@@ -1,4 +1,4 @@
-//! Verdicts on hand-written histories.
+//! Verdicts on fixed histories.
 
 use crate::{Analysis, Model, Verdict, check};
 
@@ -76,15 +76,15 @@ fn a_transaction_may_write_the_value_it_read_or_another() {
 }
 
 #[test]
-fn an_argument_that_is_no_transaction_is_rejected() {
+fn a_malformed_transaction_is_rejected() {
     let lines = r#"{"process":1,"type":"invoke","f":"txn","value":[["swap","x",1]],"time":1}"#;
     let history = history::read_bytes(lines.as_bytes()).unwrap();
     let problem = check(&history, Model::MultiRegister).unwrap_err().to_string();
     assert!(problem.contains("must be a transaction [["), "{problem}");
 }
 
-/// A read of all registers, and then transactions that all overlap. Each reads what the next one
-/// wrote, which makes a single order legal.
+/// A read of all registers, followed by `count` concurrent transactions. Each transaction reads the write of
+/// the next, so only one order is legal.
 fn overlapping(count: usize) -> String {
     let value = |number: usize, read: Option<usize>| {
         let read = read.map_or("null".to_owned(), |read| read.to_string());
@@ -126,7 +126,7 @@ fn many_overlapping_transactions_are_decided_by_their_dependencies() {
         (valid.verdict, valid.stats.algorithm.as_str()),
         (Verdict::Valid, "dependency graph")
     );
-    // Now each comes after the next, around a cycle.
+    // The last transaction now reads the write of the first, which closes a cycle.
     let invalid = analysis(&lines.replace(r#"["r",0,null],["w",39,39]]}"#, r#"["r",0,0],["w",39,39]]}"#));
     assert_eq!(invalid.verdict, Verdict::Invalid);
 }

@@ -13,17 +13,17 @@ type RawStep = (bool, Value, Value);
 #[derive(Debug, Default)]
 pub struct Transactions {
     registers: IndexSet<Value, FxBuildHasher>,
-    /// By argument, the transaction.
+    /// The parsed transaction for each argument.
     by_argument: FxHashMap<Value, Op>,
-    /// By response, all its steps.
+    /// The parsed steps of each response.
     by_response: FxHashMap<Value, Vec<RawStep>>,
 }
 
 impl Transactions {
-    /// Parses all transactions of a history. The elements of its values are added to `values`.
+    /// Parses all transactions of a history, and interns their elements in `values`.
     ///
     /// # Errors
-    /// If an argument is no transaction.
+    /// Fails if an argument is not a transaction.
     pub fn parse(history: &History, values: &mut Values) -> Result<Transactions, CheckError> {
         let mut transactions = Transactions::default();
         for operation in &history.operations {
@@ -41,7 +41,7 @@ impl Transactions {
                 transactions.by_argument.insert(operation.input, steps.into());
             }
             if operation.outcome == Outcome::Ok && !transactions.by_response.contains_key(&operation.output) {
-                // A response without steps has no entry.
+                // A response that is not a list of steps gets no entry.
                 if let Some(steps) = parse_steps(operation.output, values) {
                     transactions.by_response.insert(operation.output, steps);
                 }

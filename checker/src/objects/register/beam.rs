@@ -1,37 +1,37 @@
-//! Decides registers whose values repeat, with a frontier search that has rules for registers.
+//! Decides registers with repeated values, using a frontier search specialised for registers.
 //!
-//! Like [`crate::search::frontier`] it goes from event to event and keeps the configurations that
-//! are possible. It also uses these rules:
+//! Like [`crate::search::frontier`], it sweeps over the events and keeps the possible configurations. It adds
+//! these rules:
 //!
-//! * A read takes effect as soon as it fits.
-//! * A write that is overwritten at once is never seen. So once a plain write has taken effect
-//!   while another write was pending, that other write is *waived*: it may have been hidden just
-//!   before. When it completes it either vanishes or takes effect after all, because its value may
-//!   be read later.
-//! * Before the call that completes, only calls take effect that a pending call needs: writes of
-//!   values that pending reads and compare-and-sets expect, and compare-and-sets that find their
+//! * A read takes effect as soon as the register has its value.
+//! * A write that is overwritten immediately is never observed. So once a plain write has taken effect while
+//!   another write was pending, that other write is *waived*: it may have taken effect just before,
+//!   unobserved. When a waived write completes, it is either discarded or takes effect after all, because its
+//!   value may be read later.
+//! * The only calls that take effect before the completing call are calls that a pending call needs: writes
+//!   of values that pending reads and compare-and-sets expect, and compare-and-sets that match the current
 //!   value.
-//! * Of several writes of one value, the one that completes first takes effect first, and those of
-//!   unknown outcome last.
-//! * A configuration that can do everything that another can makes the other superfluous
+//! * Among several writes of one value, the write that completes first takes effect first. Writes with an
+//!   unknown outcome come last.
+//! * A configuration is dropped if another configuration dominates it, that is, allows all its continuations
 //!   ([`Configuration::dominates`]).
 //!
-//! The search begins with a single configuration, the most promising one, and lets calls of unknown
-//! outcome take effect only if the completing call needs them. Where it dies it goes back a little
-//! and keeps more configurations until it has passed that event ([`backtrack`]). That finds an
-//! order of most legal histories in linear time.
+//! The search starts by keeping only the most promising configuration, and lets calls with an unknown outcome
+//! take effect only if the completing call needs them. At a dead end, it backtracks a little and keeps more
+//! configurations until it has passed that event ([`backtrack`]). This finds an order for most legal
+//! histories in linear time.
 //!
-//! If it still dies, relaxed searches let calls take effect repeatedly: first all pending updates,
-//! then only the calls of unknown outcome, and then these except for those that write a certain
-//! value, one value after another. If even a relaxed search dies, there is no order. If one survives
-//! and there are enough calls of unknown outcome for what it did, there is one. Only then more
-//! configurations are kept from the start, and in the end all.
+//! If the dead end remains, relaxed searches let calls take effect repeatedly: first all pending updates,
+//! then only the calls with an unknown outcome, and then, for each value in turn, the calls with an unknown
+//! outcome that do not write that value. If even a relaxed search fails, there is no legal order. If a
+//! relaxed search succeeds and there are enough calls with an unknown outcome for its repetitions, there is a
+//! legal order. Only if neither holds does the search restart with more configurations, and finally with all.
 //!
-//! Going far back with many configurations takes minutes if there is no order. So the relaxed
-//! searches, which take about as long as the narrow one, run as soon as that gets stuck.
+//! Backtracking far with many configurations takes minutes if there is no legal order. The relaxed searches
+//! take about as long as the narrow search, so they run as soon as it gets stuck.
 //!
-//! Read next: [`sweep`] for the way from event to event, [`configuration`] for what is kept,
-//! [`pending`] for the pending calls, [`replay`] for the legal order.
+//! Read next: [`sweep`] for the main loop, [`configuration`] for the search state, [`pending`] for the
+//! pending calls, [`replay`] for reconstructing the legal order.
 
 mod backtrack;
 mod configuration;
@@ -47,20 +47,20 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use sweep::Beam;
 
-/// The number of configurations that are kept, one attempt after another.
+/// The number of configurations that each successive attempt keeps.
 const WIDTHS: [usize; 3] = [64, 1024, usize::MAX];
 /// The width of the attempt that uses calls of unknown outcome only on demand.
 const ON_DEMAND_WIDTH: usize = 128;
 /// The width of the relaxed attempts, and the name of their algorithm.
 const RELAXED_WIDTH: usize = 4096;
 const RELAXED: &str = "relaxed frontier";
-/// The maximum number of values whose writes of unknown outcome are counted, one after another.
+/// Maximum number of values that each get a relaxed search to count their writes with an unknown outcome.
 const COUNTED_MAX: usize = 8;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Effort {
     width: usize,
-    /// Whether the search goes back and keeps more configurations for a while where it dies.
+    /// Whether the search backtracks at a dead end and temporarily keeps more configurations.
     backtracks: bool,
     repeatable: Repeatable,
     /// Whether calls of unknown outcome take effect only if the completing call needs them.
@@ -70,9 +70,9 @@ struct Effort {
 #[derive(Debug)]
 enum Attempt {
     Legal(Vec<u32>),
-    /// These calls have no order, whatever the other calls did.
+    /// These calls have no legal order, regardless of the other calls.
     Illegal(Vec<u32>),
-    /// No configuration is left. That proves that there is no order only if none was left out.
+    /// No configuration is left. This proves the history illegal only if the attempt was exhaustive.
     Dead {
         begun: u32,
         exhaustive: bool,
@@ -85,7 +85,7 @@ enum Attempt {
 }
 
 impl Effort {
-    /// An attempt at the history as it is, which never goes back.
+    /// An attempt without relaxation or backtracking.
     fn new(width: usize) -> Effort {
         Effort {
             width,
@@ -97,7 +97,7 @@ impl Effort {
 }
 
 impl Attempt {
-    /// What the attempt shows about the history; `None` if it is undecided.
+    /// The verdict that follows from the attempt; `None` if it is inconclusive.
     fn result(self) -> Option<SearchResult> {
         match self {
             Attempt::Legal(order) => Some(SearchResult::Legal { order }),
@@ -114,17 +114,17 @@ impl Attempt {
     }
 }
 
-/// Given a number of calls that have begun: returns the latest of them if these have no order,
-/// whatever the other calls did. The second argument limits its steps.
+/// Takes the number of calls invoked so far and a step limit. Returns the most recent of these calls if they
+/// have no legal order regardless of the other calls.
 pub type Recent<'a> = &'a dyn Fn(u32, u64) -> Option<Vec<u32>>;
 
 /// The step limit of [`Recent`] during the quick attempts. Each slow attempt multiplies it.
 const RECENT_STEPS: u64 = 200_000;
 const RECENT_STEPS_FACTOR: u64 = 5;
 
-/// Judges a register, and names the algorithm that decided. `None` if too many calls are pending at
-/// one time. If a narrow search cannot pass an event, `recent` judges the calls that had begun by
-/// then, before more configurations are tried. Usually these are enough.
+/// Checks a register, and returns the name of the deciding algorithm with the result. `None` if too many
+/// calls are pending at once. If a narrow search cannot pass an event, `recent` checks the most recent calls
+/// before more configurations are tried. That usually suffices.
 pub fn judge(table: &OpTable, budget: &Budget, recent: Recent<'_>) -> Option<(&'static str, SearchResult)> {
     let has_unknown = table.entries.iter().any(|entry| !entry.is_required());
     let first = Effort {
@@ -142,7 +142,7 @@ pub fn judge(table: &OpTable, budget: &Budget, recent: Recent<'_>) -> Option<(&'
         attempts.extend([("narrow frontier", on_demand), ("narrow frontier", narrow)]);
     }
     attempts.extend([("frontier", wide), ("frontier", all)]);
-    // Relaxed searches are about the whole history, so one result is enough.
+    // Relaxed searches cover the whole history, so their result is computed only once.
     let relaxed = LazyCell::new(|| search_relaxed(table, has_unknown, budget));
     let mut recent_steps = RECENT_STEPS;
     for (name, effort) in attempts {
@@ -179,7 +179,7 @@ pub fn judge(table: &OpTable, budget: &Budget, recent: Recent<'_>) -> Option<(&'
     None
 }
 
-/// Lets ever fewer calls take effect repeatedly, until the result holds for the history as it is.
+/// Runs increasingly strict relaxations until one yields a verdict for the original history.
 fn search_relaxed(table: &OpTable, has_unknown: bool, budget: &Budget) -> Option<SearchResult> {
     let counted = values_of_unknown_writes(table)
         .into_iter()
@@ -195,7 +195,7 @@ fn search_relaxed(table: &OpTable, has_unknown: bool, budget: &Budget) -> Option
         .find_map(Attempt::result)
 }
 
-/// The values that calls of unknown outcome write; none if there are too many to count each alone.
+/// The values that calls with an unknown outcome write; empty if there are too many to count each separately.
 fn values_of_unknown_writes(table: &OpTable) -> Vec<u32> {
     let unknown = table.entries.iter().filter(|entry| !entry.is_required());
     let values: BTreeSet<u32> = unknown.filter_map(|entry| entry.action.written()).collect();

@@ -1,8 +1,9 @@
 //! Explanations of violations of a register: the kind and its sentence.
 //!
-//! With repeated values, a core does not show which write a read returned, or which value is the
-//! newer one. So each sentence is checked against the history, and a general one is used if it does
-//! not hold. Read next: `facts` for these checks, `order` for the reasons for an order.
+//! With repeated values, a core does not show which write a read returned, or which value is newer. Each
+//! sentence is therefore checked against the history, and replaced by a general sentence if it does not hold.
+//!
+//! Read next: `facts` for these checks, `order` for the reasons for an order.
 
 mod facts;
 mod order;
@@ -45,13 +46,13 @@ fn value_written(call: &RegisterCall) -> Option<Value> {
     }
 }
 
-/// Explains a core: the kind of violation, its sentence and the rule that is broken.
+/// Explains a core: returns the kind of violation, its sentence and the violated rule.
 pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Explanation {
     if core.len() > CLASSIFIED_MAX {
         return Explanation::general(name, core.len());
     }
     let case = Case { register, name, core };
-    let mut telling = case
+    let mut explanation = case
         .unwritten()
         .or_else(|| case.two_winners())
         .or_else(|| case.failed_wrongly())
@@ -60,16 +61,16 @@ pub fn explain(register: &Register, name: &str, core: &[&RegisterCall]) -> Expla
         .unwrap_or_else(|| Explanation::general(name, core.len()));
     let initial = register.initial;
     if !initial.is_null() && core.iter().any(|call| value_found(call) == Some(initial)) {
-        let rule = match telling.rule.is_empty() {
+        let rule = match explanation.rule.is_empty() {
             true => LATEST_WRITE,
-            false => &telling.rule,
+            false => &explanation.rule,
         };
-        telling.rule = format!("{rule} At first, {name} held {}.", case.show(initial));
+        explanation.rule = format!("{rule} At first, {name} held {}.", case.show(initial));
     }
-    telling
+    explanation
 }
 
-/// A register with its name in sentences.
+/// A core to explain, with its register and the register's name in sentences.
 struct Case<'a> {
     register: &'a Register<'a>,
     name: &'a str,
@@ -77,7 +78,7 @@ struct Case<'a> {
 }
 
 impl Case<'_> {
-    /// A value that had not been written.
+    /// A read of a value that had not been written.
     fn unwritten(&self) -> Option<Explanation> {
         let [reader] = self.core else { return None };
         let read = value_found(reader).filter(|read| *read != self.register.initial)?;
@@ -191,7 +192,7 @@ impl Case<'_> {
         if !is_initial && !core.iter().any(was_there_before) || self.is_newer(last, old, read_between) {
             return None;
         }
-        // A value that is written once cannot return after it was found.
+        // A value that is written only once cannot reappear after it was replaced.
         let was_found = |call: &&RegisterCall| value_found(call) == Some(old) && call.precedes(newer);
         let is_used_up = self.is_unique(last, old) && core.iter().any(was_found);
         if !is_used_up && self.may_be_written_between(old, newer, last) {
@@ -255,7 +256,7 @@ impl Case<'_> {
         ))
     }
 
-    /// An acknowledged value that nothing replaced, but gone in the end, at least on a node.
+    /// An acknowledged value that no update replaced, but that is missing at the end on at least one node.
     fn lost(
         &self,
         reader: &RegisterCall,
@@ -300,7 +301,8 @@ impl Case<'_> {
         ))
     }
 
-    /// Formats a value and marks it. Long ones are cut so that they differ from the others of the core.
+    /// Formats and marks a value. A long value is shortened so that it still differs from the other values of
+    /// the core.
     fn show(&self, shown: Value) -> String {
         let others = self.core.iter().flat_map(|call| {
             let values = match call.input {
@@ -324,7 +326,7 @@ impl Case<'_> {
     }
 }
 
-/// The call of a core that began last among those that `fits` selects.
+/// The last-invoked call of a core that satisfies `fits`.
 fn latest<'a>(core: &[&'a RegisterCall], fits: impl Fn(&RegisterCall) -> bool) -> Option<&'a RegisterCall> {
     let calls = core.iter().copied().filter(|call| fits(call));
     calls.max_by_key(|call| call.invoke)

@@ -1,6 +1,6 @@
 //! The calls of one register in a compact form, with values as small numbers.
 //!
-//! Read next: [`super::zones`] and [`super::beam`], which judge them.
+//! Read next: [`super::zones`] and [`super::beam`], which check them.
 
 use super::{Op, Response};
 use crate::Call;
@@ -13,13 +13,13 @@ pub const INITIAL: u32 = 0;
 /// The effect of a call on the register, if it takes effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Action {
-    /// None that could be observed.
+    /// No observable effect.
     Noop,
     Read(u32),
     Write(u32),
-    /// Replaces the first value by the second. They differ.
+    /// Replaces the first value by the second, which is different.
     Cas(u32, u32),
-    /// Finds any value but this one.
+    /// Observes any value other than this one.
     FailedCas(u32),
 }
 
@@ -50,7 +50,7 @@ pub struct Entry {
 }
 
 impl Entry {
-    /// Whether it certainly took effect.
+    /// Whether the call certainly took effect.
     pub fn is_required(&self) -> bool {
         self.complete != history::NEVER
     }
@@ -65,13 +65,13 @@ pub struct OpTable {
 }
 
 impl OpTable {
-    /// Creates the table of a register that holds `initial` at first; `None` if a response does not
-    /// fit its operation.
+    /// Creates the table for a register with the initial value `initial`; `None` if a response does not fit
+    /// its operation.
     pub fn new(calls: &[Call<Op, Response>], initial: Value) -> Option<OpTable> {
         let mut numbers = Numbers::new(calls.len(), initial);
         let mut entries = Vec::with_capacity(calls.len());
         for call in calls {
-            // If a call need not take effect, its response says nothing.
+            // The response of an optional call is ignored.
             let output = call.output.filter(|_| call.is_required());
             let action = match (call.input, output) {
                 (Op::Read, None) => Action::Noop,
@@ -106,17 +106,17 @@ impl OpTable {
     }
 }
 
-/// Numbers values in the order in which they occur. Small integers are in a table, all others in a
+/// Numbers values in order of first occurrence. Small integers use an array, and all other values use a hash
 /// map.
 struct Numbers {
-    /// By integer, its number plus one; 0 if it has none yet.
+    /// For each small integer, its number plus one; 0 if it has no number yet.
     small: Vec<u32>,
     others: FxHashMap<Value, u32>,
     next: u32,
 }
 
 impl Numbers {
-    /// Creates numbers for about `values` values. The first one is [`INITIAL`].
+    /// Reserves space for about `values` values, and assigns [`INITIAL`] to `initial`.
     fn new(values: usize, initial: Value) -> Numbers {
         let mut numbers = Numbers {
             small: vec![0; values * 2 + 16],

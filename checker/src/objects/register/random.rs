@@ -1,4 +1,4 @@
-//! Second implementation: a register.
+//! Reference implementation of a register, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, WithInitial, compare};
@@ -66,7 +66,7 @@ impl Spec for CasRegister {
     }
 }
 
-/// A register in which each write and compare-and-set has its own value, with exceptions.
+/// A register with mostly unique values.
 pub struct UniqueRegister {
     /// Whether a failed compare-and-set counts.
     pub strict_fail: bool,

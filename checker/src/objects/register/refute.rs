@@ -1,21 +1,21 @@
-//! Refutes registers in one pass, before any search, by values that only one call wrote. Other
-//! values may repeat.
+//! Refutes register histories in one pass, before any search, using the values that only one call wrote.
+//! Other values may repeat.
 //!
-//! Such a value is in the register once, without interruption: at least from the earliest
-//! completion of a call that wrote or read it to the latest invocation of one that read it. So
-//! there is no legal order if
+//! The register holds such a value during a single interval, which extends at least from the earliest
+//! completion of a call that wrote or read it to the latest invocation of a call that read it. So there is no
+//! legal order if:
 //!
-//! 1. a call read a value that no call wrote, or had completed before the only writer began;
-//! 2. two compare-and-sets replaced the value;
-//! 3. another call began and completed in between, and found or left another value.
+//! 1. a call read a value that no call wrote, or completed before the only writer was invoked;
+//! 2. two compare-and-sets replaced the value; or
+//! 3. another call ran entirely within that interval, and observed or wrote a different value.
 //!
-//! The initial value counts if no call writes it; it is in the register from the start. If none of
-//! this is found, the history may still be illegal.
+//! The initial value counts if no call writes it; its interval begins at the start. If no rule applies, the
+//! history may still be illegal.
 
 use super::op_table::{Action, Entry, INITIAL, OpTable};
 use history::NEVER;
 
-/// An event with the call it belongs to; none for the start.
+/// An event and its call. The start of the history has no call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Mark {
     at: u32,
@@ -32,11 +32,11 @@ enum Writer {
 #[derive(Clone, Copy, Debug)]
 struct ValueCalls {
     writer: Writer,
-    /// The earliest completion of a call that read it.
+    /// The earliest completion of a call that read the value.
     first: Mark,
-    /// The latest invocation of a call that read it.
+    /// The latest invocation of a call that read the value.
     last: Mark,
-    /// The compare-and-set that replaced it.
+    /// The compare-and-set that replaced the value.
     replaced: Option<u32>,
 }
 
@@ -50,7 +50,7 @@ const UNUSED: ValueCalls = ValueCalls {
     replaced: None,
 };
 
-/// The indices of a few calls that have no legal order, whatever the other calls did.
+/// The indices of a few calls that have no legal order, regardless of the other calls.
 pub fn refute(table: &OpTable) -> Option<Vec<u32>> {
     let mut values = vec![UNUSED; table.values as usize];
     for (entry, index) in table.entries.iter().zip(0u32..) {
@@ -120,7 +120,7 @@ pub fn refute(table: &OpTable) -> Option<Vec<u32>> {
     find_intruder(table, zones)
 }
 
-/// Whether a value is in the register at most once, without interruption.
+/// Whether the register holds the value during at most one interval.
 fn is_once(value: u32, calls: &ValueCalls) -> bool {
     match calls.writer {
         Writer::None => true,
@@ -129,13 +129,13 @@ fn is_once(value: u32, calls: &ValueCalls) -> bool {
     }
 }
 
-/// Finds a call that began and completed while a value was certainly in the register, but found or
-/// left another.
+/// Finds a call that ran entirely while the register certainly held a value, but observed or wrote a
+/// different value.
 fn find_intruder(table: &OpTable, mut zones: Vec<(Mark, Mark, u32)>) -> Option<Vec<u32>> {
     zones.sort_unstable_by_key(|(first, ..)| std::cmp::Reverse(first.at));
     let mut entries = table.entries.iter().enumerate().rev().peekable();
-    // Of the calls that began later, the one that completed first, and the first to complete of
-    // those that go with another value.
+    // Among the calls invoked later: the call that completed first, and the first to complete with a value
+    // different from that call's.
     let mut earliest: [Option<(u32, u32, Option<u32>)>; 2] = [None; 2];
     for (first, last, value) in zones {
         while let Some((index, entry)) = entries.next_if(|(_, entry)| entry.invoke > first.at) {
@@ -170,8 +170,8 @@ fn find_intruder(table: &OpTable, mut zones: Vec<(Mark, Mark, u32)>) -> Option<V
     None
 }
 
-/// The only value that the register can hold right before and after a call. `Some(None)` if there
-/// is none, and `None` if the call can see any value.
+/// The only value that can be in the register both before and after the call. `Some(None)` if there is no
+/// such value, and `None` if the call imposes no constraint.
 fn compatible_value(entry: &Entry) -> Option<Option<u32>> {
     match entry.action {
         _ if !entry.is_required() => None,
@@ -204,7 +204,8 @@ mod tests {
         Value::integer(number).unwrap()
     }
 
-    /// Refutes calls one after another. They follow two writes of 7, so that zones cannot decide.
+    /// Runs `refute` on sequential calls. Two writes of 7 come first, so that the zones algorithm would not
+    /// apply.
     fn refuted(ops: &[(Op, Response)]) -> Option<Vec<u32>> {
         let mut calls = Calls::new();
         let again = (Op::Write(value(7)), Response::Done);
@@ -246,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn refuted_calls_have_no_order_whatever_the_others_did() {
+    fn refuted_calls_are_illegal_regardless_of_other_calls() {
         let history = History::default();
         let register = Register::new(&history, &Settings::default()).unwrap();
         let budget = Budget::new(&Limits::default());

@@ -1,4 +1,4 @@
-//! Selects the updates that can matter to a few calls of a register.
+//! Selects the updates that are relevant to a core of register calls.
 
 use super::{Op, Register, Response};
 use crate::CallOf;
@@ -15,13 +15,13 @@ enum Kind {
     AwayFrom(Value),
 }
 
-/// The indices in `free` of the updates that can matter to whether `core` has a legal order.
+/// The indices in `free` of the updates that can affect whether `core` has a legal order.
 ///
-/// The core needs only the values that it finds. So an update that leaves another value is left
-/// out, unless it is a compare-and-set that leads to such a value. A failed compare-and-set of the
-/// core may need any other value than its own. Values that the core neither finds nor compares are
-/// alike to it, so updates to one of them are of one kind. No update is needed twice before a call
-/// that finds something, so there need be no more updates of a kind than the core has such calls.
+/// The core needs only the values that it observes. An update that writes another value is dropped, unless
+/// compare-and-sets lead from that value to an observed value. A failed compare-and-set in the core may need
+/// any value other than its expected value. Values that the core neither observes nor compares are
+/// equivalent, so updates to them are of one kind. Each observing call of the core needs at most one update
+/// of each kind, which bounds the number of updates that are kept.
 pub fn relevant(core: &[&CallOf<Register>], free: &[&CallOf<Register>]) -> Vec<usize> {
     let mut found: FxHashSet<Value> = FxHashSet::default();
     let mut mismatched: FxHashSet<Value> = FxHashSet::default();

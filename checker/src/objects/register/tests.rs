@@ -1,5 +1,4 @@
-//! The algorithms for registers against the general search, on histories that are too long for
-//! brute force.
+//! Compares the register algorithms with the general search, on histories that are too long for brute force.
 
 use super::beam;
 use super::op_table::OpTable;
@@ -10,8 +9,8 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::time::Duration;
 
-/// Generates the history of a real register with random parameters. Some calls have an unknown
-/// outcome, and some reads return a wrong value.
+/// Generates a history of a simulated register with random parameters. Some calls have an unknown outcome,
+/// and some reads return a wrong value.
 pub(super) fn generate_any(rng: &mut ChaCha8Rng) -> Calls<Op, Response> {
     let clients = rng.random_range(2..=7);
     let length = rng.random_range(10..=30);
@@ -20,8 +19,8 @@ pub(super) fn generate_any(rng: &mut ChaCha8Rng) -> Calls<Op, Response> {
     generate(rng, clients, length, unknown, wrong)
 }
 
-/// Generates a history with this number of clients and calls, this share of unknown outcomes, and
-/// this share of wrong reads.
+/// Generates a history of `length` calls by `clients` clients. `unknown` is the share of unknown outcomes,
+/// and `wrong` the share of wrong reads.
 pub(super) fn generate(
     rng: &mut ChaCha8Rng,
     clients: usize,
@@ -142,8 +141,7 @@ fn backtracking_decides_long_histories_with_few_configurations() {
         );
         verify::linearization(&register, calls.as_slice(), &order)
             .unwrap_or_else(|problem| panic!("history {number}: {problem}"));
-        // One after the other. The last read returns a value that was overwritten, and that no
-        // other call writes.
+        // Append sequential calls. The last read returns an overwritten value that no other call writes.
         let [old, new] = [101, 102].map(|value| Value::integer(value).unwrap());
         for (op, response) in [
             (Op::Write(old), Response::Done),
@@ -199,7 +197,7 @@ fn every_algorithm_keeps_its_limits() {
         calls.ok(b, Response::Value(value));
     }
     let table = OpTable::new(calls.as_slice(), Value::NULL).unwrap();
-    // The budget is looked at even if there is nothing to search.
+    // The budget is checked even if there is nothing to search.
     let mut reads = Calls::new();
     for _ in 0..2_000 {
         let read = reads.invoke(Op::Read);

@@ -1,26 +1,25 @@
-//! Decides registers whose values show which call wrote them, in the time that sorting takes.
+//! Decides registers with a unique writer for each value, in O(n log n).
 //!
-//! Say that for every value that was read there is a single call that can have written it. That
-//! call and those that read the value form a *cluster*. A compare-and-set that took effect joins
-//! the cluster of its old value to that of its new one, and clusters joined in this way form a
-//! *block*. While a block lasts no other call writes. So (Gibbons and Korach, "Testing shared
-//! memories", 1997, extended to chains of compare-and-sets and to calls of unknown outcome):
+//! Suppose that every value that was read has a single possible writer. That call and the calls that read the
+//! value form a *cluster*. A compare-and-set that took effect links the cluster of its old value to the
+//! cluster of its new value, and a chain of linked clusters forms a *block*. No other call writes during a
+//! block. The rules follow Gibbons and Korach ("Testing shared memories", 1997), extended to chains of
+//! compare-and-sets and to unknown outcomes:
 //!
-//! 1. A value that was read was written. If the value of a call of unknown outcome was read, the
-//!    call took effect, and what it must have read itself was written, too. All other calls of
-//!    unknown outcome can be ignored.
-//! 2. No value is replaced by two compare-and-sets, and no chain of them is a cycle.
-//! 3. The calls of a block take effect in the order of its chain. That is possible exactly if,
-//!    wherever the chain is cut, the latest invocation before the cut comes before the earliest
-//!    completion after it.
-//! 4. A block lasts at least from its earliest completion f to its latest invocation s, if f < s (a
-//!    forward zone). Otherwise it fits into any point between s and f (a backward zone). The
-//!    history is legal exactly if no two forward zones overlap and no backward zone lies within a
-//!    forward one. The initial value is a block from time 0 on.
+//! 1. Every value that was read was written. If the value of a call with an unknown outcome was read, that
+//!    call took effect, and the value that it expected was written too. All other calls with an unknown
+//!    outcome can be ignored.
+//! 2. No value is replaced by two compare-and-sets, and no chain of compare-and-sets is a cycle.
+//! 3. The calls of a block take effect in the order of its chain. That is possible if and only if, wherever
+//!    the chain is cut, the latest invocation before the cut precedes the earliest completion after it.
+//! 4. Let f be the earliest completion in a block and s its latest invocation. If f < s, the block spans at
+//!    least that interval (a *forward zone*). Otherwise, it fits at any point between s and f (a *backward
+//!    zone*). The history is legal if and only if no two forward zones overlap and no backward zone lies
+//!    within a forward zone. The block of the initial value starts at time 0.
 //!
-//! A failed compare-and-set shows that the register did not hold a value. It is placed into the
-//! order that was found. If it does not fit, it is either refuted by the zone of that value or left
-//! to another algorithm.
+//! A failed compare-and-set shows that the register did not hold its expected value. It is inserted into the
+//! order afterwards. If it does not fit, either the zone of that value refutes it, or another algorithm
+//! decides.
 //!
 //! Read next: [`order`] for how the legal order is built.
 
@@ -31,12 +30,12 @@ use crate::budget::Account;
 use crate::objects::stop::Stop;
 use history::NEVER;
 
-/// Stands for no call, or no cluster.
+/// Sentinel for a missing call or cluster.
 const NONE: u32 = u32::MAX;
-/// More than one call can have written the value.
+/// Sentinel for a value with several possible writers.
 const SEVERAL: u32 = u32::MAX - 1;
 
-/// A time with the call it belongs to. The start is 0, event n is n + 1.
+/// A time and its call. The start of the history is 0, and event n is n + 1.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Mark {
     at: u32,
@@ -62,26 +61,28 @@ impl Mark {
 /// A value with its writer and the calls that read it.
 #[derive(Clone, Copy, Debug)]
 struct Cluster {
-    /// The call that wrote it; [`NONE`] for the initial value.
+    /// The call that wrote the value; [`NONE`] for the initial value.
     writer: u32,
-    /// The cluster of the compare-and-set that replaced it.
+    /// The cluster of the compare-and-set that replaced the value.
     next: u32,
-    /// Whether a compare-and-set wrote it.
+    /// Whether a compare-and-set wrote the value.
     follows: bool,
-    /// The latest invocation of a read; after `line_up`, of any call up to these in the chain.
+    /// The latest invocation of a read. After `line_up`, the latest invocation of any call in the chain up to
+    /// these reads.
     latest: Mark,
-    /// The earliest completion of a read; after `line_up`, of any call from the writer on.
+    /// The earliest completion of a read. After `line_up`, the earliest completion of any call in the chain
+    /// from the writer on.
     earliest: Mark,
 }
 
-/// Clusters that follow each other, as a range of [`Zones::line`].
+/// A chain of clusters, as a range of [`Zones::line`].
 #[derive(Clone, Copy, Debug)]
 struct Block {
     from: u32,
     to: u32,
-    /// The earliest completion of a call in it.
+    /// The earliest completion of a call in the block.
     first: Mark,
-    /// The latest invocation of a call in it.
+    /// The latest invocation of a call in the block.
     last: Mark,
 }
 
@@ -90,7 +91,7 @@ impl Block {
         self.first.at < self.last.at
     }
 
-    /// The calls that determine its length.
+    /// The calls that determine the ends of the zone.
     fn ends(&self) -> impl Iterator<Item = u32> {
         [self.first.call, self.last.call]
             .into_iter()
@@ -98,8 +99,8 @@ impl Block {
     }
 }
 
-/// Finds a legal order of a register. It is undecided if the values do not show which call wrote them,
-/// or if the verdict depends on a failed compare-and-set that zones cannot place.
+/// Finds a legal order of a register. The result is undecided if the values do not identify their writers, or
+/// if the verdict depends on a failed compare-and-set that zones cannot place.
 pub fn judge(table: &OpTable, account: &mut Account) -> Result<Vec<u32>, Stop> {
     let mut zones = Zones::new(table, account)?;
     zones.join()?;
@@ -112,12 +113,12 @@ pub fn judge(table: &OpTable, account: &mut Account) -> Result<Vec<u32>, Stop> {
 
 struct Zones<'a> {
     table: &'a OpTable,
-    /// By value, the only call that can have written it for its readers.
+    /// For each value, the only possible writer that its readers observed.
     writer: Vec<u32>,
-    /// By call, whether it takes effect.
+    /// Whether each call takes effect.
     takes_effect: Vec<bool>,
     clusters: Vec<Cluster>,
-    /// By value, its cluster.
+    /// The cluster of each value.
     cluster_of: Vec<u32>,
     /// All clusters, block by block, in the order of their chains.
     line: Vec<u32>,
@@ -125,12 +126,12 @@ struct Zones<'a> {
 }
 
 impl<'a> Zones<'a> {
-    /// Finds out which call wrote each value, and which calls take effect.
+    /// Determines which call wrote each value, and which calls take effect.
     fn new(table: &'a OpTable, account: &mut Account) -> Result<Zones<'a>, Stop> {
         let entries = &table.entries;
         let values = table.values as usize;
         account.set_held_bytes(table.bytes() + entries.len() + values * 12)?;
-        // A writer that began after all readers of a value had completed does not matter to them.
+        // A writer that was invoked after all readers of its value had completed is irrelevant to them.
         let mut read_until = vec![0u32; values];
         for entry in entries {
             if let Some(value) = entry.action.expected() {
@@ -159,7 +160,8 @@ impl<'a> Zones<'a> {
             } else {
                 None
             };
-            // Follows calls of unknown outcome back from the value read to the call's own old value.
+            // Follow the chain backwards: the writer of a read value took effect, so its expected value was
+            // read too.
             while let Some(value) = expected
                 && !std::mem::replace(&mut is_read[value as usize], true)
             {
@@ -228,7 +230,7 @@ impl<'a> Zones<'a> {
         Ok(())
     }
 
-    /// Orders the clusters by chain, and finds out how long each block lasts.
+    /// Orders the clusters by chain, and computes the zone of each block.
     fn line_up(&mut self) -> Result<(), Stop> {
         self.line.reserve_exact(self.clusters.len());
         for head in 0..self.clusters.len() {
@@ -250,7 +252,7 @@ impl<'a> Zones<'a> {
         }
     }
 
-    /// The compare-and-sets of a cycle. Only cycles are left if no chain starts there.
+    /// The compare-and-sets of a cycle. Every cluster that no chain has reached lies on a cycle.
     fn cycle(&self) -> Vec<u32> {
         let mut reached = vec![false; self.clusters.len()];
         for cluster in &self.line {
@@ -321,7 +323,7 @@ impl<'a> Zones<'a> {
                 order.push((zone.first.at, *zone));
                 current = Some(zone);
             }
-            // As early as possible: when its last call has begun and no other block lasts.
+            // Place the block as early as possible: after its last invocation, and outside all forward zones.
             let at = match current {
                 Some(zone) if block.last.at < zone.last.at => {
                     if block.first.at < zone.last.at {
@@ -365,7 +367,7 @@ fn unwritten(table: &OpTable, index: u32, value: u32) -> Vec<u32> {
     too_late.map(|(_, index)| index).chain([index]).collect()
 }
 
-/// Two calls of a block whose times contradict the chain, or one call whose own times do.
+/// Two calls of a block, or a single call, with times that contradict the order of the chain.
 fn contradiction(first: Mark, second: Mark) -> Stop {
     let both = [first.call, second.call];
     Stop::Illegal(both.into_iter().filter(|call| *call != NONE).collect())

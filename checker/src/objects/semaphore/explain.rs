@@ -9,7 +9,7 @@ use crate::sentence::lower_first;
 const ONE_HOLDER: &str = "Only one client holds a lock at a time.";
 const ACQUIRED_FIRST: &str = "A release needs an acquire before it.";
 
-/// Explains a core: the kind of violation, its sentence and the rule that is broken.
+/// Explains a core: returns the kind of violation, its sentence and the violated rule.
 pub(super) fn explain<const MUTEX: bool>(
     semaphore: &Semaphore<'_, MUTEX>,
     name: &str,

@@ -1,18 +1,17 @@
-//! Decides calls that move one permit each: no call takes effect before one has to.
+//! Decides calls that move one permit each, by letting every call take effect as late as possible.
 //!
-//! A call takes effect when it completes, unless another call needs it earlier. An acquire that
-//! finds no free permit needs a release, and a release needs an acquire if no permit is taken. Then
-//! the pending call that completes first takes effect, and one of unknown outcome if there is no
-//! other.
+//! A call takes effect when it completes, unless another call needs it earlier. An acquire that finds no free
+//! permit needs a release, and a release needs an acquire if no permit is taken. The pending call of that
+//! kind that completes first then takes effect; calls with an unknown outcome are used last.
 //!
-//! This is exact. All acquires do the same and so do all releases, so only the number of each that
-//! has taken effect by a point matters. Completed calls and free permits bound these numbers from
-//! below only, so there are smallest numbers that satisfy all bounds. Waiting yields those, and a
-//! call that has not taken effect yet still can while it is pending.
+//! The algorithm is exact. All acquires are equivalent, and so are all releases, so only the number of each
+//! that has taken effect by a point matters. Completed calls and free permits impose only lower bounds on
+//! these numbers, so there is a least solution. Waiting yields that solution, and a call that has not taken
+//! effect yet can still do so while it is pending.
 //!
-//! With one permit, a failed call says that the lock was taken (or free) at some point of the call.
-//! Waiting does not miss such a point. Until it comes nothing takes effect, and when the call
-//! completes, one more step brings it about if anything can. With more permits that is not true.
+//! With one permit, a failed call shows that the lock was taken (or free) at some point during the call.
+//! Waiting does not miss such a point: either it occurs while the call is pending, or one more step at the
+//! call's completion creates it, if any step can. That does not hold with more permits.
 
 use super::{Response, SemaphoreCall};
 use crate::budget::Account;
@@ -22,8 +21,8 @@ use crate::{Budget, Limit};
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
-/// The number of calls between two looks at the budget.
-const STEPS_PER_LOOK: usize = 4096;
+/// The number of calls between two budget checks.
+const STEPS_PER_BUDGET_CHECK: usize = 4096;
 
 /// Decides whether calls that move one permit each have a legal order.
 pub(super) fn decide(calls: &[SemaphoreCall], budget: &Budget) -> SearchResult {
@@ -47,7 +46,7 @@ pub(super) fn decide(calls: &[SemaphoreCall], budget: &Budget) -> SearchResult {
     }
 }
 
-/// The most recent calls that suffice to show that the call `failed` fits nowhere.
+/// The most recent calls that suffice to show that the call `failed` cannot be placed.
 fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec<u32> {
     let end = calls[failed as usize].complete;
     let begun: Vec<u32> = (0..calls.len() as u32)
@@ -59,7 +58,7 @@ fn recent_suspects(calls: &[SemaphoreCall], failed: u32, budget: &Budget) -> Vec
         .filter(|index| calls[*index as usize].complete <= end)
         .collect();
     ends.sort_unstable_by_key(|index| calls[*index as usize].complete);
-    // How many permits the completed calls had taken, after each of them.
+    // The number of taken permits after each completed call.
     let mut taken = 0i64;
     let mut after = vec![0i64];
     for index in &ends {
@@ -125,12 +124,12 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// Runs through all events. Returns the call that fits nowhere, if there is one.
+    /// Processes all events. Returns the call that cannot be placed, if there is one.
     fn run(&mut self, account: &mut Account<'_>) -> Result<Option<u32>, (Limit, u32)> {
         let mut next = 0;
         for (step, ending) in by_completion(self.calls).into_iter().enumerate() {
             let complete = self.calls[ending as usize].complete;
-            if step.is_multiple_of(STEPS_PER_LOOK) {
+            if step.is_multiple_of(STEPS_PER_BUDGET_CHECK) {
                 account.set_placed(self.order.len());
                 account
                     .set_held_bytes(self.calls.len() * 32)
@@ -160,12 +159,12 @@ impl<'a> Sweep<'a> {
         }
     }
 
-    /// A call completes that has not taken effect. Returns whether it can.
+    /// Handles the completion of a call that has not taken effect yet. Returns whether it can take effect.
     fn finish(&mut self, ending: u32) -> bool {
         let call = &self.calls[ending as usize];
         let acquire = call.input.acquire;
         if call.output == Some(Response::Failed) {
-            // The lock was never in the state that the call needs. One step brings it about.
+            // The lock was never in the state that makes the call fail. One more step creates that state.
             return self.take_one(acquire);
         }
         if !self.is_possible(acquire) && !self.take_one(!acquire) {
@@ -199,7 +198,7 @@ impl<'a> Sweep<'a> {
         true
     }
 
-    /// Places the failed calls that can have failed in this state.
+    /// Places the pending failed calls that would fail in the current state.
     fn place_failed(&mut self) {
         for acquire in [false, true] {
             if !self.is_possible(acquire) {

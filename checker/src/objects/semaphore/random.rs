@@ -1,4 +1,4 @@
-//! Second implementation: semaphores and mutexes.
+//! Reference implementation of semaphores and mutexes, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};

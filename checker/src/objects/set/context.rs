@@ -1,15 +1,15 @@
-//! The updates around a core. Thousands of them would make an explanation slow, so elements that
-//! the core treats alike are added and removed together.
+//! Merges the updates around a core. Thousands of updates would make an explanation slow, so elements that
+//! the core cannot distinguish are added and removed together.
 //!
-//! An element that no single call of the core is about only matters to the core's reads. If the
-//! same reads return two such elements, and both can be added and removed equally often, they can
-//! be merged, because elements do not affect each other.
+//! An element that is not the argument of any call in the core affects only the core's reads. Two such
+//! elements can be merged if the same reads return them and both can be added and removed equally often,
+//! because elements are independent.
 
 use super::{Op, Response, Set, SetCall};
 use rustc_hash::{FxHashMap, FxHashSet};
 use std::collections::BTreeMap;
 
-/// The element that a call is about; `None` for reads.
+/// The element argument of a call; `None` for reads and merged updates.
 pub(super) fn element(call: &SetCall<'_>) -> Option<u32> {
     match &call.input {
         Op::Add(element) | Op::Remove(element) | Op::Contains(element) => Some(*element),
@@ -25,7 +25,7 @@ fn read_sets(core: &[&SetCall<'_>]) -> Vec<u32> {
     read.collect()
 }
 
-/// Indices in `free` of the updates of elements that a call of the core is about or returned.
+/// Indices in `free` of the updates on elements that occur as an argument or a result in the core.
 pub(super) fn relevant(set: &Set<'_>, core: &[&SetCall<'_>], free: &[&SetCall<'_>]) -> Vec<usize> {
     let mut relevant: FxHashSet<u32> = core.iter().filter_map(|call| element(call)).collect();
     for number in FxHashSet::from_iter(read_sets(core)) {
@@ -36,14 +36,14 @@ pub(super) fn relevant(set: &Set<'_>, core: &[&SetCall<'_>], free: &[&SetCall<'_
     (0..free.len()).filter(is_relevant).collect()
 }
 
-/// The free updates, with elements merged that the core treats alike.
+/// The free updates, with elements merged that the core cannot distinguish.
 pub(super) fn merge_updates<'h>(
     set: &Set<'h>,
     core: &[&SetCall<'h>],
     free: Vec<SetCall<'h>>,
 ) -> Vec<SetCall<'h>> {
     let core_elements: FxHashSet<u32> = core.iter().filter_map(|call| element(call)).collect();
-    // By element: which of the reads returned it, how often it can be added, and how often removed.
+    // For each element: which reads returned it, how often it can be added, and how often it can be removed.
     let mut elements: FxHashMap<u32, (Vec<bool>, u32, u32)> = FxHashMap::default();
     let reads = read_sets(core);
     for (read, number) in reads.iter().enumerate() {

@@ -13,7 +13,7 @@ use rustc_hash::FxHashSet;
 type Kind = (&'static str, String);
 
 impl Set<'_> {
-    /// Classifies a core: the kind of violation, its sentence and the rule that is broken.
+    /// Classifies a core: returns the kind of violation, its sentence and the violated rule.
     pub(super) fn classify(&self, name: &str, core: &[&SetCall<'_>]) -> Explanation {
         let kind = match core {
             [call] => self.explain_call(name, call),
@@ -32,7 +32,7 @@ impl Set<'_> {
         }
     }
 
-    /// A call that saw an element which cannot have been present.
+    /// Explains a call that observed an impossible element.
     fn explain_call(&self, name: &str, call: &SetCall<'_>) -> Option<Kind> {
         let read_set = self.returned_set(call);
         if let Some(duplicate) = read_set.and_then(|read_set| read_set.duplicate) {
@@ -67,7 +67,7 @@ impl Set<'_> {
     /// Two reads that contradict each other.
     fn explain_reads(&self, name: &str, first: &SetCall<'_>, second: &SetCall<'_>) -> Option<Kind> {
         let (one, other) = (self.returned_set(first)?, self.returned_set(second)?);
-        // An element whose add was acknowledged says more than one that may never have been committed.
+        // Prefer an acknowledged element over an element that may never have been committed.
         let acknowledged = self.acknowledged(first);
         let only_in = |set: &ReadSet, other: &ReadSet| {
             let elements = || {
@@ -92,7 +92,7 @@ impl Set<'_> {
         }
     }
 
-    /// An element that the first call saw, and a later one did not.
+    /// An element that `first` observed and the later `second` did not.
     fn explain_loss(&self, name: &str, first: &SetCall<'_>, second: &SetCall<'_>, lost: u32) -> Kind {
         let (shown, wait) = (self.show_value(lost), wait(self.history, first, second));
         match self.is_rolled_back(first, lost) {
@@ -107,7 +107,7 @@ impl Set<'_> {
         }
     }
 
-    /// Two calls about one element, of which the second did not find it as the first left it.
+    /// Two calls on one element, where the second did not observe the state that the first left.
     fn explain_change(&self, name: &str, first: &SetCall<'_>, second: &SetCall<'_>) -> Option<Kind> {
         let changed = element(first).or(element(second))?;
         let (left, found) = (self.leaves(first, changed)?, self.saw(second, changed)?);
@@ -155,7 +155,7 @@ impl Set<'_> {
                 false => format!("{call} did not find {shown}."),
             }
         };
-        // What the first call saw counts only if it did not change the element afterwards.
+        // The first call's observation counts only if that call did not change the element.
         match (self.saw(a, differing), self.saw(b, differing)) {
             (Some(is_present), _) if self.leaves(a, differing) == Some(is_present) => {
                 Some(saw(first, is_present))
@@ -180,7 +180,7 @@ impl Set<'_> {
         }
     }
 
-    /// The elements of a call's set whose add was acknowledged.
+    /// The elements with an acknowledged add, in the set of `call`.
     fn acknowledged(&self, call: &SetCall<'_>) -> FxHashSet<u32> {
         let adds = on_same_object(self.history, call).filter(|operation| {
             operation.outcome == Outcome::Ok && self.functions[operation.f as usize] == Function::Add
@@ -188,8 +188,8 @@ impl Set<'_> {
         adds.map(|add| self.arguments[&add.input]).collect()
     }
 
-    /// Whether an element that a call saw was rolled back later: no add of it was acknowledged, nobody
-    /// tried to remove it, and the others miss it.
+    /// Whether an element that `call` observed was rolled back later: no add of it was acknowledged, every
+    /// remove of it failed, and later operations miss it.
     fn is_rolled_back(&self, call: &SetCall<'_>, element: u32) -> bool {
         let operations: Vec<&Operation> = on_same_object(self.history, call).collect();
         let settles = |operation: &&&Operation| match self.functions[operation.f as usize] {
@@ -214,7 +214,7 @@ impl Set<'_> {
         }
     }
 
-    /// Whether another call that can have added an element began before this one completed.
+    /// Whether another add of the element, which did not fail, was invoked before `call` completed.
     fn may_be_present(&self, call: &SetCall<'_>, element: u32) -> bool {
         let at = operation(self.history, call);
         let operations = on_same_object(self.history, call);

@@ -1,4 +1,4 @@
-//! The elements of a set in a form that is cheap to keep in many versions.
+//! A persistent set of elements, which is cheap to keep in many versions.
 
 use super::ReadSet;
 use rustc_hash::FxBuildHasher;
@@ -34,7 +34,7 @@ impl Members {
         self.elements.iter().copied()
     }
 
-    /// A hash that equal sets share, and other sets hardly ever.
+    /// A hash of the elements. Different sets rarely collide.
     pub(super) fn fingerprint(&self) -> u64 {
         self.fingerprint
     }

@@ -1,4 +1,4 @@
-//! Second implementation: a set.
+//! Reference implementation of a set, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};
@@ -116,7 +116,7 @@ impl Spec for Set {
     }
 }
 
-/// A set in which only some updates return whether they changed it.
+/// A set that reports only for some updates whether they changed it.
 pub struct SomeResults;
 
 impl Spec for SomeResults {

@@ -1,20 +1,19 @@
-//! Decides whether the calls of a set have a legal order, with one scan over their events. It has
-//! to try alternatives only where reads overlap with removals.
+//! Decides whether the calls of a set have a legal order, in one scan over their events. The scan branches
+//! mainly where reads overlap with removals.
 //!
-//! Each change of an element from absent to present or back takes an update: an `add` or a
-//! `remove`. So the changes of an element are a line of slots, and the scan is lazy as in
-//! [`crate::search::slots`]. An element changes only when a call completes that needs it, by the
-//! update that completes first of those that can do it. A call that observes the element as it is
-//! takes effect at once. An update that need not have changed the element (an `add` that returned
-//! no flag) waits as long as possible. If such an update and one that certainly changed the element
-//! could both make a change, both are tried. When it completes without being needed, the scan tries
-//! both that it changed the element and that it did not.
+//! Each change of an element between absent and present needs an `add` or a `remove`. The changes of an
+//! element therefore form a line of slots, and the scan is lazy as in [`crate::search::slots`]. An element
+//! changes only when a completing call needs the change, and the suitable update that completes first makes
+//! it. A call that observes the current state of the element takes effect immediately. An update that may
+//! have been a no-op (an `add` that returned no flag) waits as long as possible. If both such an update and
+//! an update that certainly changed the element could make a change, the scan tries both. When such an update
+//! completes without being needed, the scan tries it both as a change and as a no-op.
 //!
-//! A read needs all elements at one point. It takes effect as soon as the set is the one that it
-//! returned. Say that an element agrees with a pending read and is about to change. Then the read
-//! takes effect now, after the changes that it still lacks, or only after the element has changed
-//! back. If that is possible, both are tried. In a set that only grows it never is, so there is a
-//! single configuration. There are many only if many reads overlap with many removals.
+//! A read observes all elements at one point. It takes effect as soon as the set equals its response. Suppose
+//! that an element agrees with a pending read and is about to change. Then the read takes effect either now,
+//! after the other changes that it needs, or after the element has changed back. If the element can change
+//! back, the scan tries both. In a grow-only set it never can, so there is a single configuration. There are
+//! many configurations only if many reads overlap with many removals.
 
 mod configuration;
 
@@ -29,31 +28,31 @@ use history::NEVER;
 use rustc_hash::FxHashMap;
 use std::sync::Arc;
 
-/// The number of steps between two looks at the budget.
-const STEPS_PER_LOOK: usize = 4096;
-/// The steps that one more configuration counts for.
+/// The number of steps between two budget checks.
+const STEPS_PER_BUDGET_CHECK: usize = 4096;
+/// The cost of one more configuration, in budget steps.
 const STEPS_PER_CONFIGURATION: usize = 16;
-/// The steps that one change of an element counts for. A single read can need thousands of them.
+/// The cost of one change of an element, in budget steps. A single read can need thousands of changes.
 const STEPS_PER_CHANGE: usize = 32;
 /// Approximate size of an element that is present or has pending calls, in one version of the set.
 const ELEMENT_BYTES: usize = 160;
-/// Approximate size of what is copied when an element changes in one version and not in others.
+/// Approximate number of bytes that are copied when an element changes in only one version of the set.
 const CHANGE_BYTES: usize = 1536;
 /// Approximate size of a configuration without its elements, but with its tasks.
 const CONFIGURATION_BYTES: usize = 512;
-/// The number of updates of an element that are searched for one that can change it back.
+/// Maximum number of updates of an element that are examined to see whether it can change back.
 const RETURNS_MAX: usize = 64;
 
-/// A step that is left to do in a configuration.
+/// A remaining step in a configuration.
 #[derive(Clone, Debug)]
 enum Task {
-    /// Let this call take effect, which completes now.
+    /// Let this completing call take effect.
     Complete(u32),
     /// Let this call take effect, now that its element has changed.
     CompleteAfterChange(u32, u32),
     /// Let this read take effect, after these elements have changed.
     PlaceRead(u32, Vec<u32>),
-    /// Make this element present or absent, after the reads that have to come before.
+    /// Make this element present or absent, after the reads that must precede the change.
     Change(u32, bool, Indices),
 }
 
@@ -61,7 +60,7 @@ pub(super) fn scan(set: &Set<'_>, calls: &[SetCall<'_>], budget: &Budget) -> Sea
     if calls.iter().any(|call| matches!(need(call), Need::Read(_))) {
         return scan_together(set, calls, budget);
     }
-    // Each element is judged alone. Then their orders are merged by the latest invocation so far.
+    // Check each element separately, then merge the orders by the latest invocation so far.
     let mut by_element: FxHashMap<u32, Vec<u32>> = FxHashMap::default();
     for (call, index) in calls.iter().zip(0u32..) {
         if let Some(element) = context::element(call) {
@@ -119,18 +118,18 @@ struct Scan<'a, 'h> {
     set: &'a Set<'h>,
     calls: &'a [SetCall<'h>],
     account: Account<'a>,
-    /// By direction and element, the updates that can change it. Empty if there are no reads.
+    /// The updates that can change each element, by direction. Empty if there are no reads.
     updates: [FxHashMap<u32, Vec<u32>>; 2],
     has_reads: bool,
     /// All pasts of the set that are possible.
     configurations: Vec<Configuration>,
     /// The number of configurations, including those that are being extended.
     width: usize,
-    /// The number of elements in the first of them that are present or have pending calls.
+    /// The number of elements in the first configuration that are present or have pending calls.
     elements: usize,
     /// The calls that took effect, with their times.
     trail: Trail<(u32, u64)>,
-    /// The length of the trail when there was only one configuration.
+    /// The length of the trail when there was last only one configuration.
     shared_trail: usize,
     steps: usize,
     event: u32,
@@ -195,7 +194,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             }
             self.placed += 1;
             self.account.set_placed(self.placed);
-            self.look()?;
+            self.check_budget()?;
         }
         let Some(configuration) = self.configurations.first() else {
             unreachable!("a configuration is left")
@@ -207,10 +206,10 @@ impl<'a, 'h> Scan<'a, 'h> {
         })
     }
 
-    /// Looks at the budget now and then.
-    fn look(&mut self) -> Result<(), Limit> {
+    /// Checks the budget periodically.
+    fn check_budget(&mut self) -> Result<(), Limit> {
         self.steps += 1;
-        if self.steps < STEPS_PER_LOOK {
+        if self.steps < STEPS_PER_BUDGET_CHECK {
             return Ok(());
         }
         self.account.add_steps(std::mem::take(&mut self.steps));
@@ -218,9 +217,8 @@ impl<'a, 'h> Scan<'a, 'h> {
         self.account.set_held_bytes(held)
     }
 
-    /// Approximate number of bytes in use. Configurations share everything that none of them has
-    /// changed since there was only one. While an event is processed, there are those before it and
-    /// those after it.
+    /// Approximate number of bytes in use. Configurations share all data that is unchanged since there was
+    /// last only one. While an event is processed, the configurations before and after it both exist.
     fn bytes(&self) -> usize {
         let shared = self.elements * ELEMENT_BYTES;
         let changes = self.trail.len().saturating_sub(self.shared_trail) + self.width;
@@ -228,7 +226,8 @@ impl<'a, 'h> Scan<'a, 'h> {
         shared + 2 * (copied + self.width * CONFIGURATION_BYTES) + self.trail.bytes()
     }
 
-    /// The calls that contradict each other: all that have begun or, without reads, of one element.
+    /// The calls that contradict each other: all calls invoked so far or, without reads, only the calls on
+    /// the same element.
     fn suspects(&self, call: u32) -> Vec<u32> {
         let element = context::element(&self.calls[call as usize]);
         let begun = |index: &u32| self.calls[*index as usize].invoke < self.event;
@@ -257,13 +256,13 @@ impl<'a, 'h> Scan<'a, 'h> {
             .extend(&mut configuration.by, (call, configuration.time));
     }
 
-    /// Copies a configuration, to continue it differently.
+    /// Copies a configuration to explore an alternative.
     fn fork(&mut self, configuration: &Configuration) -> Configuration {
         self.trail.retain(configuration.by);
         configuration.clone()
     }
 
-    /// A call begins, so it can take effect from now on.
+    /// Handles an invocation: the call can take effect from now on.
     fn begin(&mut self, configuration: &mut Configuration, index: u32) {
         let complete = self.calls[index as usize].complete;
         match need(&self.calls[index as usize]) {
@@ -302,7 +301,7 @@ impl<'a, 'h> Scan<'a, 'h> {
         }
     }
 
-    /// A call completes, so it has taken effect in every configuration that remains.
+    /// Handles a completion: the call must have taken effect in every remaining configuration.
     fn finish(&mut self, index: u32) -> Result<(), Limit> {
         let mut next: Vec<Configuration> = Vec::new();
         let mut unfinished: Vec<(Configuration, Vec<Task>)> = Vec::new();
@@ -320,7 +319,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             if processed > 1 {
                 self.steps += configuration.reads.len() + STEPS_PER_CONFIGURATION;
                 self.width = next.len() + unfinished.len() + 1;
-                self.look()?;
+                self.check_budget()?;
             }
             next.extend(self.extend(configuration, tasks, &mut unfinished));
         }
@@ -359,7 +358,7 @@ impl<'a, 'h> Scan<'a, 'h> {
                     }
                 }
                 Task::CompleteAfterChange(index, element) => {
-                    // The element may have changed away from what the call ensures.
+                    // The element may have changed to the opposite of the state that the call ensures.
                     if let Need::Ensures(_, to) = need(&self.calls[index as usize])
                         && configuration.members.has(element) != to
                     {
@@ -434,7 +433,7 @@ impl<'a, 'h> Scan<'a, 'h> {
         }
     }
 
-    /// Whether an element that changes now can change back before an event.
+    /// Whether an element that changes now can change back before the event `before`.
     fn can_return(&self, element: u32, to: bool, before: u32) -> bool {
         let Some(updates) = self.updates[usize::from(to)].get(&element) else {
             return false;
@@ -447,9 +446,9 @@ impl<'a, 'h> Scan<'a, 'h> {
                 .any(|index| self.calls[*index as usize].complete >= self.event)
     }
 
-    /// The element of a completing call that did not have to change it but could do so now, for the
-    /// last time. If the element already is as the call ensures, that only helps calls that still
-    /// have to change it the other way, or observe it so.
+    /// The element of a completing call that may have been a no-op, if it is worth trying the call as a
+    /// change at this last opportunity. If the element is already in the ensured state, that only helps calls
+    /// that still have to change it to the opposite state, or observe that state.
     fn may_still_change(&self, configuration: &Configuration, index: u32) -> Option<u32> {
         let Need::Ensures(element, to) = need(&self.calls[index as usize]) else {
             return None;
@@ -496,7 +495,7 @@ impl<'a, 'h> Scan<'a, 'h> {
             let unused = pending.must[usize::from(to)]
                 .iter()
                 .any(|(_, other)| *other == index);
-            // If the element is so already, it first has to change away and back.
+            // If the element is already in that state, it must first change to the opposite state.
             return unused.then(|| Task::Change(element, to != is_ensured, Indices::new()));
         }
         let can = &pending.can[usize::from(to)];
@@ -509,13 +508,14 @@ impl<'a, 'h> Scan<'a, 'h> {
         forget_if_idle(configuration, element);
         match is_ensured {
             true => self.record(configuration, index),
-            // The element was as the call ensures before its last change.
+            // The element was in the ensured state before its last change, so place the call there.
             false => self.trail.extend(&mut configuration.by, (index, changed - 1)),
         }
         None
     }
 
-    /// Changes an element, if an update can; a second configuration if two different ones can.
+    /// Changes an element. Returns `None` if no update can make the change, and a second configuration if two
+    /// different updates can.
     fn change(
         &mut self,
         configuration: &mut Configuration,

@@ -13,7 +13,7 @@ fn assert_explained(script: &[Line], code: &str, sentence: &str) {
 }
 
 #[test]
-fn an_acknowledged_add_is_lost_only_if_nobody_ever_sees_it() {
+fn an_acknowledged_add_is_lost_only_if_it_is_never_observed() {
     let lost: Vec<Line> = vec![
         (0, "invoke", "add", "7"),
         (0, "ok", "add", "7"),
@@ -152,8 +152,8 @@ fn a_read_may_depend_on_an_element_that_another_read_needed() {
 
 #[test]
 fn a_repeated_add_may_bring_an_element_back_after_an_unknown_remove() {
-    // The remove is of unknown outcome. A call saw the element absent, and only the last add can
-    // have brought it back.
+    // The remove has an unknown outcome. A call observed the element as absent, and only the last add
+    // explains its return.
     let of = |f: &'static str, out: &'static str, and_in: &'static str| {
         let argument = if f == "read" { "null" } else { "1" };
         let script: [Line<'static>; 9] = [

@@ -1,4 +1,4 @@
-//! Second implementation: a generator of unique ids.
+//! Reference implementation of a generator of unique ids, for randomized tests.
 
 use crate::Model;
 use crate::random::{Response, Spec, compare};
@@ -10,7 +10,7 @@ compare! {
     unique_ids: UniqueIds;
 }
 
-/// The generator. Its state has all ids so far.
+/// The generator. Its state holds all ids issued so far.
 pub struct UniqueIds;
 
 impl Spec for UniqueIds {

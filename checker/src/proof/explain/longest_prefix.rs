@@ -27,7 +27,7 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
     pub(super) fn longest_prefix(&self) -> Option<Frontier> {
         let updates = FreeUpdates::new(&self.free);
         let order = self.find_longest(&updates)?;
-        // All states that this order can lead to, whatever updates around it take effect.
+        // All states that this order can lead to, over all choices of free updates.
         let mut reached = FxHashSet::from_iter([updates.begin(self.spec)]);
         let mut states = Vec::new();
         for index in &order {
@@ -56,7 +56,7 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         Some(Frontier { order, states, next })
     }
 
-    /// Lists the possible states; `None` if they have no text.
+    /// Lists the possible states; `None` if they cannot be printed.
     fn show_states(&self, reached: &FxHashSet<ReachedState<S>>) -> Option<String> {
         let all = reached.iter().map(|(_, state)| self.spec.show_state(state));
         let all: BTreeSet<String> = all.collect::<Option<_>>()?;
@@ -124,7 +124,7 @@ mod tests {
     use crate::{Budget, Calls, Limits, Violation};
     use std::time::Instant;
 
-    /// Explains calls on a register, all of which are the core.
+    /// Explains calls on a register, using all of them as the core.
     fn explain(calls: &Calls<Option<u32>, u32>) -> Violation {
         let subject = Subject {
             history: None,

@@ -1,9 +1,9 @@
-//! The reasons why the operations of a core contradict each other, as a cycle of "must come before".
+//! The reasons why the operations of a core contradict each other, as a cycle of "must come before" edges.
 //!
-//! A specification puts a reason into words ([`SequentialSpec::why`]). These are printed only if
-//! they hold by themselves: the operations that they name have to force the order, whatever all
-//! others did. If values repeat, a reason can name the wrong writer, or leave out an operation
-//! without which it does not hold. Then a general one takes its place.
+//! A specification supplies the wording of a reason ([`SequentialSpec::why`]). That wording is used only if
+//! it is self-contained: the operations that it names must force the order, regardless of all other
+//! operations. If values repeat, a reason can name the wrong writer, or omit an operation that it depends on.
+//! A general reason then replaces it.
 
 use super::{Counterexample, ORDERED_MAX};
 use crate::proof::argument::Argument;
@@ -15,13 +15,13 @@ use history::text::listed;
 use petgraph::graph::NodeIndex;
 use std::cell::Cell;
 
-/// For larger cores, reasons are not searched for.
+/// Larger cores get only a general reason.
 pub(super) const REASONED_MAX: usize = 8;
 /// Number of configurations that may be tried to check one reason.
 const CLAIM_CONFIGURATIONS_MAX: usize = 100_000;
 
 impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
-    /// Whether the core has a legal order if `before` replaces real time; `None` if unclear.
+    /// Whether the core has a legal order if `before` replaces real time; `None` if a limit was reached.
     fn has_order(&self, before: &dyn Fn(usize, usize) -> bool) -> Option<bool> {
         let is_late = || self.budget.is_late();
         let order = verify::some_order_within(
@@ -63,8 +63,8 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
                     .subject
                     .real_time(self.kept[first].number, self.kept[second].number);
                 argument.before(nodes[first], nodes[second], kind, 1);
-                // If an order is legal without this edge alone, the values force the opposite
-                // order. Edges that follow from two others cannot be removed alone.
+                // If removing only this edge allows a legal order, the values force the opposite order. A
+                // transitive edge cannot be removed alone.
                 let is_between = |other: usize| self.precedes(first, other) && self.precedes(other, second);
                 let without_edge = |a: usize, b: usize| (a, b) != (first, second) && self.precedes(a, b);
                 if !(0..size).any(is_between) && self.has_order(&without_edge) == Some(true) {
@@ -117,7 +117,7 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         parts::by_value(from, to, &why)
     }
 
-    /// Whether the operations that a reason names force `from` before `to` by themselves.
+    /// Whether the operations that a reason names suffice to force `from` before `to`.
     fn holds(&self, from: usize, to: usize, why: &str) -> bool {
         let named = self.named(from, to, why);
         if named.len() == self.kept.len() {

@@ -1,10 +1,10 @@
-//! Recomputes everything that an object can have done between two events, from its calls alone.
+//! Recomputes all possible behaviours of an object between two events, from its calls alone.
 //!
-//! This small function justifies local counterexamples. It knows no rules for any object: at each
-//! event it holds all *configurations*, which are the possible states, each with the pending calls
-//! that have taken effect. There are few of them between a few dozen events; otherwise it gives up.
+//! This small algorithm justifies local counterexamples, and has no object-specific rules. At each event it
+//! holds all *configurations*: the possible states, each with the set of pending calls that have taken
+//! effect. Over a few dozen events there are usually few of them; otherwise it gives up.
 //!
-//! What is left open here allows only more configurations. If none is left, no order is legal.
+//! Every approximation here only adds configurations. So if none is left, no order is legal.
 
 use crate::spec::is_pure;
 use crate::{Budget, CallOf, SequentialSpec};
@@ -14,7 +14,7 @@ use std::cmp::Reverse;
 
 /// Maximum memory of all states, in bytes.
 const BYTES_MAX: usize = 64 << 20;
-/// Maximum number of distinct updates from which all states are derived.
+/// Maximum number of distinct updates for enumerating all states.
 const UPDATES_MAX: usize = 1024;
 /// Number of steps between two checks of the budget.
 const STEPS_PER_CHECK: usize = 1024;
@@ -29,49 +29,49 @@ pub struct Configuration {
     done: u128,
 }
 
-/// A part of the history, and the calls in it that count.
+/// A range of the history, and the calls in it that are required.
 #[derive(Clone, Copy, Debug)]
 pub struct Part<'a> {
     /// First event. Calls that were pending then may have taken effect before.
     pub from: u32,
     /// Event after the last one.
     pub until: u32,
-    /// Indices of the calls that must take effect between their events, sorted; all if `None`. Any
-    /// other update may do so, and any other read is left out.
+    /// Sorted indices of the calls that must take effect within their intervals; all calls if `None`. Other
+    /// updates are optional, and other reads are dropped.
     pub core: Option<&'a [u32]>,
     /// Whether each other update takes effect only once, which gives fewer configurations.
     pub counts: bool,
 }
 
-/// The way in which a pending call takes effect.
+/// How a pending call takes effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Role {
-    /// It must take effect, and leaves the state unchanged.
+    /// The call must take effect, and leaves the state unchanged.
     Read,
-    /// It must take effect.
+    /// The call must take effect.
     Update,
-    /// It may take effect.
+    /// The call may take effect.
     Optional,
 }
 
-/// A call between its two events.
+/// A call between its invocation and its completion.
 #[derive(Clone, Copy, Debug)]
 struct Pending {
     call: u32,
     role: Role,
-    /// Its bit in [`Configuration`]; 0 if it may take effect repeatedly.
+    /// The call's bit in [`Configuration`]; 0 if the call may take effect repeatedly.
     bit: u128,
 }
 
-/// The calls of an object, with their states as numbers.
+/// Explores the calls of an object, with interned states.
 pub struct Explorer<'a, S: SequentialSpec + ?Sized> {
     spec: &'a S,
     calls: &'a [CallOf<S>],
     states: IndexSet<S::State, FxBuildHasher>,
     state_bytes: usize,
-    /// By call and state, the state after the call.
+    /// Cache of the resulting state for each pair of a call and a state.
     transitions: FxHashMap<(u32, u32), Option<u32>>,
-    /// Number of steps so far, and the number at which it gives up.
+    /// Number of steps so far, and the step limit.
     pub steps: usize,
     pub steps_max: usize,
     /// A budget that also ends an exploration, and the number of steps that were reported to it.
@@ -80,7 +80,7 @@ pub struct Explorer<'a, S: SequentialSpec + ?Sized> {
 }
 
 impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
-    /// Takes calls in the order of their invocations.
+    /// `calls` must be in invocation order.
     pub fn new(spec: &'a S, calls: &'a [CallOf<S>]) -> Self {
         Explorer {
             spec,
@@ -103,7 +103,8 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
         &self.states[number as usize]
     }
 
-    /// All states that the calls can lead to in any order and number; `None` if more than `max`.
+    /// All states that the calls can reach, in any order and with any repetition; `None` if there are more
+    /// than `max`.
     pub fn all_states(&mut self, max: usize) -> Option<Vec<u32>> {
         let updates = self.distinct_updates()?;
         let mut all = vec![self.initial()];
@@ -147,12 +148,12 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
         Some(distinct)
     }
 
-    /// Goes through a part of the history that begins in any of these states. Returns the event at
-    /// which no configuration is left, if there is one. `visit` gets the configurations right before
-    /// each event.
+    /// Explores a part of the history, starting from any of the states in `begin`. Returns the event that
+    /// eliminates the last configuration, if any. `visit` receives the configurations immediately before each
+    /// event.
     ///
     /// # Errors
-    /// If there are too many configurations.
+    /// Fails if there are too many configurations.
     pub fn explore(
         &mut self,
         part: &Part<'_>,
@@ -215,15 +216,15 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
             };
             pending.push(begun);
             if has_begun {
-                let (unchanged, new) = self.let_begin(frontier, &begun);
+                let (unchanged, new) = self.apply_invoked_call(frontier, &begun);
                 frontier = self.expand(unchanged, new, &pending)?;
             }
         }
         Ok(None)
     }
 
-    /// The events of a part in order, each with its call, and before them the invocations of the
-    /// calls that were pending at its beginning.
+    /// The events of a part in order, each with its call, preceded by the invocations of the calls that were
+    /// pending at its start.
     fn events(&self, part: &Part<'_>) -> Vec<(u32, u32)> {
         let mut events = Vec::new();
         let begun = self.calls.partition_point(|call| call.invoke < part.until);
@@ -240,7 +241,7 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
         events
     }
 
-    /// The way in which a call takes effect; `None` if it is left out.
+    /// How a call takes effect; `None` if it is dropped.
     fn role(&self, index: u32, part: &Part<'_>) -> Option<Role> {
         let call = &self.calls[index as usize];
         let is_core = call.is_required()
@@ -255,7 +256,7 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
     }
 
     /// Lets a call take effect wherever it can. Returns unchanged configurations, and new ones.
-    fn let_begin(
+    fn apply_invoked_call(
         &mut self,
         frontier: Vec<Configuration>,
         begun: &Pending,
@@ -298,7 +299,7 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
             }
         }
         let reads = reads.iter().fold(0, |reads, read| reads | read.bit);
-        Ok(without_inferior(reached, reads))
+        Ok(without_dominated(reached, reads))
     }
 
     /// Checks the budget every [`STEPS_PER_CHECK`] steps.
@@ -348,9 +349,9 @@ impl<'a, S: SequentialSpec + ?Sized> Explorer<'a, S> {
     }
 }
 
-/// Leaves out configurations that differ from another one only in fewer `reads` that have taken
-/// effect. The other one can do everything that they can.
-fn without_inferior(configurations: FxHashSet<Configuration>, reads: u128) -> Vec<Configuration> {
+/// Removes dominated configurations, which differ from another configuration only in that fewer of the
+/// `reads` have taken effect.
+fn without_dominated(configurations: FxHashSet<Configuration>, reads: u128) -> Vec<Configuration> {
     let mut sorted: Vec<Configuration> = configurations.into_iter().collect();
     sorted.sort_unstable_by_key(|configuration| {
         let reads_done = (configuration.done & reads).count_ones();
@@ -370,8 +371,8 @@ fn without_inferior(configurations: FxHashSet<Configuration>, reads: u128) -> Ve
         if kept.last().is_some_and(is_other_group) {
             group = kept.len();
         }
-        let is_inferior = |other: &Configuration| configuration.done & !other.done == 0;
-        if !kept[group..].iter().any(is_inferior) {
+        let is_dominated_by = |other: &Configuration| configuration.done & !other.done == 0;
+        if !kept[group..].iter().any(is_dominated_by) {
             kept.push(configuration);
         }
     }

@@ -1,5 +1,5 @@
-//! Puts a local counterexample into sentences: the possible states, the updates under way since, and
-//! the operations that fit none of these states.
+//! Describes a local counterexample: the possible states, the updates that were pending since then, and the
+//! operations that fit none of these states.
 
 use super::LocalProof;
 use crate::proof::format::{Subject, plain};
@@ -10,14 +10,14 @@ use crate::{CallOf, PossibleStates, Reason, ReasonKind, SequentialSpec, Violatio
 use history::text::listed;
 use std::time::Duration;
 
-/// Longer sentences lose the part about the updates under way.
+/// A sentence that would exceed this length omits the pending updates.
 const CHARS_MAX: usize = 110;
-/// Of more states than these, a sentence gives only the number.
+/// Maximum number of states that a sentence lists. Above that, it gives only their count.
 const STATES_NAMED_MAX: usize = 3;
-/// Of more updates than these, a sentence gives only the number.
+/// Maximum number of updates that a sentence lists. Above that, it gives only their count.
 const UPDATES_NAMED_MAX: usize = 2;
 
-/// Explains a local counterexample, which took this long to find.
+/// Explains a local counterexample. `took` is the time that it took to find.
 pub(in crate::proof) fn explain<S: SequentialSpec + ?Sized>(
     spec: &S,
     subject: &Subject<'_>,
@@ -102,7 +102,7 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
         }
     }
 
-    /// The texts of the states, sorted; empty if one has no text.
+    /// The states as sorted text; empty if any state cannot be printed.
     fn state_texts(&self) -> Vec<String> {
         let texts = self.proof.states.iter().map(|state| self.spec.show_state(state));
         let texts: Option<Vec<String>> = texts.collect();
@@ -128,7 +128,7 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
         }
     }
 
-    /// The updates under way, with a verb: "only write(3) was under way".
+    /// Describes the pending updates, with a verb: "only write(3) was under way".
     fn updates(&self) -> String {
         let updates = &self.proof.updates;
         let shown = updates
@@ -163,7 +163,7 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
         }
     }
 
-    /// The only reason, from the first operation to itself. `known` are the possible states.
+    /// The only reason, an edge from the first operation to itself. `known` describes the possible states.
     fn reason(&self, known: &str) -> Reason {
         let labels: Vec<String> = (0..self.proof.core.len()).map(parts::letter).collect();
         let claim = match labels.as_slice() {
@@ -175,7 +175,7 @@ impl<S: SequentialSpec + ?Sized> Case<'_, S> {
         parts::reason(0, 0, ReasonKind::Value, &sentence, &claim)
     }
 
-    /// Why no other state was possible.
+    /// A sentence that explains why no other state was possible.
     fn justification(&self) -> String {
         let (event, since) = (self.proof.event, self.proof.since);
         let is_counted = |call: &&CallOf<S>| call.invoke < event && call.complete >= since;

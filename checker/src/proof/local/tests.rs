@@ -1,4 +1,4 @@
-//! Local counterexamples of random histories whose values repeat, confirmed by the general search.
+//! Local counterexamples of random histories with repeated values, confirmed by the general search.
 
 use super::*;
 use crate::search::{SearchResult, frontier};
@@ -12,7 +12,7 @@ type RegisterCall = Call<Option<u8>, u8>;
 /// A call that has not completed, with its input and its response.
 type Pending = (crate::call::Invoked, Option<u8>, Option<u8>);
 
-/// Calls of a real register of three values. Some outcomes are unknown, and some reads are wrong.
+/// Calls on a simulated register with three values. Some outcomes are unknown, and some reads are wrong.
 fn random_calls(rng: &mut ChaCha8Rng) -> Calls<Option<u8>, u8> {
     let mut calls = Calls::new();
     let mut value = 0;
@@ -36,8 +36,8 @@ fn random_calls(rng: &mut ChaCha8Rng) -> Calls<Option<u8>, u8> {
     calls
 }
 
-/// The calls that a local counterexample is about: everything before its moment, the core, and the
-/// updates beside it.
+/// The calls that a local counterexample covers: all calls before its moment, the core, and the concurrent
+/// updates.
 fn claimed(calls: &[RegisterCall], proof: &LocalProof<u8>) -> Vec<RegisterCall> {
     let counts = |(index, call): &(u32, &RegisterCall)| {
         call.invoke < proof.event || proof.core.contains(index) || proof.updates.contains(index)

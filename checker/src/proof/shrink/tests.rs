@@ -1,5 +1,5 @@
-//! Shrinking, compared with its definition on random small histories of a register. The core has no
-//! legal order, it is minimal if it says so, and every limit is respected wherever it is reached.
+//! Compares shrinking with its definition on small random register histories. The core must be illegal, must
+//! be minimal if it is marked as minimal, and every limit must be respected wherever it is reached.
 
 use super::*;
 use crate::proof::verify::no_order_works;
@@ -100,8 +100,8 @@ fn random_calls(rng: &mut ChaCha8Rng) -> Vec<RegisterCall> {
     calls
 }
 
-/// Whether the members have no legal order, however the other calls that were invoked before the
-/// last of them completed take effect. `counts` tells whose responses matter.
+/// Whether the members have no legal order, however the other calls that were invoked before the last member
+/// completed take effect. `counts` marks the responses that matter.
 fn is_illegal(calls: &[RegisterCall], members: &[u32], counts: &[bool]) -> bool {
     let call = |index: &u32| calls[*index as usize];
     let core: Vec<RegisterCall> = members
@@ -140,13 +140,13 @@ fn suspects_that_take_too_long_to_confirm_are_not_reported_alone() {
         is_slow: true,
         ..CountingRegister::new(0)
     };
-    // The budget has no limit, so the confirmation needs one of its own.
+    // The budget is unlimited, so the confirmation must apply its own limit.
     let core = shrink(&slow, &calls, &[1], &without_shrinking());
     assert_eq!(core.members, [0, 1]);
 }
 
 #[test]
-fn a_core_is_illegal_and_minimal_if_it_says_so_at_any_limit() {
+fn a_core_is_illegal_and_correctly_marked_minimal_at_any_limit() {
     let mut rng = ChaCha8Rng::seed_from_u64(5);
     let (mut illegal, mut responses_relaxed, mut ended_early, mut too_few) = (0, 0, 0, 0);
     for round in 0..1500 {
@@ -190,7 +190,7 @@ fn a_core_is_illegal_and_minimal_if_it_says_so_at_any_limit() {
                 assert_eq!((members.len(), core.minimal), (calls.len(), false), "{context}");
             }
             assert!(members.is_sorted() && members.len() == counts.len(), "{context}");
-            // Also if too few calls were suspected.
+            // This must also hold if too few calls were suspected.
             assert!(is_illegal(&calls, members, counts), "{context}");
             assert_eq!(
                 core.ended_early,

@@ -117,8 +117,8 @@ fn an_order_is_accepted_if_and_only_if_it_is_legal() {
     assert!(legal > 100 && others > 100, "{legal} legal, {others} others");
 }
 
-/// Decides whether the core has a legal order by trying all calls of the core and all free updates
-/// next. Remembers only what failed.
+/// Decides whether the core has a legal order by trying every core call and every free update as the next
+/// step. Memoizes only failures.
 struct Definition<'a> {
     core: &'a [StockCall],
     free: &'a [(Op, u32)],

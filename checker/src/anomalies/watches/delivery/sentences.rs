@@ -1,4 +1,4 @@
-//! One sentence for each broken promise, with the client, the key and the revision.
+//! The sentence for each violated event guarantee, with the client, the key and the revision.
 
 use super::super::changes::Change;
 use super::super::{about, described, described_without_key, key_name, receiver, value};
@@ -7,11 +7,11 @@ use crate::proof::format::timestamp;
 use history::text::capitalized;
 use history::{History, Subscription, Value, WatchEvent, WatchEventKind};
 
-/// The rule that no promise has to state.
+/// A rule that applies regardless of the guarantees.
 pub const OWN_KEYS: &str = "A subscription receives only the events of its own keys.";
-/// The part of `bookmarkable` that makes it safe to resume from a note.
+/// The part of `bookmarkable` that makes it safe to resume from a progress note.
 pub const PROGRESS_GROWS: &str =
-    "The revision of a progress note is at least that of every earlier event and note.";
+    "The revision of a progress note is never lower than the revision of an earlier event or note.";
 
 /// The sentences about one subscription.
 #[derive(Clone, Copy)]
@@ -25,7 +25,7 @@ impl Sentences<'_> {
         capitalized(&about(self.history, self.subscription))
     }
 
-    /// The change in the words of the subscription: one to a single key need not name it.
+    /// Describes a change. Omits the key if the subscription is for that key only.
     fn change(self, change: &Change) -> String {
         match self.subscription.key == Some(change.key) {
             true => described_without_key(self.history, change),
@@ -33,8 +33,8 @@ impl Sentences<'_> {
         }
     }
 
-    /// An event that should not have come, or not then. `last` is the highest revision that had come
-    /// before.
+    /// Describes an event that should not have arrived, or arrived at the wrong point. `last` is the highest
+    /// revision received before it.
     pub fn event(self, code: &'static str, event: &WatchEvent, last: u64) -> String {
         let (about, revision) = (self.about(), event.revision);
         let change = self.change(&Change {
@@ -54,30 +54,30 @@ impl Sentences<'_> {
                 format!("{about} and received the transaction of revision {revision} in several messages.")
             }
             EARLY_PROGRESS => {
-                format!("{about} and received {change} after a note that everything up to then had come.")
+                format!("{about} and received {change} after a progress note that already covered that revision.")
             }
             _ => format!("{about} and received {change}."),
         }
     }
 
-    /// A change that never came, although `event` did.
+    /// Describes a change that never arrived, although the later `event` did.
     pub fn gap(self, code: &'static str, change: &Change, event: &WatchEvent) -> String {
         let missing = format!("{} and never received {}", self.about(), self.change(change));
         let revision = event.revision;
         match event.kind {
             WatchEventKind::Progress => {
-                format!("{missing}, but a note that everything up to revision {revision} had come.")
+                format!("{missing}, although a progress note covered revision {revision}.")
             }
             _ if code == RESUME_GAP => format!("{missing}: it began with revision {revision}."),
             _ => format!("{missing}."),
         }
     }
 
-    /// A revision that had two changes, of which only `instead` came.
+    /// Describes a revision with two different changes. The subscription received only `instead`.
     pub fn other_change(self, change: &Change, instead: &Change) -> String {
         let others = match change.first_event {
             Some(event) => format!("client {} received", receiver(self.history, event)),
-            None => "somebody was told of".to_owned(),
+            None => "another client observed".to_owned(),
         };
         let [change, instead] = [change, instead].map(|change| described(self.history, change));
         format!("{} and received {instead}, but {others} {change}.", self.about())
@@ -93,7 +93,8 @@ impl Sentences<'_> {
         )
     }
 
-    /// A progress note that came after an `earlier` event or note with a higher `revision`.
+    /// Describes a progress note that arrived after an `earlier` event or note with a higher
+    /// `revision`.
     pub fn progress_back(self, note: &WatchEvent, earlier: &str, revision: u64) -> String {
         format!(
             "{} and received a progress note of revision {} after {earlier} of revision {revision}.",
@@ -102,10 +103,10 @@ impl Sentences<'_> {
         )
     }
 
-    /// The first event of a key, with a previous value that the key cannot have had then.
+    /// Describes the first event of a key if it reports an impossible previous value.
     pub fn impossible_previous(self, event: &WatchEvent) -> String {
         format!(
-            "{} and was told that {} was {} before revision {}, but no write explains that.",
+            "{} and received an event saying that {} was {} before revision {}, but no write explains that.",
             self.about(),
             key_name(self.history, event.key),
             value(self.history, event.previous),
@@ -113,7 +114,7 @@ impl Sentences<'_> {
         )
     }
 
-    /// An event that names another value before than the last event did.
+    /// Describes an event that reports a previous value different from the value in the preceding event.
     pub fn other_previous(self, event: &WatchEvent, known: Value) -> String {
         format!(
             "{}: before revision {}, {} was {}, but the last event was {}.",

@@ -1,4 +1,5 @@
-//! The promises by their definitions, compared pair by pair, and random histories to apply them to.
+//! A naive implementation of the event guarantees that compares all pairs of events, and random histories to
+//! apply it to.
 
 use super::chance;
 use history::{History, Outcome, Value, WatchEvent, WatchEventKind};
@@ -6,7 +7,7 @@ use rand::RngExt;
 use rand::rngs::StdRng;
 use std::collections::BTreeSet;
 
-/// A few writes and two subscriptions, whose events are drawn without any rule.
+/// A few writes and two subscriptions with arbitrary random events.
 pub fn random_lines(rng: &mut StdRng) -> Vec<String> {
     let mut lines = Vec::new();
     for revision in 2..7 {
@@ -29,7 +30,7 @@ pub fn random_lines(rng: &mut StdRng) -> Vec<String> {
         ));
         let mut revision = 2;
         for _ in 0..rng.random_range(0..7) {
-            // Mostly in order, so that single mistakes occur as well.
+            // Mostly in order, so that some histories have only one anomaly.
             revision = match chance(rng, 0.8) {
                 true => (revision + rng.random_range(0..2)).min(6),
                 false => rng.random_range(2..7),
@@ -50,7 +51,7 @@ pub fn random_lines(rng: &mut StdRng) -> Vec<String> {
 
 type Known = BTreeSet<(u64, Value)>;
 
-/// The kinds of broken promise.
+/// The codes of all violated guarantees.
 pub fn broken(history: &History) -> BTreeSet<&'static str> {
     let is_change = |event: &&WatchEvent| event.kind.is_change();
     let mut known: Known = history
@@ -107,7 +108,7 @@ pub fn broken(history: &History) -> BTreeSet<&'static str> {
     broken
 }
 
-/// The broken promises of one subscription, given all changes of its keys.
+/// The violated guarantees of one subscription, given all changes of its keys.
 fn delivery(events: &[&WatchEvent], from: Option<u64>, known: &Known) -> BTreeSet<&'static str> {
     let mut broken = BTreeSet::new();
     let is_same = |event: &WatchEvent, change: (u64, Value)| {
@@ -178,7 +179,8 @@ fn delivery(events: &[&WatchEvent], from: Option<u64>, known: &Known) -> BTreeSe
     broken
 }
 
-/// Writes and reads of one register that overlap at random. Each write has a revision, which need not fit.
+/// Randomly overlapping writes and reads of one register. Each write has a revision, which may contradict the
+/// reads.
 pub fn random_registers(rng: &mut StdRng) -> Vec<String> {
     let mut lines = Vec::new();
     let mut open: Vec<u64> = Vec::new();

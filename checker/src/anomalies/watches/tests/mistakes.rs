@@ -1,17 +1,17 @@
-//! A mistake for each promise, planted in a store that is right otherwise.
+//! Plants a bug for each event guarantee in an otherwise correct store.
 
 use super::store::{Entry, Store};
 use super::{check_lines, codes};
 use serde_json::{Value, json};
 
-/// Makes a mistake once, if the messages allow it. Returns whether it did.
+/// Plants a bug once, if the messages allow it. Returns whether it did.
 type Plant = fn(&mut Vec<Vec<Value>>, &[Entry]) -> bool;
 
 fn is_change(event: &Value) -> bool {
     event["f"] == "write" || event["f"] == "delete"
 }
 
-/// The position of the first of so many messages in a row that are changes.
+/// The position of the first run of `count` consecutive messages that are changes.
 fn changes_in_a_row(messages: &[Vec<Value>], count: usize) -> Option<usize> {
     messages
         .windows(count)
@@ -54,7 +54,7 @@ const MISTAKES: [(&str, &str, Plant); 9] = [
             let event = &mut messages[at][0];
             event["f"] = json!("write");
             event["value"] = json!(777);
-            // A revision that nobody else knows.
+            // A revision that appears nowhere else.
             event["revision"] = json!(log.last().unwrap().revision + 100);
             messages.truncate(at + 1);
         })
@@ -86,7 +86,7 @@ const MISTAKES: [(&str, &str, Plant); 9] = [
     }),
 ];
 
-/// The lines of a history in which this mistake is found.
+/// The lines of a history with the named bug, chosen so that the checker detects it.
 pub fn lines_with(name: &str) -> Vec<String> {
     let (_, code, plant) = MISTAKES.iter().find(|(known, ..)| *known == name).unwrap();
     let histories = (0..).map(|seed| with_mistake(seed, *plant));
@@ -96,7 +96,7 @@ pub fn lines_with(name: &str) -> Vec<String> {
     found.next().unwrap()
 }
 
-/// A history in which a mistake was made once; `None` if it was never possible.
+/// A history with the bug planted once; `None` if there was no opportunity.
 fn with_mistake(seed: u64, plant: Plant) -> Option<Vec<String>> {
     let mut is_planted = false;
     let lines = Store::run(seed, 90, &mut |messages, log| {
@@ -112,7 +112,7 @@ fn each_mistake_is_found() {
         let is_found = |lines: &&Vec<String>| codes(&check_lines(lines)).contains(code);
         let found = histories.iter().filter(is_found).count();
         assert!(histories.len() > 20, "{name}: planted {} times", histories.len());
-        // An event that was lost last, or whose revision nobody else knows, leaves no gap.
+        // A dropped event leaves no gap if it was the last event, or if its revision appears nowhere else.
         assert!(
             found * 3 > histories.len(),
             "{name}: {found} of {}",

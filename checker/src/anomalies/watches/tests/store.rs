@@ -1,4 +1,4 @@
-//! A store that keeps all promises: clients whose operations overlap, and subscriptions that lag behind.
+//! A simulated store that satisfies all guarantees, with concurrent clients and lagging subscriptions.
 
 use super::chance;
 use rand::rngs::StdRng;
@@ -23,7 +23,7 @@ struct Running {
     f: &'static str,
     key: &'static str,
     value: Value,
-    /// Its result, and the revision that it created, once it has taken effect.
+    /// The result and the created revision, once the operation has taken effect.
     done: Option<(Value, u64)>,
 }
 
@@ -49,7 +49,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// The lines of a history of about so many steps. `mistake` may change what is sent to a subscriber.
+    /// Simulates `steps` steps and returns the lines of the history. `mistake` may alter the messages to a
+    /// subscriber.
     pub fn run(seed: u64, steps: u32, mistake: Mistake<'_>) -> Vec<String> {
         let mut store = Store {
             rng: StdRng::seed_from_u64(seed),
@@ -115,7 +116,7 @@ impl Store {
         } = self.running[index];
         let changes = match f {
             "read" => Vec::new(),
-            // A deletion of nothing changes nothing.
+            // Deleting an absent key changes nothing.
             "delete" if self.current(key).is_null() => Vec::new(),
             "txn" => vec![("x", value[0][2].clone()), ("y", value[1][2].clone())],
             _ => vec![(key, value.clone())],

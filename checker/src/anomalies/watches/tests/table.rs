@@ -20,7 +20,8 @@ use history::EventPromise::{self, Bookmarkable, Delivered, Ordered, Reliable, Un
 use serde_json::{Value, json};
 use std::time::Duration;
 
-/// Writes, subscriptions, and the kind of anomaly that has to be among those found; empty if there is none.
+/// Writes, subscriptions, and a kind of anomaly that must be found. An empty kind means that the history is
+/// valid.
 type Row<'a> = (&'a str, &'a str, &'a str);
 
 const THREE: &str = "x=1@2 y=2@3 z=3@4";
@@ -246,7 +247,7 @@ fn a_write_has_one_revision() {
 }
 
 #[test]
-fn the_previous_value_is_that_of_the_revision_before() {
+fn the_previous_value_must_match_the_preceding_revision() {
     expect(
         &EventPromise::USUAL,
         &[
@@ -288,7 +289,7 @@ fn sentences_name_both_revisions() {
     );
 }
 
-/// Many writes, and as many subscriptions from revision 1 with these events.
+/// `count` writes, and `count` subscriptions from revision 1 that each receive `events`.
 fn many(count: u64, events: &str) -> (String, String) {
     let writes: Vec<String> = (1..=count).map(|number| format!("x={number}@{number}")).collect();
     (
@@ -298,7 +299,7 @@ fn many(count: u64, events: &str) -> (String, String) {
 }
 
 #[test]
-fn missing_events_are_counted_exactly_beyond_those_that_are_kept() {
+fn missing_events_are_counted_exactly_beyond_the_storage_limit() {
     for (events, code, count) in [
         ("x=100@100", "watch.resume-gap", "9,899"),
         ("x=100@100 x=7@7", "watch.resume-gap", "9,799"),

@@ -1,10 +1,10 @@
-//! Segment trees: the greatest key in a range of elements, and the first cut that none covers.
+//! Segment trees that find the greatest key in a range of elements, and the first uncovered cut.
 
 /// Finds the greatest key in a range of indices. An index may have no key.
 #[derive(Debug)]
 pub(super) struct MaxTree {
-    /// A node is its key, shifted by 32 bits, plus its index plus one; 0 stands for no key. The
-    /// leaves are the second half.
+    /// Each node holds `(key << 32 | index) + 1`, or 0 for no key. The second half of the vector holds the
+    /// leaves.
     nodes: Vec<u64>,
     size: usize,
 }
@@ -58,7 +58,8 @@ impl MaxTree {
 /// Counts how many elements cover each cut.
 #[derive(Debug)]
 pub(super) struct CoverTree {
-    /// For each node the amount added to all of it, and the minimum below it with that amount.
+    /// For each node, the amount added to its whole range, and the minimum of its range including that
+    /// amount.
     nodes: Vec<(i32, i32)>,
     /// A power of two.
     size: usize,
@@ -73,7 +74,7 @@ impl CoverTree {
         }
     }
 
-    /// Adds to all cuts in `from..until`.
+    /// Adds `change` to all cuts in `from..until`.
     pub fn add(&mut self, from: u32, until: u32, change: i32) {
         let (mut left, mut right) = (self.size + from as usize, self.size + until as usize);
         if left >= right {
@@ -106,11 +107,11 @@ impl CoverTree {
         self.nodes[node].1 += change;
     }
 
-    /// The first cut in `from..until` that nothing covers.
+    /// The first uncovered cut in `from..until`.
     pub fn first_zero(&self, from: u32, until: u32) -> Option<u32> {
         let (from, until) = (from as usize, until as usize);
-        // Nodes to visit, the leftmost last: node, first cut, number of cuts, and the amount added
-        // above it.
+        // Stack of nodes to visit, with the leftmost on top: node, first cut, number of cuts, and the amount
+        // added by its ancestors.
         let mut nodes = vec![(1, 0, self.size, 0)];
         while let Some((node, begin, width, above)) = nodes.pop() {
             if begin >= until || begin + width <= from || self.nodes[node].1 + above > 0 {
@@ -144,7 +145,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_cut_that_nothing_covers_is_found() {
+    fn the_first_uncovered_cut_is_found() {
         let mut tree = CoverTree::new(6);
         tree.add(1, 4, 1);
         tree.add(3, 6, 1);

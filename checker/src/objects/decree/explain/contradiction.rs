@@ -1,5 +1,5 @@
-//! Finds the contradiction of an illegal decree. Those with the fewest operations come first, then
-//! those that are easiest to see.
+//! Finds the contradiction in an illegal decree. Prefers the fewest operations, then the most obvious
+//! contradiction.
 
 use super::Case;
 use crate::proof::argument::Argument;
@@ -9,7 +9,7 @@ use history::{Outcome, Value};
 use rustc_hash::FxHashMap;
 use std::cmp::min_by_key;
 
-/// The number of different responses that are searched for the clearest pair.
+/// Maximum number of distinct responses that are considered for the clearest pair.
 const VALUES_MAX: usize = 16;
 
 impl Case<'_> {
@@ -55,7 +55,7 @@ impl Case<'_> {
         firsts
     }
 
-    /// The contradiction in a response whose value no proposal can have supplied.
+    /// Reports `response` if no proposal explains its value.
     fn without_proposal(&self, response: u32) -> Option<Violation> {
         let (value, complete) = (self.operation(response).output, self.operation(response).complete);
         let proposals = || {
@@ -84,8 +84,8 @@ impl Case<'_> {
         })
     }
 
-    /// The clearest pair of different responses. Best is a pair of which one completed before the
-    /// other began, and the other is a proposal that returned its own value.
+    /// The clearest pair of different responses. Ideally, the first completed before the second was invoked,
+    /// and the second is a proposal that returned its own value.
     fn clearest_pair(&self, firsts: &[u32]) -> Option<Violation> {
         let mut argument = Argument::default();
         let mut nodes = std::collections::BTreeMap::new();
@@ -94,11 +94,11 @@ impl Case<'_> {
             let others = self.returned().filter(|number| {
                 !self.operation(*number).output.is_null() && self.operation(*number).output != earlier.output
             });
-            // In the order of invocations: the first that began after it, and the first that
-            // overlaps with it.
+            // The candidates are the first operation invoked after `earlier` completed, and the first that
+            // overlaps it.
             let (after, overlapping): (Vec<u32>, Vec<u32>) =
                 others.partition(|number| earlier.precedes(self.operation(*number)));
-            let own = after.iter().find(|number| self.returned_its_own(**number));
+            let own = after.iter().find(|number| self.returned_own_value(**number));
             for other in own
                 .into_iter()
                 .chain(after.first())
@@ -107,7 +107,7 @@ impl Case<'_> {
             {
                 let mut node = |number| *nodes.entry(number).or_insert_with(|| argument.operation(number));
                 let (a, b) = (node(*first), node(other));
-                let weight = if self.returned_its_own(other) { 0 } else { 10 };
+                let weight = if self.returned_own_value(other) { 0 } else { 10 };
                 // Two values that contradict each other are harder to see than a value that
                 // contradicts real time.
                 let (kind, weight) = match earlier.precedes(self.operation(other)) {

@@ -94,7 +94,7 @@ impl Case<'_> {
         };
         let rule = "A decree is decided once.";
         let mut violation = self.violation("decree.two-decisions", &sentence, rule, &[first, second]);
-        let why = |index: usize, number: u32, own: &str, other: &str| match self.returned_its_own(number) {
+        let why = |index: usize, number: u32, own: &str, other: &str| match self.returned_own_value(number) {
             true => format!(
                 "{} returned its own value, so nothing had been decided.",
                 letter(index)
@@ -165,8 +165,8 @@ impl Case<'_> {
         violation
     }
 
-    /// Completes a violation of one operation, which no order explains. `reason` and `why` are the
-    /// ends of sentences.
+    /// Completes a violation that consists of a single impossible operation. `reason` and `why` are sentence
+    /// endings.
     fn alone(&self, mut violation: Violation, reason: &str, why: &str) -> Violation {
         let a = letter(0);
         let (reason, short) = (format!("{a} {reason}."), format!("no order explains {a}"));
@@ -197,16 +197,15 @@ impl Case<'_> {
         parts::wrong_response(order, fails_at, Some(&self.show(must)), Some(&self.show(was)))
     }
 
-    /// An order that breaks at an operation which cannot have returned `was`, for the reason in
-    /// `why`.
+    /// An order that breaks because the response `was` is impossible, for the reason in `why`.
     fn impossible_response(&self, order: &[usize], fails_at: usize, was: Value, why: &str) -> BrokenOrder {
         let (a, wrong) = (letter(fails_at), self.show(was));
         let sentence = format!("{a} cannot return {wrong} here: {why}.");
         parts::broken_order(order, fails_at, None, Some(&wrong), &sentence)
     }
 
-    /// Formats a value and marks it. Long ones are cut so that they differ from the others of the
-    /// decree.
+    /// Formats and marks a value. A long value is shortened so that it still differs from the other values of
+    /// the decree.
     fn show(&self, shown: Value) -> String {
         let operations = self.operations.iter().map(|number| self.operation(*number));
         let others = operations.flat_map(|operation| [operation.input, operation.output]);

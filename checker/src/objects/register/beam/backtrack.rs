@@ -1,17 +1,17 @@
-//! Goes back from an event at which no configuration is left, to try again with more of them for a
-//! while.
+//! Backtracks from a dead end, an event that eliminates all configurations, and retries with temporarily more
+//! configurations.
 //!
-//! Which configuration was left out wrongly is unknown, but usually it happened shortly before. So
-//! snapshots of the frontier are taken regularly. Where the search dies it continues from one of
-//! them. Each time it fails to pass the same event it goes back further and keeps more
-//! configurations. After that event the frontier is narrow again.
+//! The search does not know which configuration it pruned wrongly, but that usually happened shortly before.
+//! It therefore takes regular snapshots of the frontier, and resumes from a snapshot at a dead end. Each time
+//! it fails to pass the same event, it goes back further and keeps more configurations. After that event, the
+//! frontier becomes narrow again.
 
 use super::configuration::Configuration;
 use super::sweep::Effect;
 use crate::search::trail::Trail;
 use std::collections::VecDeque;
 
-/// The number of configurations that are kept while nothing dies.
+/// The number of configurations that are kept away from dead ends.
 pub const WIDTH: usize = 1;
 /// For each attempt to pass an event: how many completed calls to go back, and how many
 /// configurations to keep.
@@ -22,32 +22,32 @@ const STRIDE: usize = 16;
 const SNAPSHOTS_MAX: usize = STEPS[STEPS.len() - 1].0 / STRIDE + 2;
 /// Wider frontiers are not kept as snapshots.
 const SNAPSHOT_WIDTH_MAX: usize = 64;
-/// The total distance that the search may go back is this multiple of the distance it went forward,
-/// plus [`DISTANCE_MIN`].
+/// The total backtracking distance is limited to this multiple of the forward distance, plus
+/// [`DISTANCE_MIN`].
 const DISTANCE_FACTOR: usize = 2;
 const DISTANCE_MIN: usize = 50_000;
 
-/// The frontier at some time.
+/// The frontier at one point of the search.
 pub struct Snapshot {
     pub completed: usize,
     pub begun: usize,
     pub frontier: Vec<Configuration>,
 }
 
-/// The snapshots, and the event at which the search died.
+/// The snapshots, and the position of the last dead end.
 #[derive(Default)]
 pub struct Backtrack {
     is_enabled: bool,
     snapshots: VecDeque<Snapshot>,
     /// The furthest event that was not passed, as a number of completed calls.
-    died_at: usize,
+    dead_end_at: usize,
     attempts: usize,
     /// The total distance that the search went back.
     distance: usize,
 }
 
 impl Backtrack {
-    /// Creates it without snapshots. If it is not enabled, it never takes any.
+    /// Starts without snapshots. If `is_enabled` is false, no snapshots are ever taken.
     pub fn new(is_enabled: bool) -> Backtrack {
         Backtrack {
             is_enabled,
@@ -55,10 +55,9 @@ impl Backtrack {
         }
     }
 
-    /// The number of configurations to keep after so many completed calls: `usual`, unless the
-    /// search died near there.
+    /// The number of configurations to keep after `completed` calls: `usual`, unless a dead end is near.
     pub fn width(&self, completed: usize, usual: usize) -> usize {
-        match completed < self.died_at + self.margin() {
+        match completed < self.dead_end_at + self.margin() {
             true => STEPS[self.attempts - 1].1,
             false => usual,
         }
@@ -73,7 +72,7 @@ impl Backtrack {
         step.map_or(0, |(distance, _)| distance / 2)
     }
 
-    /// Takes a snapshot if it is time to.
+    /// Takes a snapshot if one is due.
     pub fn keep(
         &mut self,
         completed: usize,
@@ -103,18 +102,19 @@ impl Backtrack {
         }
     }
 
-    /// Records that the search died after so many completed calls. Returns how often it has died
-    /// near there.
-    pub fn record_death(&mut self, completed: usize) -> usize {
-        match completed < self.died_at + self.margin() {
+    /// Records a dead end after `completed` calls. Returns the number of consecutive dead ends near that
+    /// position.
+    pub fn record_dead_end(&mut self, completed: usize) -> usize {
+        match completed < self.dead_end_at + self.margin() {
             true => self.attempts += 1,
             false => self.attempts = 1,
         }
-        self.died_at = self.died_at.max(completed);
+        self.dead_end_at = self.dead_end_at.max(completed);
         self.attempts
     }
 
-    /// The snapshot to continue from after a dead end; `None` after enough attempts.
+    /// The snapshot to resume from after a dead end; `None` if the attempts or the backtracking distance are
+    /// exhausted.
     pub fn restore(&mut self, completed: usize, trail: &mut Trail<Effect>) -> Option<Snapshot> {
         let (steps, _) = *STEPS.get(self.attempts.checked_sub(1)?)?;
         let is_near = |snapshot: &Snapshot| snapshot.completed + steps > completed;
@@ -125,7 +125,7 @@ impl Backtrack {
         }
         let snapshot = self.snapshots.back()?;
         self.distance += completed - snapshot.completed;
-        (self.distance <= self.died_at * DISTANCE_FACTOR + DISTANCE_MIN).then(|| Snapshot {
+        (self.distance <= self.dead_end_at * DISTANCE_FACTOR + DISTANCE_MIN).then(|| Snapshot {
             frontier: copied(&snapshot.frontier, trail),
             ..*snapshot
         })

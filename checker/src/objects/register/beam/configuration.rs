@@ -1,4 +1,4 @@
-//! The part of a register's past that matters for its future.
+//! The search state: the part of a register's past that affects its future.
 
 use crate::objects::register::op_table::INITIAL;
 use crate::search::trail::START;
@@ -12,7 +12,8 @@ pub struct Configuration {
     pub by: u32,
     /// The pending calls that have taken effect, one bit each.
     pub done: u128,
-    /// The pending writes that need not take effect, because another write may have hidden them.
+    /// The pending writes that need not take effect, because another write may have overwritten them
+    /// unobserved.
     pub waived: u128,
     /// How many calls of unknown outcome have taken effect, by class; sorted.
     pub used: SmallVec<[(u32, u32); 6]>,
@@ -41,11 +42,11 @@ pub struct Context {
 /// The calls that may take effect repeatedly. That relaxes the history.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Repeatable {
-    /// None: the history as it is.
+    /// No call repeats, so the history is not relaxed.
     None,
-    /// Calls of unknown outcome, once they have begun.
+    /// Calls with an unknown outcome, once they have been invoked.
     Unknown,
-    /// The same, except for those that write this value.
+    /// Like `Unknown`, except for calls that write this value.
     UnknownExcept(u32),
     All,
 }
@@ -86,10 +87,9 @@ impl Configuration {
         }
     }
 
-    /// Whether this configuration can do everything that the other can. It has the same value, and
-    /// the same compare-and-sets have taken effect. At least as many reads have taken effect, its
-    /// writes are at least as free (a waived write can do what a used or an unused one can), and it
-    /// has used no more calls of unknown outcome.
+    /// Whether this configuration allows every continuation of `other`. That requires the same value and the
+    /// same applied compare-and-sets, a superset of the applied reads, at least as much freedom for writes (a
+    /// waived write can act as applied or unapplied), and no more used calls with an unknown outcome.
     pub fn dominates(&self, other: &Configuration, context: &Context) -> bool {
         let differing = self.done ^ other.done;
         let reads = !(context.writes | context.swaps);
@@ -103,12 +103,12 @@ impl Configuration {
                 .all(|(class, count)| other.used_of(*class) >= *count)
     }
 
-    /// The group of a configuration. Those of different groups never dominate each other.
+    /// The group of a configuration. Configurations in different groups never dominate each other.
     pub fn group(&self, context: &Context) -> (u32, u128) {
         (self.value, self.done & context.swaps)
     }
 
-    /// Sorts by group, and within a group puts first what can dominate others.
+    /// A sort key that orders by group, and puts dominating configurations first within a group.
     pub fn rank(&self, context: &Context) -> (u32, u128, std::cmp::Reverse<i64>) {
         let (value, swaps) = self.group(context);
         (value, swaps, std::cmp::Reverse(self.freedom(context)))
@@ -121,12 +121,11 @@ impl Configuration {
         i64::from(reads + self.waived.count_ones()) - used
     }
 
-    /// Estimates how long a configuration can survive, mainly by the writes that can still take
-    /// effect or vanish, and by the calls of unknown outcome that are left. `members` returns the
-    /// size of a class.
+    /// Estimates how long a configuration can survive, mainly from the waived writes and the remaining calls
+    /// with an unknown outcome. `members` returns the size of a class.
     pub fn score(&self, context: &Context, members: impl Fn(u32) -> usize) -> i64 {
         const WAIVED: i64 = 8;
-        // Rather use one of many calls of unknown outcome than the last one of its kind.
+        // Prefer using a call from a large class over using the last call of a class.
         const SCARCE: i64 = 64;
         let more = (WAIVED - 1) * i64::from(self.waived.count_ones());
         let scarce = self.used.iter().map(|(class, count)| {

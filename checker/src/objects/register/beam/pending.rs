@@ -1,5 +1,5 @@
-//! The pending calls, and the steps that can come next. Calls that took effect are in slots, those
-//! of unknown outcome in classes.
+//! The pending calls, and the steps that can come next. Calls that are known to take effect occupy slots.
+//! Calls with an unknown outcome are grouped into classes.
 
 use super::configuration::{Configuration, Context, Repeatable};
 use super::sweep::Effect;
@@ -7,7 +7,7 @@ use crate::objects::register::op_table::{Action, OpTable};
 use rustc_hash::FxHashMap;
 use smallvec::SmallVec;
 
-/// The number of calls that took effect and can be pending at one time.
+/// Maximum number of simultaneously pending calls with a known outcome.
 const SLOTS: usize = u128::BITS as usize;
 
 /// The pending calls. Sets of slots are bit masks.
@@ -22,13 +22,13 @@ pub struct Pending<'a> {
     pub swaps: u128,
     reads: u128,
     failed: u128,
-    /// By value, the pending calls about it.
+    /// The pending calls that concern each value.
     by_value: Vec<ValueCalls>,
     classes: Vec<Class>,
     class_of: FxHashMap<Action, u32>,
-    /// By the value that they write, the classes of compare-and-sets of unknown outcome.
+    /// The classes of compare-and-sets with an unknown outcome, by the value that they write.
     unknown_into: FxHashMap<u32, Vec<u32>>,
-    /// By the value that they expect, the same classes.
+    /// The same classes, by the value that they expect.
     unknown_from: FxHashMap<u32, Vec<u32>>,
 }
 
@@ -69,7 +69,7 @@ impl<'a> Pending<'a> {
         }
     }
 
-    /// Adds a call that takes effect. Returns its bit, or `None` if all slots are occupied.
+    /// Adds a call that is known to take effect. Returns its bit, or `None` if all slots are occupied.
     pub fn add(&mut self, index: u32) -> Option<u128> {
         let slot = self.occupied.trailing_ones();
         let bit = 1u128.checked_shl(slot)?;
@@ -94,8 +94,8 @@ impl<'a> Pending<'a> {
         self.flip(index, bit);
     }
 
-    /// The effect of a call of unknown outcome. Where only the writes of one value are counted, its
-    /// compare-and-sets count as plain writes, so that there is a single number to keep.
+    /// The effect of a call with an unknown outcome. If only the writes of one value are counted,
+    /// compare-and-sets to that value count as plain writes, so that one counter suffices.
     fn unknown_action(&self, index: u32) -> Action {
         match (self.table.entries[index as usize].action, self.repeatable) {
             (Action::Cas(_, new), Repeatable::UnknownExcept(value)) if new == value => Action::Write(new),
@@ -103,7 +103,7 @@ impl<'a> Pending<'a> {
         }
     }
 
-    /// Removes the call that began last.
+    /// Removes the most recently invoked call.
     pub fn undo_begin(&mut self, index: u32) {
         let entry = &self.table.entries[index as usize];
         if !entry.is_required() {
@@ -152,7 +152,7 @@ impl<'a> Pending<'a> {
         self.classes[class as usize].members.push(index);
     }
 
-    /// The pending calls, those of unknown outcome first.
+    /// The pending calls. Calls with an unknown outcome come first.
     pub fn calls(&self) -> impl Iterator<Item = u32> {
         let unknown = self
             .classes
@@ -161,8 +161,8 @@ impl<'a> Pending<'a> {
         unknown.chain(bits(self.occupied).map(|slot| self.calls[slot]))
     }
 
-    /// Replaces calls of unknown outcome, of which one stood for its whole class, by different
-    /// ones. `None` if there are not enough.
+    /// A relaxed search uses one call to represent its whole class. This replaces each use by a distinct call
+    /// of the class. `None` if there are not enough.
     pub fn assign_unknown(&self, mut effects: Vec<Effect>) -> Option<Vec<Effect>> {
         let mut used = vec![0; self.classes.len()];
         for (event, index) in &mut effects {
@@ -226,7 +226,7 @@ impl<'a> Pending<'a> {
         for slot in bits(ready) {
             let index = self.calls[slot];
             let action = self.table.entries[index as usize].action;
-            // Of several with the same effect, the one that completes first.
+            // Among calls with the same effect, choose the call that completes first.
             let ends = |index: u32| self.table.entries[index as usize].complete;
             let sooner = |other: usize| {
                 let other = self.calls[other];
@@ -245,7 +245,7 @@ impl<'a> Pending<'a> {
             if let Action::Cas(_, new) = self.classes[*class as usize].action
                 && (any_other || awaited.contains(&new))
                 && (!context.on_demand || any_other || wanted == Some(new))
-                // A write that may take effect repeatedly would do the same and more.
+                // A repeatable write of the same value would dominate this step.
                 && !self.has_repeatable_write(configuration, new)
                 && let Some(index) = self.next_of_class(configuration, *class)
             {
@@ -259,8 +259,8 @@ impl<'a> Pending<'a> {
         }
     }
 
-    /// The values that pending calls need, and whether one of them needs any other value than the
-    /// present one.
+    /// The values that pending calls need, and whether a pending call needs any value other than the current
+    /// value.
     fn awaited(&self, configuration: &Configuration, context: &Context) -> (SmallVec<[u32; 16]>, bool) {
         let mut awaited = SmallVec::<[u32; 16]>::new();
         let any_other = self.failed & !configuration.done != 0;
@@ -294,7 +294,7 @@ impl<'a> Pending<'a> {
         (awaited, any_other)
     }
 
-    /// Writes a value by the best call for it. One of unknown outcome is used only if
+    /// Writes `value` using the best available call. Uses a call with an unknown outcome only if
     /// `may_use_unknown` is set.
     fn write_by_best(
         &self,
@@ -321,8 +321,8 @@ impl<'a> Pending<'a> {
         Some((next, index))
     }
 
-    /// Whether some write can put this value into the register repeatedly. Writes that can do so
-    /// only once may be needed later.
+    /// Whether some write can store this value repeatedly. A write that takes effect only once does not
+    /// count, because it may be needed later.
     fn has_repeatable_write(&self, configuration: &Configuration, value: u32) -> bool {
         let is_pending = || self.by_value[value as usize].writes & !configuration.done != 0;
         let is_unknown = || self.class_of.contains_key(&Action::Write(value));
@@ -345,8 +345,8 @@ impl<'a> Pending<'a> {
         (next, index)
     }
 
-    /// Changes the value of the register. Pending reads of it take effect, and so do failed
-    /// compare-and-sets that expected another one.
+    /// Changes the value of the register. Pending reads of the new value take effect, and so do failed
+    /// compare-and-sets that expected a different value.
     fn set_value(&self, configuration: &mut Configuration, value: u32) {
         configuration.value = value;
         let value_calls = &self.by_value[value as usize];

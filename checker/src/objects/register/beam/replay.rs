@@ -1,14 +1,15 @@
-//! Builds the legal order behind a frontier, which only remembers the calls that changed the
+//! Reconstructs the legal order from a configuration's trail, which records only the calls that changed the
 //! register, and when.
 //!
-//! A read comes where the frontier let it take effect: when it began, or as soon as the register
-//! had its value. A hidden write comes just before the first plain write after its invocation.
+//! A read is placed where the search let it take effect: at its invocation, or as soon as the register had
+//! its value. A hidden (never observed) write is placed just before the first plain write after its
+//! invocation.
 
 use super::sweep::Effect;
 use crate::objects::register::op_table::{Action, INITIAL, OpTable};
 use rustc_hash::FxHashMap;
 
-/// Builds the order. `ends` are the calls that took effect, by completion. `effects` are the calls
+/// Builds the order. `ends` holds the calls that took effect, in completion order. `effects` holds the calls
 /// that changed the register, each with the completion that needed it.
 pub fn order(table: &OpTable, ends: &[u32], effects: &[Effect]) -> Vec<u32> {
     let mut hidden = vec![true; table.entries.len()];
@@ -46,9 +47,9 @@ struct Replay<'a> {
     table: &'a OpTable,
     order: Vec<u32>,
     value: u32,
-    /// By value, the pending reads of it.
+    /// The pending reads of each value.
     readers: FxHashMap<u32, Vec<u32>>,
-    /// Failed compare-and-sets that wait for another value than the one they expected.
+    /// Failed compare-and-sets that are waiting for the register to differ from their expected value.
     failed: Vec<u32>,
     /// Pending writes that are never seen.
     hidden: Vec<u32>,

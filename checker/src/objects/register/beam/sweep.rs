@@ -1,4 +1,4 @@
-//! Goes from event to event with the configurations that are possible.
+//! The main loop: sweeps over the events, and maintains the set of possible configurations.
 
 use super::backtrack::Backtrack;
 use super::configuration::{Configuration, Context, Repeatable};
@@ -10,11 +10,11 @@ use crate::search::Inconclusive;
 use crate::search::trail::Trail;
 use crate::{Budget, Limit};
 
-/// The number of steps between two looks at the budget.
-const STEPS_PER_LOOK: usize = 1024;
+/// The number of steps between two budget checks.
+const STEPS_PER_BUDGET_CHECK: usize = 1024;
 /// The number of configurations that can be compared in the time of one step.
 const COMPARISONS_PER_STEP: usize = 16;
-/// The number of pending calls that the report of a limit names.
+/// Maximum number of pending calls that are reported when a limit is reached.
 const PENDING_MAX: usize = 20;
 
 /// The event of a completion, and a call that took effect because the completing call needed it.
@@ -26,14 +26,14 @@ pub struct Beam<'a> {
     account: Account<'a>,
     pending: Pending<'a>,
     frontier: Vec<Configuration>,
-    /// The configurations in which the completing call has taken effect.
+    /// The configurations that have applied the completing call.
     passed: Vec<Configuration>,
-    /// Those in which it has not taken effect yet.
+    /// The configurations that have not yet applied the completing call.
     waiting: Vec<Configuration>,
     trail: Trail<Effect>,
     backtrack: Backtrack,
     width: usize,
-    /// Whether no configuration was left out that could have survived.
+    /// Whether no configuration that could have survived was pruned.
     exhaustive: bool,
     steps: usize,
 }
@@ -57,7 +57,8 @@ impl<'a> Beam<'a> {
         }
     }
 
-    /// Goes to the end, or to a dead end. There `recent` judges the calls that have begun.
+    /// Runs to the end of the history or to a dead end. At a dead end, `recent` checks the calls invoked so
+    /// far.
     pub fn run(mut self, mut recent: impl FnMut(u32) -> Option<Vec<u32>>) -> Attempt {
         let entries = &self.table.entries;
         let ends = ends(self.table);
@@ -98,8 +99,9 @@ impl<'a> Beam<'a> {
                     exhaustive: true,
                 };
             }
-            // Usually too few configurations were kept, but hardly ever three times in a row.
-            if (self.backtrack.record_death(completed) > 2 || !self.effort.backtracks)
+            // A dead end usually means that too few configurations were kept, but rarely three times in a
+            // row.
+            if (self.backtrack.record_dead_end(completed) > 2 || !self.effort.backtracks)
                 && let Some(suspects) = recent(begun as u32)
             {
                 return Attempt::Illegal(suspects);
@@ -147,7 +149,7 @@ impl<'a> Beam<'a> {
         }
     }
 
-    /// A call begins. Returns `false` if there is no slot for it.
+    /// Handles an invocation. Returns `false` if there is no free slot for the call.
     fn begin(&mut self, index: u32) -> bool {
         let entry = &self.table.entries[index as usize];
         if !entry.is_required() {
@@ -173,7 +175,7 @@ impl<'a> Beam<'a> {
         true
     }
 
-    /// A call completes, so it has taken effect in every configuration that remains.
+    /// Handles a completion: the call must have taken effect in every remaining configuration.
     fn finish(&mut self, completing: u32) -> Result<(), Limit> {
         let entry = self.table.entries[completing as usize];
         if entry.action == Action::Noop {
@@ -191,8 +193,8 @@ impl<'a> Beam<'a> {
             if configuration.done & bit != 0 {
                 self.passed.push(configuration);
             } else {
-                // If it writes the value that is there already, it takes effect and hides all
-                // others. That is better than to vanish.
+                // A waived write of the current value takes effect and hides all other pending writes, which
+                // dominates discarding it.
                 if configuration.waived & bit != 0 && written != Some(configuration.value) {
                     self.trail.retain(configuration.by);
                     self.passed.push(configuration.clone());
@@ -202,7 +204,7 @@ impl<'a> Beam<'a> {
         }
         let branched = !self.waiting.is_empty();
         if branched {
-            self.let_take_effect(completing, bit)?;
+            self.apply_completing_call(completing, bit)?;
         }
         for configuration in &mut self.passed {
             configuration.done &= !bit;
@@ -213,14 +215,14 @@ impl<'a> Beam<'a> {
         if branched {
             self.prune();
         }
-        if self.steps >= STEPS_PER_LOOK {
-            self.look()?;
+        if self.steps >= STEPS_PER_BUDGET_CHECK {
+            self.check_budget()?;
         }
         Ok(())
     }
 
-    /// Leads from the configurations in which a call has not taken effect to those in which it has.
-    fn let_take_effect(&mut self, completing: u32, bit: u128) -> Result<(), Limit> {
+    /// Expands the waiting configurations until they have applied the completing call.
+    fn apply_completing_call(&mut self, completing: u32, bit: u128) -> Result<(), Limit> {
         let entry = self.table.entries[completing as usize];
         let waiting_max = self.width.saturating_mul(4);
         let context = self.context();
@@ -253,8 +255,8 @@ impl<'a> Beam<'a> {
                     false => self.waiting.push(next),
                 }
             }
-            if self.steps >= STEPS_PER_LOOK {
-                self.look()?;
+            if self.steps >= STEPS_PER_BUDGET_CHECK {
+                self.check_budget()?;
             }
         }
         for configuration in &self.waiting {
@@ -271,8 +273,7 @@ impl<'a> Beam<'a> {
         }
     }
 
-    /// Leaves out configurations that others make superfluous, and the least promising ones if
-    /// there are still too many.
+    /// Removes dominated configurations, and then the least promising ones if there are still too many.
     fn prune(&mut self) {
         let context = self.context();
         let width = self.width;
@@ -331,7 +332,7 @@ impl<'a> Beam<'a> {
         }
     }
 
-    /// Keeps only the most promising configuration, which no other one makes superfluous.
+    /// Keeps only the configuration with the best score. No other configuration dominates it.
     fn keep_one(&mut self, context: &Context) {
         let scores = self
             .frontier
@@ -347,7 +348,7 @@ impl<'a> Beam<'a> {
         self.frontier.push(kept);
     }
 
-    fn look(&mut self) -> Result<(), Limit> {
+    fn check_budget(&mut self) -> Result<(), Limit> {
         self.account.add_steps(std::mem::take(&mut self.steps));
         let each = size_of::<Configuration>();
         let held = [&self.frontier, &self.passed, &self.waiting]

@@ -1,5 +1,5 @@
-//! Tests each kind of attempt alone, even with very few configurations: its result is right, or it
-//! is undecided.
+//! Tests each kind of attempt separately, even with very few configurations. Its result must be correct or
+//! inconclusive.
 
 use super::sweep::Beam;
 use super::{Attempt, Effort, Repeatable, values_of_unknown_writes};
@@ -15,7 +15,7 @@ use history::{History, NEVER, Value};
 use rand::SeedableRng;
 use rand_chacha::ChaCha8Rng;
 
-/// Small widths, so that configurations are left out of short histories, and no limit.
+/// Small widths, so that pruning occurs even in short histories, and an unlimited width.
 const WIDTHS: [usize; 4] = [1, 2, 5, usize::MAX];
 
 /// All kinds of attempts.
@@ -49,7 +49,7 @@ fn every_result_is_right_and_exhaustive_attempts_always_decide() {
     let register = Register::new(&history, &Settings::default()).unwrap();
     let budget = Budget::new(&Limits::default());
     let mut rng = ChaCha8Rng::seed_from_u64(14);
-    // Legal, dead and exhaustive, dead, and legal if calls may be repeated.
+    // Counts of the outcomes: legal, exhaustive dead end, other dead end, and legal if calls may repeat.
     let mut counts = [0; 4];
     for number in 0..1_000 {
         // Some histories are so long that the search backtracks to events with pending calls. They
@@ -97,7 +97,7 @@ fn every_result_is_right_and_exhaustive_attempts_always_decide() {
     assert!(counts.iter().all(|count| *count > 1_000), "{counts:?}");
 }
 
-/// Whether the calls have an order, according to the attempt that leaves nothing out.
+/// Whether the calls have a legal order, according to the exhaustive attempt.
 fn is_legal(calls: &Calls<Op, Response>) -> bool {
     let attempt = Effort::new(usize::MAX);
     let budget = Budget::new(&Limits::default());
@@ -114,8 +114,8 @@ fn a_value_that_returns_more_often_than_it_may_have_been_written_is_refuted_by_c
     let mut calls = Calls::new();
     calls.invoke(Op::Write(value(1)));
     calls.invoke(Op::Cas(value(3), value(1)));
-    // The first read needs one of the two calls of unknown outcome, the second the other, and for
-    // the third none is left.
+    // The first two reads each use one of the two calls with an unknown outcome, so none is left for the
+    // third.
     for _ in 0..3 {
         let write = calls.invoke(Op::Write(value(2)));
         calls.ok(write, Response::Done);
@@ -208,7 +208,7 @@ fn more_served_reads_do_not_outweigh_a_used_unknown_write() {
     }
 }
 
-/// Random numbers that depend on nothing but the seed, so that the history stays the same.
+/// A fixed pseudorandom generator, so that the history does not change with the version of `rand`.
 struct Numbers(u64);
 
 impl Numbers {
@@ -220,8 +220,8 @@ impl Numbers {
     }
 }
 
-/// A register of five values with 20 clients. After two thirds of the calls, some compare-and-sets
-/// that found another value are acknowledged. Those that failed are left out.
+/// A register with five values and 20 clients. After two thirds of the calls, some compare-and-sets are
+/// acknowledged although they found a different value. Failed compare-and-sets are omitted.
 fn acknowledged_though_refused(seed: u64) -> Vec<Call<Op, Response>> {
     const CALLS: u64 = 900;
     let mut numbers = Numbers(seed);
@@ -284,7 +284,7 @@ fn acknowledged_though_refused(seed: u64) -> Vec<Call<Op, Response>> {
 }
 
 #[test]
-fn a_relaxed_search_decides_wrong_answers_to_many_clients() {
+fn a_relaxed_search_refutes_wrong_responses_with_many_clients() {
     const STATES_MAX: usize = 100_000;
     for seed in [1, 2, 4, 7] {
         let calls = acknowledged_though_refused(seed);

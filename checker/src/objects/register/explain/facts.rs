@@ -1,18 +1,17 @@
-//! Facts about a register that the whole history shows. No sentence says more than these.
+//! Facts about a register that follow from the whole history. An explanation may claim only these facts.
 
 use super::{Case, RegisterCall};
-use crate::history_check::start_of_end_ns;
+use crate::history_check::final_phase_start_ns;
 use crate::objects::register::Op;
 use crate::objects::{recorded, rollback};
 use history::{NEVER, Operation, Outcome, Value};
 use rustc_hash::{FxHashMap, FxHashSet};
 
 impl Case<'_> {
-    /// The last read of each node, or of each client if the node is unknown. It was made at the end
-    /// of the run, and began after all acknowledged updates. If the run was stopped before its end,
-    /// there are none.
+    /// The last read of each node, or of each client if the node is unknown. Only reads at the end of the run
+    /// that follow all acknowledged updates count. Empty if the run was stopped early.
     pub(super) fn last_reads(&self, call: &RegisterCall) -> Vec<&Operation> {
-        let Some(end_ns) = start_of_end_ns(self.register.history) else {
+        let Some(end_ns) = final_phase_start_ns(self.register.history) else {
             return Vec::new();
         };
         let updates = self
@@ -32,8 +31,8 @@ impl Case<'_> {
         last.into_values().collect()
     }
 
-    /// Whether another update can have replaced the value that `write` left. An update of unknown
-    /// outcome counts only if somebody found its value.
+    /// Whether another update may have replaced the value that `write` stored. An update with an unknown
+    /// outcome counts only if some operation observed its value.
     pub(super) fn may_be_replaced(&self, write: &RegisterCall, written: Value) -> bool {
         let own = self.operation(write);
         let operations = || self.operations(write);
@@ -48,23 +47,23 @@ impl Case<'_> {
         })
     }
 
-    /// Whether a value that `reader` found is older than the one of `write`: every call that can
-    /// have written it had completed when that began.
+    /// Whether `old`, which `reader` observed, is older than the value of `write`: every possible writer of
+    /// `old` completed before `write` was invoked.
     pub(super) fn is_older(&self, old: Value, write: &RegisterCall, reader: &RegisterCall) -> bool {
         let (write, end) = (self.operation(write), self.operation(reader).complete);
         let mut writers = self.writers(reader, old).filter(|writer| writer.invoke < end);
         writers.all(|writer| writer.precedes(write))
     }
 
-    /// Whether a value was certainly written after all writes of another one.
+    /// Whether `value` was certainly written after all writes of `other`.
     pub(super) fn is_newer(&self, call: &RegisterCall, value: Value, other: Value) -> bool {
         let last_end = self.writers(call, other).map(|writer| writer.complete).max();
         self.writers(call, value)
             .any(|writer| Some(writer.invoke) > last_end)
     }
 
-    /// Whether a value that a call found was rolled back to an older one: no write of it was
-    /// acknowledged, and until another one was, all others found the older value.
+    /// Whether `value`, which `call` observed, was rolled back to `older`: no write of `value` was
+    /// acknowledged, and all other calls observed `older` until the next acknowledged write.
     pub(super) fn is_rolled_back(&self, call: &RegisterCall, value: Value, older: Value) -> bool {
         let operations: Vec<&Operation> = self.operations(call).collect();
         let writes = operations.iter();
@@ -75,7 +74,7 @@ impl Case<'_> {
             return false;
         };
         let found = self.operation(call);
-        // Acknowledged writes that may have replaced the value, or of the value itself.
+        // Acknowledged writes of the value itself, or that may have replaced it.
         let replacing = writes.iter().filter(|(write, written)| {
             write.outcome == Outcome::Ok && (*written == value || !write.precedes(found))
         });
@@ -89,7 +88,7 @@ impl Case<'_> {
             })
     }
 
-    /// The next other value that was found after a call.
+    /// The first value other than `value` that was observed after `call`.
     pub(super) fn value_after(&self, call: &RegisterCall, value: Value) -> Option<Value> {
         let found = self.operation(call);
         let later = self
@@ -112,8 +111,8 @@ impl Case<'_> {
             .any(|writer| writer.invoke < end && writer.complete > start)
     }
 
-    /// A write of the value to another key, if it had been written to that key only when `reader`
-    /// completed. It may have turned up under the wrong key.
+    /// A write of the value to another key, if only that key had received the value when `reader` completed.
+    /// The value may have leaked from that key.
     pub(super) fn write_to_other_key(&self, reader: &RegisterCall, value: Value) -> Option<&Operation> {
         let at = self.operation(reader);
         let operations = self.register.history.operations.iter();
@@ -125,8 +124,8 @@ impl Case<'_> {
         writes.all(|other| other.key == first.key).then_some(first)
     }
 
-    /// Whether a value was in the register at most once, without interruption: only one call can
-    /// have written it, or none and it is the initial one.
+    /// Whether the register held a value during at most one interval: either it has only one possible writer,
+    /// or it is the initial value and was never written.
     pub(super) fn is_unique(&self, call: &RegisterCall, value: Value) -> bool {
         let writers = self.writers(call, value).take(2).count();
         writers + usize::from(value == self.register.initial) <= 1

@@ -1,14 +1,15 @@
-//! Builds the legal order: blocks, in them clusters, and in these the writer before the reads.
+//! Builds the legal order: block by block, cluster by cluster, and the writer before the reads.
 //!
-//! Failed compare-and-sets are placed last. If every other call takes effect as early as possible,
-//! the times at which the register changes its value are known. A failed compare-and-set goes to a
-//! time within the call at which the register holds another value than the one it expected.
+//! Failed compare-and-sets are inserted afterwards. If every other call takes effect as early as possible,
+//! the register changes at known times. A failed compare-and-set is placed within its call, while the
+//! register differs from its expected value.
 
 use super::{Block, NONE, Stop, Zones};
 use crate::groups::Groups;
 use crate::objects::register::op_table::{Action, INITIAL};
 
-/// The period of a value: it begins after `after` calls of the order, at the time `at`.
+/// The register holds `value` during this period. It begins after `after` calls of the order, at the time
+/// `at`.
 struct Period {
     value: u32,
     after: u32,
@@ -46,7 +47,7 @@ impl Zones<'_> {
     /// Adds the failed compare-and-sets to an order.
     fn with_failed_cas(&self, order: Vec<u32>) -> Result<Vec<u32>, Stop> {
         let entries = &self.table.entries;
-        // By call of the order, the time at which it takes effect.
+        // The linearization time of each call of the order.
         let mut times = Vec::with_capacity(order.len());
         let mut periods = vec![Period {
             value: INITIAL,
@@ -68,7 +69,7 @@ impl Zones<'_> {
                 });
             }
         }
-        // Each with the number of calls before it, its time and its index.
+        // For each failed call: the number of calls before it, its time and its index.
         let mut failed: Vec<(u32, u32, u32)> = Vec::new();
         for (entry, index) in entries.iter().zip(0u32..) {
             let Action::FailedCas(value) = entry.action else {
@@ -99,8 +100,8 @@ impl Zones<'_> {
         Ok(merged)
     }
 
-    /// A failed compare-and-set does not fit. That is a contradiction if the register held the
-    /// value throughout the call in every legal order.
+    /// Handles a failed compare-and-set that does not fit. It is a contradiction only if the register held
+    /// its expected value throughout the call in every legal order.
     fn refute_failed_cas(&self, index: u32, value: u32) -> Stop {
         let entry = &self.table.entries[index as usize];
         let Some(cluster) = self.clusters.get(self.cluster_of[value as usize] as usize) else {

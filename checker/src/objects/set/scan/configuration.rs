@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 use std::sync::Arc;
 
 pub(super) type Indices = SmallVec<[u32; 2]>;
-/// A map whose copies share everything that has not changed.
+/// A persistent map, with cheap copies that share unchanged entries.
 type Map<V> = imbl::GenericHashMap<u32, V, FxBuildHasher, imbl::shared_ptr::DefaultSharedPtr>;
 
 /// The condition under which a call can take effect.
@@ -15,9 +15,9 @@ type Map<V> = imbl::GenericHashMap<u32, V, FxBuildHasher, imbl::shared_ptr::Defa
 pub(super) enum Need {
     /// The element is present, or absent.
     Observes(u32, bool),
-    /// The call makes the element present, or absent, and it was not so before.
+    /// The call changes the element to present, or to absent.
     Changes(u32, bool),
-    /// The call leaves the element present, or absent, whatever it was before.
+    /// The call leaves the element present, or absent, regardless of its previous state.
     Ensures(u32, bool),
     Read(u32),
     Nothing,
@@ -37,13 +37,13 @@ pub(super) fn need(call: &SetCall<'_>) -> Need {
     }
 }
 
-/// The pending calls about one element. The arrays are indexed by direction: absent, present.
+/// The pending calls on one element. The arrays are indexed by direction: absent, present.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Pending {
-    /// Updates that certainly change it: completion and call, sorted.
+    /// Updates that certainly change the element, as sorted pairs of completion and call.
     pub must: [SmallVec<[(u32, u32); 1]>; 2],
-    /// Updates that may change it: completion, call, and whether the element was already as they
-    /// leave it at some point. Sorted.
+    /// Updates that may change the element, sorted: completion, call, and whether the element has been in the
+    /// update's target state at some point during the call.
     pub can: [SmallVec<[(u32, u32, bool); 1]>; 2],
     pub waits: [Indices; 2],
     pub changed: u64,
@@ -72,13 +72,14 @@ impl Pending {
 #[derive(Clone, Debug)]
 pub(super) struct Configuration {
     pub members: Members,
-    /// By element, its pending calls; boxed because a map copies whole rows for each change.
+    /// The pending calls of each element. They are in an `Arc` because the map copies whole nodes for each
+    /// change.
     pub pending: Map<Arc<Pending>>,
     /// The pending reads, each with the number of elements that still differ.
     pub reads: SmallVec<[(u32, u32); 2]>,
     /// The node of the last placed call in the trail.
     pub by: u32,
-    /// The time at which that call took effect.
+    /// The linearization time of that call.
     pub time: u64,
 }
 
@@ -93,7 +94,7 @@ impl Configuration {
         }
     }
 
-    /// The pending calls about an element, to be changed.
+    /// The pending calls on an element, for modification.
     pub fn pending_mut(&mut self, element: u32) -> &mut Pending {
         Arc::make_mut(self.pending.entry(element).or_default())
     }
@@ -130,10 +131,10 @@ pub(super) fn differences(configuration: &Configuration, read_set: &ReadSet) -> 
     differences
 }
 
-/// Compared first, because that is quick.
+/// A cheap summary of a configuration, which is compared before the full state.
 type Fingerprint = (u64, usize, SmallVec<[(u32, u32); 2]>);
 
-/// Splits off duplicates: how a configuration came about does not matter.
+/// Splits configurations into distinct ones and duplicates. The trail that led to a configuration is ignored.
 pub(super) fn distinct(configurations: Vec<Configuration>) -> (Vec<Configuration>, Vec<Configuration>) {
     if configurations.len() < 2 {
         return (configurations, Vec::new());

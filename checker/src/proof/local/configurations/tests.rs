@@ -59,7 +59,7 @@ fn with_read(calls: &[RegisterCall], event: u32, value: u8) -> Vec<RegisterCall>
 }
 
 #[test]
-fn the_possible_states_are_those_that_a_read_could_return() {
+fn possible_states_match_the_legal_read_results() {
     let mut rng = ChaCha8Rng::seed_from_u64(31);
     let (mut legal, mut illegal) = (0, 0);
     for number in 0..400 {
