@@ -1,6 +1,7 @@
-//! Decides which faults a run can have, and why not the others.
+//! Decides which faults are available in a run, and gives a reason for each unavailable fault.
 //!
-//! Machines and network backends declare their [`Capabilities`]. This file knows what each fault needs from them.
+//! Machines and network backends declare their [`Capabilities`]. This module defines the capabilities that
+//! each fault needs.
 
 use crate::package::Form;
 use crate::{Package, PlannedFault, Schedule};
@@ -17,7 +18,7 @@ use std::fmt;
 pub struct Selection {
     /// The available part of the list.
     pub available: Vec<Package>,
-    /// The others: each kind or form, such as `packet:loss`, with the reason.
+    /// Each unavailable kind or form, such as `packet:loss`, with the reason.
     pub unavailable: Vec<(String, String)>,
 }
 
@@ -32,7 +33,8 @@ pub struct Unsupported {
 }
 
 impl Unsupported {
-    /// `remedy` avoids the subject. The alternative of the capabilities is offered too.
+    /// `remedy` tells the user how to avoid `subject`. The error also suggests the alternative that
+    /// `capabilities` offers, if any.
     pub fn new(
         subject: impl fmt::Display,
         capabilities: &dyn Capabilities,
@@ -49,7 +51,7 @@ impl Unsupported {
     }
 }
 
-/// Splits a `--nemesis` list into the faults that are available and the others.
+/// Splits a `--nemesis` list into available and unavailable faults.
 pub fn select(packages: &[Package], capabilities: &dyn Capabilities) -> Selection {
     let obstacle = |needs: Vec<Need>| needs.into_iter().find_map(|need| capabilities.obstacle(need));
     let (mut available, mut unavailable) = (Vec::new(), Vec::new());
@@ -77,10 +79,10 @@ pub fn select(packages: &[Package], capabilities: &dyn Capabilities) -> Selectio
 }
 
 impl Selection {
-    /// Refuses the first unavailable fault that `may_omit` does not excuse.
+    /// Checks that `may_omit` returns true for every unavailable fault.
     ///
     /// # Errors
-    /// That fault, and the list of the available ones.
+    /// Names the first fault that may not be omitted, and lists the available faults.
     pub fn check(
         &self,
         capabilities: &dyn Capabilities,
@@ -111,10 +113,10 @@ impl Selection {
     }
 }
 
-/// Checks that all usual forms of a kind of fault are available.
+/// Checks that all default forms of a fault kind are available.
 ///
 /// # Errors
-/// The first form that is not.
+/// Names the first unavailable form.
 ///
 /// # Panics
 /// If there is no such kind.
@@ -126,7 +128,7 @@ pub fn check_kind(kind: &str, capabilities: &dyn Capabilities) -> Result<(), Uns
 /// Checks that every fault of a schedule is available.
 ///
 /// # Errors
-/// The first fault that is not.
+/// Names the first unavailable fault.
 pub fn check_schedule(schedule: &Schedule, capabilities: &dyn Capabilities) -> Result<(), Unsupported> {
     for planned in &schedule.faults {
         if let Some(reason) = needs(planned)
@@ -156,7 +158,8 @@ fn needs_of_fault(fault: &Fault) -> Vec<Need> {
     needs
 }
 
-/// The need of a kind other than `packet`, whose needs depend on the effect.
+/// The capability that a fault kind needs. `packet` is handled separately, because its needs depend on the
+/// effect.
 fn need_of_kind(kind: &str) -> Need {
     match kind {
         "partition" => Need::PacketEffect(PacketEffect::Drop),
@@ -171,7 +174,7 @@ fn need_of_kind(kind: &str) -> Need {
     }
 }
 
-/// A fault of a form. The kind of its effect does not depend on the seed.
+/// Draws a sample fault of a form. The kind of effect does not depend on the seed.
 fn sample(form: &Form) -> Fault {
     (form.draw)(&["n1".to_owned()], &mut ChaCha8Rng::seed_from_u64(0))
 }
@@ -234,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_refuse_some_faults_and_suggest_the_others() {
+    fn the_message_backend_rejects_some_faults_and_suggests_the_others() {
         for list in [
             "partition,kill,pause",
             "packet:delay+loss+reorder+rate+stutter+hold",

@@ -1,14 +1,13 @@
-//! Execution of a schedule: each fault is installed and healed, and every step is recorded with its
-//! evidence.
+//! Executes a schedule: installs and heals each fault, and records every step with its evidence.
 //!
-//! Each fault is a task of its own, so a slow restart delays no other fault. When the run stops,
-//! every task heals its fault at once. A fault that is impossible until its end, such as the kill of
-//! a node that is down, is recorded as skipped.
+//! Each fault runs in a separate task, so a slow restart does not delay other faults. When the run stops,
+//! every task heals its fault immediately. A fault that cannot be injected before its end time, such as a
+//! kill of a node that is down, is recorded as skipped.
 //!
-//! Read next: `links` and `late` for network faults and `effect` for their rules, `nodes` for
-//! process faults, `upgrades`, `members`, `disk`, `clock` and `clients`; `flapping` for faults that switch on and
-//! off; `trigger`, `primary` and `group` for what a fault waits for; `until` for faults that end on an
-//! event; `coordinator` for the state that all faults share.
+//! Read next: `links` and `late` for network faults and `effect` for their rules; `nodes` for process faults;
+//! `upgrades`, `members`, `disk`, `clock` and `clients`; `flapping` for faults that toggle on and off;
+//! `trigger`, `primary` and `group` for start conditions; `until` for faults that end on an event;
+//! `coordinator` for the state that all faults share.
 
 mod clients;
 mod clock;
@@ -46,28 +45,28 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// The recorder of a run, which stamps each step with the run's clock.
+/// The run's recorder, which timestamps each step with the run's clock.
 pub trait Journal: Send + Sync {
     /// Records an event that happened now.
     fn note(&self, note: Note);
 
-    /// The number of operations that have begun.
+    /// The number of operations invoked so far.
     fn operations(&self) -> u64;
 
-    /// The node that became the primary last, if it is known without asking the nodes.
+    /// The most recent primary, if it is known without querying the nodes.
     fn primary(&self) -> Option<String> {
         None
     }
 }
 
-/// Executes `schedule`, whose times count from `start`, until all faults are healed or `stop`
-/// becomes true. It then heals all faults in force and returns. The only lasting effects are nodes
-/// that do not start again; their faults are recorded as `failed`. `clients` are for faults of
-/// clients; `()` has none.
+/// Executes `schedule`, whose times are relative to `start`, until all faults are healed or `stop` becomes
+/// true. It then heals all active faults and returns. The only lasting effects are nodes that fail to
+/// restart; their faults are recorded as `failed`. `clients` is used for client faults; pass `()` if there
+/// are no clients.
 ///
-/// Returns the schedule as it was executed. Faults have the name of the node that was the primary
-/// when they began. Those of the primary keep its role and have the time at which they began, so
-/// that a replay hits whoever is the primary then.
+/// Returns the schedule as executed. Each fault records which node was the primary when it began. Faults that
+/// target the primary keep the role and record their actual start time, so that a replay hits the node that
+/// is the primary at that time.
 pub async fn execute(
     schedule: &Schedule,
     cluster: Arc<Cluster>,
@@ -92,8 +91,8 @@ pub async fn execute(
             group: planned.group.and_then(|number| groups.get(&number).cloned()),
             primary: None,
             ended_by: Arc::default(),
-            in_force: watch::Sender::default(),
-            is_end: false,
+            is_active: watch::Sender::default(),
+            waits_for_end: false,
         };
         tasks.spawn(task.run());
     }
@@ -113,8 +112,8 @@ pub async fn execute(
     executed
 }
 
-/// The longest wait for a trigger: beyond the end of any run.
-const WAIT_MAX: Duration = Duration::from_secs(30 * 24 * 3600);
+/// The default timeout for a trigger, longer than any run.
+const TRIGGER_TIMEOUT: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// The execution of one fault.
 struct Task {
@@ -126,21 +125,21 @@ struct Task {
     coordinator: Arc<FaultCoordinator>,
     /// The start of the main phase.
     start: Instant,
-    /// What the trigger holds until the fault is in force.
+    /// The packet, disk or updates that the trigger holds until the fault is active.
     hold: Option<Hold>,
     group: Option<Arc<Group>>,
     /// The primary that was found for this fault.
     primary: Option<String>,
-    /// The event that ended the fault before its time.
+    /// The event that ended the fault early.
     ended_by: Arc<OnceLock<String>>,
-    /// Whether the fault is in force.
-    in_force: watch::Sender<bool>,
+    /// Whether the fault is active.
+    is_active: watch::Sender<bool>,
     /// Whether this task only waits for the event that ends the fault.
-    is_end: bool,
+    waits_for_end: bool,
 }
 
 impl Task {
-    /// Executes the fault, and returns it as it was executed, with the roles that it began with.
+    /// Executes the fault and returns it as executed, but with its original roles instead of node names.
     async fn run(mut self) -> PlannedFault {
         let has_roles = self.planned.names_primary(self.cluster.nodes());
         let PlannedFault {
@@ -160,59 +159,59 @@ impl Task {
         }
     }
 
-    /// Waits for the start, the trigger and the primary. Returns the end of the fault and the
-    /// evidence so far; `None` if the fault cannot happen. That is recorded, unless the run ended
-    /// before the start.
+    /// Waits for the start time, the trigger and the primary. Returns the fault's end time and the evidence
+    /// so far, or `None` if the fault cannot happen. The reason is recorded, unless the run ended before the
+    /// start time.
     async fn begin(&mut self) -> Option<(Instant, Vec<String>)> {
-        let lasts_ms = self.planned.end_ms.saturating_sub(self.planned.start_ms);
-        let lasts = Duration::from_millis(lasts_ms);
+        let duration_ms = self.planned.end_ms.saturating_sub(self.planned.start_ms);
+        let duration = Duration::from_millis(duration_ms);
         match self.group.clone() {
-            None => self.begin_alone(lasts).await,
-            Some(group) if group.first == self.planned.id => self.lead(&group, lasts).await,
-            Some(group) => self.follow(&group, lasts).await,
+            None => self.begin_alone(duration).await,
+            Some(group) if group.first == self.planned.id => self.lead(&group, duration).await,
+            Some(group) => self.follow(&group, duration).await,
         }
     }
 
-    /// Begins a fault that does not wait for another one.
-    async fn begin_alone(&mut self, lasts: Duration) -> Option<(Instant, Vec<String>)> {
+    /// Begins a fault that does not wait for another fault.
+    async fn begin_alone(&mut self, duration: Duration) -> Option<(Instant, Vec<String>)> {
         let start = self.start + Duration::from_millis(self.planned.start_ms);
         if self.stopped_before(start).await {
             return None;
         }
         let cluster = Arc::clone(&self.cluster);
-        let mut end = start + lasts;
+        let mut end = start + duration;
         let mut evidence = Vec::new();
         if !self.planned.names_primary(cluster.nodes())
             && let Some(primary) = self.journal.primary()
         {
-            evidence.extend(self.exchange_primary(&primary));
+            evidence.extend(self.swap_primary(&primary));
         }
         if self.planned.waits_for_primary(cluster.nodes()) {
             evidence.push(self.find_primary().await?);
         }
         if let Some(trigger) = self.planned.when.clone() {
             evidence.push(self.wait_for(&trigger).await?);
-            end = Instant::now() + lasts;
+            end = Instant::now() + duration;
         }
         if self.planned.names_primary(cluster.nodes()) || self.group_needs_primary() {
             evidence.push(self.find_primary().await?);
-            end = Instant::now() + lasts;
+            end = Instant::now() + duration;
             if self.planned.when.is_none() {
                 self.planned.start_ms = self.start.elapsed().as_millis() as u64;
-                self.planned.end_ms = self.planned.start_ms + lasts.as_millis() as u64;
+                self.planned.end_ms = self.planned.start_ms + duration.as_millis() as u64;
             }
         }
         Some((end, evidence))
     }
 
-    /// Waits for the trigger, or until the patience of the fault ends. Returns the evidence; `None`
-    /// if the fault does not happen, which is recorded.
+    /// Waits until the trigger fires or times out (`patience_ms`). Returns the evidence. If the fault will
+    /// not happen, records the reason and returns `None`.
     async fn wait_for(&mut self, trigger: &Trigger) -> Option<String> {
-        let patience = self.planned.patience_ms.map_or(WAIT_MAX, Duration::from_millis);
+        let trigger_timeout = self.planned.patience_ms.map_or(TRIGGER_TIMEOUT, Duration::from_millis);
         let group = self.group.clone();
         let outcome = tokio::select! {
             biased;
-            outcome = tokio::time::timeout(patience, self.triggered(trigger)) => outcome,
+            outcome = tokio::time::timeout(trigger_timeout, self.triggered(trigger)) => outcome,
             () = group::skipped(group.as_deref()) => return self.skip(group::SKIPPED),
         };
         let (step, reason) = match outcome {
@@ -220,7 +219,7 @@ impl Task {
             Ok(Err(NoEvent::Stopped)) => (FaultStep::Skipped, "trigger did not fire".to_owned()),
             Ok(Err(NoEvent::Impossible(reason))) => (FaultStep::Failed, reason),
             Err(_) => {
-                let reason = format!("trigger did not fire within {}", milliseconds(patience));
+                let reason = format!("trigger did not fire within {}", milliseconds(trigger_timeout));
                 if !self.planned.give_up {
                     return Some(reason);
                 }
@@ -280,14 +279,14 @@ impl Task {
         }
     }
 
-    /// Records that the fault is skipped before it has begun.
+    /// Records that the fault was skipped before it began.
     fn skip<T>(&mut self, reason: &str) -> Option<T> {
         let fault = self.planned.fault.clone();
         self.step(FaultStep::Skipped, &fault, None, Some(reason.to_owned()));
         None
     }
 
-    /// Records a step. `took_effect` is `None` as long as that is unknown.
+    /// Records a step. `took_effect` is `None` while the effect is unknown.
     fn step(&mut self, step: FaultStep, fault: &Fault, took_effect: Option<bool>, evidence: Option<String>) {
         let evidence = match step {
             FaultStep::Healing => evidence.or_else(|| self.ended_by.get().cloned()),
@@ -302,7 +301,7 @@ impl Task {
         };
         self.journal.note(Note::Fault(note));
         if step == FaultStep::Installed {
-            self.in_force.send_replace(true);
+            self.is_active.send_replace(true);
         }
         if matches!(
             step,
@@ -312,14 +311,14 @@ impl Task {
         }
     }
 
-    /// Waits until `deadline`. Returns true if the run stopped before.
+    /// Waits until `deadline`. Returns true if the run stopped first.
     async fn stopped_before(&mut self, deadline: Instant) -> bool {
         self.unless_stopped(tokio::time::sleep_until(deadline))
             .await
             .is_err()
     }
 
-    /// Waits for an event, unless the run stops before.
+    /// Waits for an event, unless the run stops first.
     async fn unless_stopped<T>(&mut self, event: impl Future<Output = T>) -> Result<T, NoEvent> {
         // `wait_for` also returns if the sender is gone, which means that the run is over.
         tokio::select! {
@@ -329,7 +328,7 @@ impl Task {
     }
 }
 
-/// The fault as it is recorded if it has hit only these nodes.
+/// A copy of the fault that lists only the nodes that were actually hit.
 fn on_nodes(fault: &Fault, hit: &[String]) -> Fault {
     let mut fault = fault.clone();
     if let Some(nodes) = fault.node_list_mut() {

@@ -1,16 +1,15 @@
-//! The time between two changes of one kind of fault: a fault begins, a fault ends.
+//! The fault interval: the time between two transitions (start or end) of faults of one kind.
 //!
-//! A plain duration such as `500ms` is only a mean, and the schedule has phases, flapping
-//! partitions and restart loops. A named distribution gives plain faults, one after another, for
-//! comparison with other tools: each time between two changes is drawn from it. See
-//! [`crate::schedule`].
+//! A plain duration such as `500ms` is only a mean, and the schedule has phases, flapping partitions and
+//! restart loops. A named distribution gives plain, sequential faults, for comparison with other tools: each
+//! time between two transitions is drawn from the distribution. See [`crate::schedule`].
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 use std::fmt;
 use std::time::Duration;
 
-/// The time between two changes.
+/// The time between two fault transitions.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Interval {
     /// This time on average: `500ms`.
@@ -19,7 +18,7 @@ pub enum Interval {
     Fixed(Duration),
     /// A Poisson process with this mean: `exponential:500ms`.
     Exponential(Duration),
-    /// Evenly distributed between two times: `uniform:100ms..2s`.
+    /// Uniformly distributed between two times: `uniform:100ms..2s`.
     Uniform(Duration, Duration),
 }
 
@@ -31,7 +30,7 @@ pub const DISTRIBUTIONS: [(&str, &str); 3] = [
 ];
 
 impl Interval {
-    /// The mean.
+    /// The mean time between two transitions.
     pub fn mean(self) -> Duration {
         match self {
             Interval::Mean(mean) | Interval::Fixed(mean) | Interval::Exponential(mean) => mean,
@@ -52,12 +51,12 @@ impl Interval {
         }
     }
 
-    /// Draws a time of at least 1 ms from a named distribution; `None` for a mean.
+    /// Draws a time of at least 1 ms from a named distribution. Returns `None` for a plain mean.
     pub(crate) fn draw_ms(self, rng: &mut ChaCha8Rng) -> Option<u64> {
         let seconds = match self {
             Interval::Mean(_) => return None,
             Interval::Fixed(time) => time.as_secs_f64(),
-            // The inverse of the distribution function; 1 - x is never 0.
+            // Inverse transform sampling; 1 - x is never 0.
             Interval::Exponential(mean) => -(1.0 - rng.random_range(0.0..1.0_f64)).ln() * mean.as_secs_f64(),
             Interval::Uniform(min, max) => rng.random_range(min.as_secs_f64()..=max.as_secs_f64()),
         };
@@ -71,14 +70,14 @@ impl From<Duration> for Interval {
     }
 }
 
-/// A duration as it is typed: `60s`, `0.25s`.
+/// Formats a duration in command-line syntax: `60s`, `0.25s`.
 pub fn seconds(duration: &Duration) -> String {
-    // `as_secs_f64` rounds twice, which makes 1.5470000000000002 of 1.547.
+    // `as_secs_f64` rounds twice, which turns 1.547 into 1.5470000000000002.
     format!("{}s", duration.div_duration_f64(Duration::from_secs(1)))
 }
 
 impl fmt::Display for Interval {
-    /// The value as a user would type it.
+    /// Formats the interval in command-line syntax.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Interval::Mean(mean) => f.write_str(&seconds(mean)),
@@ -113,8 +112,7 @@ mod tests {
         assert!((mean(&uniform) - 1_050.0).abs() < 20.0);
         let exponential = times(Interval::Exponential(ms(500)));
         assert!((mean(&exponential) - 500.0).abs() < 15.0);
-        // 1/e of an exponential distribution is longer than the mean, 1/e² longer than twice the
-        // mean.
+        // A fraction 1/e of exponential samples exceeds the mean, and 1/e² exceeds twice the mean.
         let beyond = |bound: u64| exponential.iter().filter(|time| **time > bound).count() as f64 / 10_000.0;
         assert!((beyond(500) - 0.368).abs() < 0.02 && (beyond(1_000) - 0.135).abs() < 0.02);
         assert!(times(Interval::Exponential(ms(1))).iter().all(|time| *time >= 1));

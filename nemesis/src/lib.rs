@@ -1,15 +1,14 @@
-//! Fault injection: seeded schedules of faults, their execution, and evidence that they took
-//! effect.
+//! Fault injection: seeded fault schedules, their execution, and evidence that the faults took effect.
 //!
-//! `cluster` provides the mechanisms, such as dropping packets on a link or killing a process. This
-//! crate decides which faults hit which nodes, when, and for how long. [`Schedule::generate`]
-//! derives all faults from the seed before the run starts; [`execute`] carries them out and records
-//! each step.
+//! `cluster` provides the mechanisms, such as dropping packets on a link or killing a process. This crate
+//! decides which faults hit which nodes, when, and for how long. [`Schedule::generate`] derives all faults
+//! from the seed before the run starts; [`execute`] injects them and records each step.
 //!
 //! Read next: [`package`] for the `--nemesis` list and the forms of each kind; [`schedule`] for timing;
-//! [`executor`] for how a fault is installed and healed; [`availability`] for the faults that a run can have.
+//! [`executor`] for how a fault is installed and healed; [`availability`] for which faults are available in a
+//! run.
 
-// Elsewhere, `harness/build.rs` ends the build.
+// On other platforms, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
 pub mod availability;
@@ -30,12 +29,13 @@ pub use package::{Kind, Package, PackageError, parse};
 pub use schedule::{FailoverTime, MEMBERS_MIN, PlannedFault, Request, Schedule, Trigger};
 pub use target::Target;
 
-/// Why there is no schedule, or why a run cannot have it. The text is a whole phrase with the way out.
+/// A schedule cannot be generated, or is invalid for this run. The message is complete and includes the
+/// remedy.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Error(String);
 
-/// An [`Error`] from the arguments of `format!`.
+/// Builds an [`Error`] from `format!` arguments.
 macro_rules! invalid {
     ($($arguments:tt)+) => {
         $crate::Error(format!($($arguments)+))

@@ -1,9 +1,8 @@
-//! The `--nemesis` list: kinds of fault, each with the forms it may take.
+//! The `--nemesis` list: fault kinds, each with the forms (variants) that it may take.
 //!
-//! Examples: `partition,kill`, `partition:halves+bridge`, `kill:one`, `packet:delay+hold`, `all`,
-//! `none`.
+//! Examples: `partition,kill`, `partition:halves+bridge`, `kill:one`, `packet:delay+hold`, `all`, `none`.
 //!
-//! `docs/internals/contributing.md` lists the places that a new kind or form touches.
+//! `docs/internals/contributing.md` lists the places to change for a new kind or form.
 
 pub mod client;
 pub mod clock;
@@ -21,10 +20,10 @@ use rollout::Rollout;
 use shape::Shape;
 use std::{fmt, iter};
 
-/// Stands for all usual shapes of a partition, to add another one: `partition:usual+clients`.
+/// Stands for all default partition shapes, so that users can add to them: `partition:usual+clients`.
 const USUAL: &str = "usual";
 
-/// A kind of fault with the forms it may take.
+/// A fault kind and the forms that it may take.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Package {
     /// Partitions: dropped packets on directed links.
@@ -33,20 +32,20 @@ pub enum Package {
     Process(&'static str, Vec<ProcessForm>),
     /// Upgrades: all nodes change to the next version.
     Upgrade(Vec<Rollout>),
-    /// Any other kind, such as `disk`, which also makes every kill a power failure.
+    /// Any other kind, such as `disk`. Selecting `disk` also turns every kill into a power failure.
     Other(&'static str, Vec<Form>),
 }
 
-/// A form of a kind of fault, such as `slow` in `--nemesis disk:slow`.
+/// A variant of a fault kind, such as `slow` in `--nemesis disk:slow`.
 #[derive(Clone, Copy, Debug)]
 pub struct Form {
     /// The name.
     pub name: &'static str,
-    /// A description of one line.
+    /// A one-line description.
     pub summary: &'static str,
-    /// Whether the kind without forms, as in `--nemesis disk`, has it.
+    /// Whether this is a default form, selected by the bare kind as in `--nemesis disk`.
     pub is_usual: bool,
-    /// Draws a fault in a cluster of these nodes.
+    /// Draws a random fault for a cluster of the given nodes.
     pub draw: fn(&[String], &mut ChaCha8Rng) -> Fault,
 }
 
@@ -64,7 +63,7 @@ impl Form {
         }
     }
 
-    /// The same form, requested by name only.
+    /// Makes the form opt-in: it is used only if requested by name.
     const fn by_name(self) -> Form {
         Form {
             is_usual: false,
@@ -81,15 +80,15 @@ impl PartialEq for Form {
 
 impl Eq for Form {}
 
-/// What the faults of a kind have in common.
+/// A fault kind, such as `kill` or `disk`.
 pub struct Kind {
     /// The name, as in `--nemesis disk`.
     pub name: &'static str,
-    /// A description of one line.
+    /// A one-line description.
     pub summary: &'static str,
-    /// The random stream of the kind. `schedule/generator.rs` lists the numbers of others.
+    /// The id of the kind's random stream. `schedule/generator.rs` lists the other stream ids.
     pub(crate) stream: u64,
-    /// Every form, except for partitions, upgrades and kinds that stop nodes.
+    /// The kind's forms. Empty for partitions, upgrades and kinds that stop nodes.
     forms: &'static [Form],
 }
 
@@ -102,7 +101,7 @@ const fn kind(name: &'static str, stream: u64, forms: &'static [Form], summary: 
     }
 }
 
-/// Every kind, in the order of the documentation.
+/// Every kind, in documentation order.
 pub static KINDS: [Kind; 11] = [
     kind(
         "partition",
@@ -147,7 +146,7 @@ pub static KINDS: [Kind; 11] = [
         "client-kill",
         16,
         client::KILLS,
-        "kills clients; they start again with nothing",
+        "kills clients; they restart without their state",
     ),
     kind(
         "upgrade",
@@ -163,7 +162,7 @@ impl Kind {
         KINDS.iter().find(|kind| kind.name == name)
     }
 
-    /// The package for this kind without forms.
+    /// The package that the bare kind selects, with its default forms.
     fn usual(&self) -> Package {
         match self.name {
             "partition" => Package::Partition(Shape::USUAL.to_vec()),
@@ -198,8 +197,7 @@ impl Kind {
         }
     }
 
-    /// Parses the names after the kind's colon, such as `halves+bridge`. `noun` is that of such a name in
-    /// errors.
+    /// Parses the names after the kind's colon, such as `halves+bridge`. Errors call such a name a `noun`.
     fn parse_forms<T>(
         &self,
         names: &str,
@@ -228,7 +226,7 @@ impl Package {
         }
     }
 
-    /// Whether one of its forms hits the primary.
+    /// Whether any form of the package targets the primary.
     pub fn names_primary(&self) -> bool {
         match self {
             Package::Partition(shapes) => shapes.contains(&Shape::Primary),
@@ -238,7 +236,7 @@ impl Package {
         }
     }
 
-    /// Whether its faults last the whole interval, one after another, without interruptions:
+    /// Whether the package's faults are sequential, uninterrupted and last the whole interval:
     /// `partition:steady`, `kill:steady+majority`.
     pub fn is_steady(&self) -> bool {
         match self {
@@ -250,7 +248,7 @@ impl Package {
 }
 
 impl fmt::Display for Package {
-    /// The package as a user would type it: `partition:halves+bridge`, or `kill` for its usual
+    /// Formats the package in command-line syntax: `partition:halves+bridge`, or `kill` for the default
     /// forms.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.kind())?;
@@ -278,7 +276,7 @@ pub enum PackageError {
     /// An unknown name.
     #[error("unknown {what} `{name}`; known: {}", .known.join(", "))]
     Unknown {
-        /// What the name should have been: `nemesis`, `kill target`, `packet fault`, …
+        /// The expected category of the name: `nemesis`, `kill target`, `packet fault`, …
         what: String,
         /// The unknown name.
         name: String,
@@ -370,7 +368,7 @@ fn parse_package(item: &str) -> Result<Package, PackageError> {
     })
 }
 
-/// Checks a number of a handwritten schedule.
+/// Checks that a number in a handwritten schedule is within `min..=max`.
 pub(crate) fn check_range<T: PartialOrd + fmt::Display>(
     name: &str,
     value: T,
@@ -475,7 +473,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_name_is_refused_with_the_known_ones() {
+    fn an_unknown_name_is_rejected_with_a_list_of_valid_names() {
         let error = |list: &str| parse(list).unwrap_err().to_string();
         assert_eq!(
             error("partiton"),

@@ -1,25 +1,25 @@
-//! Roles that nodes have in turn: `primary`, `others` for all nodes but the primary, `another` for
-//! one of these, and `rest` for those that remain.
+//! Roles that move between nodes: `primary`, `others` (all nodes except the primary), `another` (one of the
+//! others), and `rest` (the others except `another`).
 //!
-//! A schedule may use these words in place of node names. The executor asks for the primary when
-//! the fault begins, and hits the nodes that have the roles then. In a cluster with a node that is
-//! itself named `primary` or `others`, there are no roles.
+//! A schedule may use roles in place of node names. The executor finds the primary when the fault begins, and
+//! hits the nodes that have the roles at that time. Roles are disabled if a node is itself named `primary` or
+//! `others`.
 //!
-//! A fault by name may hit the primary by chance. The executed schedule keeps who that was, and a
-//! replay exchanges it with its own primary.
+//! A fault that names a node may hit the primary by chance. The executed schedule records which node was the
+//! primary, and a replay swaps that node with the replay's primary.
 //!
-//! This file resolves the roles; `executor/primary.rs` finds the primary.
+//! `schedule/roles.rs` resolves the roles; `executor/primary.rs` finds the primary.
 
 use history::Fault;
 
 /// The role of the primary: the leader or master.
 pub const PRIMARY: &str = descriptor::ROLE_NAMES[0];
-/// The role of all other nodes.
+/// The role of all nodes except the primary.
 pub const OTHERS: &str = descriptor::ROLE_NAMES[1];
-/// The role of one of the others: the same one for all faults of a group, another one in the next
-/// group.
+/// The role of one non-primary node. The node is the same for all faults of a group, and changes from group
+/// to group.
 pub const ANOTHER: &str = descriptor::ROLE_NAMES[2];
-/// The role of all others but `another`.
+/// The role of all nodes except the primary and `another`.
 pub const REST: &str = descriptor::ROLE_NAMES[3];
 
 /// The first role that is also the name of a node.
@@ -29,7 +29,7 @@ pub fn shadowed(nodes: &[String]) -> Option<&'static str> {
         .find(|role| nodes.iter().any(|node| node == role))
 }
 
-/// Whether a name means a role, and not a node.
+/// Whether a name refers to a role rather than a node.
 pub fn is_role(name: &str, nodes: &[String]) -> bool {
     match name {
         PRIMARY | OTHERS => shadowed(nodes).is_none(),
@@ -38,8 +38,8 @@ pub fn is_role(name: &str, nodes: &[String]) -> bool {
     }
 }
 
-/// Whether a fault still hits a node, or clients, once its roles are resolved. A link from the
-/// primary to itself is removed.
+/// Whether a fault still hits a node or a client after its roles are resolved. Resolving removes links from
+/// the primary to itself, which can leave a fault empty.
 pub(crate) fn hits_a_node(fault: &Fault) -> bool {
     !fault.nodes().is_empty() || fault.is_of_clients()
 }

@@ -1,27 +1,27 @@
-//! Fault schedules: which faults hit which nodes, and when. The seed fixes all of it before the
+//! Fault schedules: which faults hit which nodes, and when. The seed determines the whole schedule before the
 //! run.
 //!
-//! Each kind of fault has its own random stream, so adding `kill` to `--nemesis partition` draws
-//! the same partitions. Faults of one kind never overlap; faults of different kinds do.
+//! Each fault kind has a separate random stream, so adding `kill` to `--nemesis partition` draws the same
+//! partitions. Faults of one kind never overlap; faults of different kinds do.
 //!
-//! A run alternates between three phases, because each finds other bugs:
+//! A run alternates between three phases, because each finds different bugs:
 //!
-//! - *Mixed phases*, most of the time: short, overlapping faults. They break code that depends on
-//!   the order of messages.
-//! - *Isolated faults*: one partition or kill that outlasts all timeouts, and nothing else. They
-//!   show whether the majority works alone.
-//! - *Quorum rotations*: one majority works, then another, while the nodes that belong to both
-//!   restart. They show what those nodes forget.
+//! - *Mixed phases*, most of the time: short, overlapping faults. They break code that depends on message
+//!   order.
+//! - *Isolated faults*: a single partition or kill that outlasts all timeouts, with no other fault. They show
+//!   whether the majority works on its own.
+//! - *Quorum rotations*: one majority works, then another, while the nodes that belong to both restart. They
+//!   reveal state that those nodes fail to persist.
 //!
-//! Systems with a primary have mixed phases too, but in between faults of the primary that outlast a
-//! failover, with calm after each.
+//! Systems with a primary also have mixed phases. Between them come faults on the primary that outlast a
+//! failover, each followed by a calm period.
 //!
-//! An interval with a named distribution has no phases: the faults of each kind just follow each
-//! other. So do `steady` faults.
+//! An interval with a named distribution has no phases: the faults of each kind simply follow each other. The
+//! same holds for `steady` faults.
 //!
-//! Read next: `generator` for the faults of each kind, `phases` for timing, `rotation` for quorum
-//! rotations, `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedules from files,
-//! [`rounds`] for runs of rounds, `targets` for faults of one role.
+//! Read next: `generator` for the faults of each kind, `phases` for timing, `rotation` for quorum rotations,
+//! `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedule files, [`rounds`] for
+//! round-based runs, `targets` for faults limited to one role.
 
 mod failovers;
 mod file;
@@ -46,35 +46,35 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The name of the schedule file's format.
+/// The format identifier of schedule files.
 pub const SCHEMA: &str = "harness.schedule/v1";
 
 /// The parameters that determine a schedule.
 #[derive(Clone, Debug)]
 pub struct Request<'a> {
-    /// The kinds of fault, and their forms.
+    /// The fault kinds and their forms.
     pub packages: &'a [Package],
-    /// The versions that the cluster has one after another. Upgrades need at least two.
+    /// The sequence of versions that the cluster runs. Upgrades need at least two.
     pub versions: &'a [String],
     /// The names of the nodes, in order.
     pub nodes: &'a [String],
-    /// The time between two changes (begin or end) of one kind of fault.
+    /// The time between two transitions (start or end) of faults of one kind.
     pub interval: Interval,
-    /// The length of the main phase. Faults that are still in force at its end are healed then.
+    /// The length of the main phase. Faults that are still active at its end are healed then.
     pub time_limit: Duration,
     /// The seed of the run.
     pub seed: u64,
-    /// The time that a failover may take, for systems whose nodes tell which of them is the primary.
-    /// Without it, no fault hits the primary unless requested by name.
+    /// The time that a failover may take, for systems whose nodes report which node is the primary. If
+    /// `None`, no fault targets the primary unless requested by name.
     pub failover: Option<FailoverTime>,
 }
 
 /// The time that a failover may take.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FailoverTime {
-    /// The system declares it.
+    /// Declared by the system's descriptor.
     Declared(Duration),
-    /// A first guess. Faults of the primary last until another node leads.
+    /// An estimate. Faults on the primary last until another node leads.
     Assumed(Duration),
 }
 
@@ -88,7 +88,7 @@ impl FailoverTime {
 }
 
 impl<'a> Request<'a> {
-    /// The same request for plain faults, one after another at the same pace.
+    /// A copy of the request for plain, sequential faults at the same pace.
     fn steady(&self) -> Request<'a> {
         Request {
             interval: self.interval.steady(),
@@ -96,22 +96,22 @@ impl<'a> Request<'a> {
         }
     }
 
-    /// The packages whose faults follow the phases. Steady faults have times of their own.
+    /// The packages that follow the phases. Steady faults are timed independently.
     fn phased_packages(&self) -> impl Iterator<Item = &Package> {
         self.packages.iter().filter(|package| !package.is_steady())
     }
 
-    /// Whether nobody works while a node is down.
+    /// Whether the cluster has one node, and so stops whenever that node is down.
     fn is_single_node(&self) -> bool {
         self.nodes.len() == 1
     }
 
-    /// Whether the system is expected to stand still while these nodes are down.
+    /// Whether the system is expected to be unavailable while the target is down.
     fn loses_quorum(&self, target: &Target) -> bool {
         self.is_single_node() || target.breaks_quorum()
     }
 
-    /// A kill of these nodes; with `flap` a restart storm.
+    /// A kill of `nodes`, or a restart storm if `flap` is set.
     fn kill(&self, nodes: Vec<String>, flap: Option<Flap>) -> Fault {
         Fault::Kill {
             nodes,
@@ -127,45 +127,46 @@ impl<'a> Request<'a> {
     }
 }
 
-/// A fault and its time. Times are in milliseconds from the start of the main phase.
+/// A fault and its timing. Times are in milliseconds from the start of the main phase.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields)]
 pub struct PlannedFault {
     /// The number of the fault, from 1, in order of `start_ms`.
     #[serde(default)]
     pub id: u32,
-    /// The purpose of the fault, for readers.
+    /// A free-text description of the fault's purpose.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub about: String,
-    /// The group of the fault. Faults of a group have the same primary, and keep their distances in
-    /// time: if the first one has to wait, all of them are as late.
+    /// The fault's group. Faults in a group share one primary and keep their relative timing: if the first
+    /// fault has to wait, the others are delayed equally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub group: Option<u32>,
-    /// The time when the fault begins, or when the wait for its trigger does.
+    /// The time when the fault begins, or starts waiting for its trigger.
     #[serde(default)]
     pub start_ms: u64,
     /// The time when the fault is healed.
     pub end_ms: u64,
-    /// A trigger to wait for from `start_ms` on. The duration of the fault stays the same.
+    /// A trigger to wait for, starting at `start_ms`. The wait does not change the fault's duration.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub when: Option<Trigger>,
-    /// The longest wait for the trigger; then the fault begins anyway. Without it, the fault is
+    /// The timeout for the trigger, after which the fault begins anyway. Without a timeout, the fault is
     /// skipped if the trigger does not fire during the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub patience_ms: Option<u64>,
-    /// Skip the fault after `patience_ms` instead, and all faults of its group that have not begun.
+    /// After `patience_ms`, skip the fault instead of starting it. This also skips all faults of its group
+    /// that have not begun.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub give_up: bool,
-    /// An event that heals the fault before `end_ms`. It counts from the beginning of the fault; so
-    /// does a packet that `when` holds until then.
+    /// An event that heals the fault before `end_ms`. Only events from the start of the fault on count,
+    /// including a packet that `when` held until then.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Trigger>,
-    /// The node that was the primary when the fault began, as a run recorded it. The next run of this
-    /// schedule exchanges it with its own primary. Remove it to hit the same nodes by name.
+    /// The node that was the primary when the fault began, as recorded by a run. The next run of this
+    /// schedule swaps that node with its current primary. Remove this field to hit the same nodes by name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub was_primary: Option<String>,
-    /// The files in which blocks are wrong (`flip-bits`, `stale-blocks`): a regular expression that
-    /// matches part of their path in `{data}`. By default all.
+    /// The files that `flip-bits` and `stale-blocks` corrupt: a regular expression that matches part of their
+    /// path in `{data}`. Defaults to all files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<String>,
     /// The fault, with the nodes or links that it hits.
@@ -196,13 +197,13 @@ impl PlannedFault {
         self.when.iter().chain(&self.until)
     }
 
-    /// A number that differs between successive faults or groups, and selects one of several
-    /// possible nodes.
+    /// A number that differs between successive faults or groups, used to choose among candidate nodes
+    /// round-robin.
     pub(crate) fn turn(&self) -> u32 {
         self.group.unwrap_or(self.id)
     }
 
-    /// Whether it needs disks that can fail.
+    /// Whether the fault or one of its triggers needs the fault-injecting disk.
     pub fn needs_disks(&self) -> bool {
         matches!(self.fault, Fault::Disk { .. } | Fault::Kill { power: true, .. })
             || self
@@ -210,18 +211,18 @@ impl PlannedFault {
                 .any(|trigger| matches!(trigger, Trigger::DirectoryChange { .. }))
     }
 
-    /// Whether its begin or end depends on a packet.
+    /// Whether a packet triggers the start or the end of the fault.
     pub fn waits_for_packets(&self) -> bool {
         self.triggers()
             .any(|trigger| matches!(trigger, Trigger::Packet { .. }))
     }
 
-    /// Whether it needs clocks that can be changed.
+    /// Whether the fault needs adjustable clocks.
     pub fn needs_clocks(&self) -> bool {
         matches!(self.fault, Fault::Clock { .. })
     }
 
-    /// Whether it needs a descriptor that defines membership changes.
+    /// Whether the fault needs a descriptor that defines membership changes.
     pub fn changes_members(&self) -> bool {
         matches!(
             self.fault,
@@ -234,7 +235,7 @@ impl PlannedFault {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 pub enum Trigger {
-    /// This number of operations has begun since the start of the run.
+    /// This many operations have been invoked since the start of the run.
     Operations(u64),
     /// A node prints a line.
     Log {
@@ -247,11 +248,11 @@ pub enum Trigger {
     DirectoryChange {
         /// The node.
         node: String,
-        /// The number of further disk requests that write, sync or change a name before the fault
-        /// begins.
+        /// The number of further disk requests (writes, syncs and directory changes) to let through before
+        /// the fault begins.
         #[serde(default, skip_serializing_if = "is_zero")]
         then_requests: u32,
-        /// Freeze the disk from then on until its power fails. Not for `until`.
+        /// Freeze the disk at that point until its power fails. Not allowed in `until`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         held: bool,
     },
@@ -261,21 +262,20 @@ pub enum Trigger {
         from: String,
         /// The receiver.
         to: String,
-        /// Which packet; by default the first one with a payload.
+        /// The packet to wait for. Defaults to the first packet with a payload.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         matching: Option<PacketMatch>,
-        /// Hold the packet until the fault is in force. Not for `until`.
+        /// Hold the packet until the fault is active. Not allowed in `until`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         held: bool,
     },
-    /// An update is acknowledged, and no other one is under way. Clients hold back further updates until
-    /// the fault is in force: they would tell the other nodes that the last one is committed. Not for
-    /// `until`.
+    /// An update is acknowledged and no other update is pending. Clients hold back further updates until the
+    /// fault is active, because a further update would tell the other nodes that the last one is committed.
+    /// Not allowed in `until`.
     Acknowledged,
-    /// Another node has become the primary. Where the fault depends on the primary, this is any other
-    /// than that one.
+    /// The primary changes. If the fault targets the primary, this means that any other node leads.
     NewPrimary {
-        /// The time for which the new primary works before the fault begins or ends.
+        /// How long the new primary works before the fault begins or ends.
         #[serde(default, skip_serializing_if = "is_zero")]
         then_ms: u64,
     },
@@ -296,7 +296,7 @@ fn is_zero<T: Default + PartialEq>(number: &T) -> bool {
     *number == T::default()
 }
 
-/// The faults of one run in order of their start: `schedule.json`.
+/// The faults of one run, ordered by start time. Stored as `schedule.json`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Schedule {
     /// The version of the format, [`SCHEMA`].
@@ -311,7 +311,7 @@ impl Schedule {
     /// Generates the faults of a run.
     ///
     /// # Errors
-    /// If a fault was requested by name that is impossible with these nodes.
+    /// If a fault that was requested by name is impossible with these nodes.
     pub fn generate(request: &Request<'_>) -> Result<Schedule, Error> {
         let names_primary = request.packages.iter().any(Package::names_primary);
         if let Some(node) = role::shadowed(request.nodes).filter(|_| names_primary) {
@@ -320,7 +320,7 @@ impl Schedule {
                  `primary` from --nemesis"
             )));
         }
-        // With one node or two, no majority is left to elect another primary.
+        // With one or two nodes, no majority is left to elect another primary.
         let has_failovers = role::shadowed(request.nodes).is_none() && request.nodes.len() > 2;
         let request = &Request {
             failover: request.failover.filter(|_| has_failovers),
@@ -336,7 +336,7 @@ impl Schedule {
         Ok(Schedule::numbered(request.seed, faults))
     }
 
-    /// Sorts faults by their start, and numbers them.
+    /// Sorts faults by start time and assigns their ids.
     fn numbered(seed: u64, mut faults: Vec<PlannedFault>) -> Schedule {
         faults.sort_by_key(|fault| fault.start_ms);
         for (fault, id) in faults.iter_mut().zip(1..) {

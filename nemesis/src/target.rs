@@ -4,7 +4,7 @@ use crate::role::PRIMARY;
 use rand::seq::SliceRandom;
 use rand::{Rng, RngExt};
 
-/// A family of sets of nodes. Each fault draws its own set.
+/// A family of node sets. Each fault draws one set.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Target {
     /// One node.
@@ -15,14 +15,14 @@ pub enum Target {
     Majority,
     /// Every node.
     All,
-    /// The primary at the time when the fault begins; see [`crate::role`].
+    /// The node that is the primary when the fault begins; see [`crate::role`].
     Primary,
     /// The node with this name.
     Node(String),
 }
 
 impl Target {
-    /// The targets of a kind without forms (`--nemesis kill`), in the order of the documentation.
+    /// The default targets (`--nemesis kill`), in documentation order.
     pub const USUAL: [Target; 4] = [Target::One, Target::Minority, Target::Majority, Target::All];
 
     /// The name, as in `--nemesis kill:majority`.
@@ -37,14 +37,14 @@ impl Target {
         }
     }
 
-    /// A description of one line.
+    /// A one-line description.
     pub fn summary(&self) -> &'static str {
         match self {
             Target::One => "one node",
             Target::Minority => "more than one node, less than half",
             Target::Majority => "more than half of the nodes",
             Target::All => "every node",
-            Target::Primary => "the node that is the primary when the fault begins; only by name",
+            Target::Primary => "the node that is the primary when the fault begins; opt-in",
             Target::Node(_) => "the node with this name; works for every node",
         }
     }
@@ -74,8 +74,8 @@ impl Target {
         target.draw(nodes, rng)
     }
 
-    /// Draws a set of `nodes`, in their order. A named node and the role `primary` are returned as
-    /// they are.
+    /// Draws a subset of `nodes`, preserving their order. A named node and the role `primary` are returned
+    /// unchanged.
     pub fn draw(&self, nodes: &[String], rng: &mut impl Rng) -> Vec<String> {
         let count = nodes.len();
         let minority = (count.saturating_sub(1)) / 2;

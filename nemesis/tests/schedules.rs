@@ -1,7 +1,8 @@
-//! Schedules of fixed seeds. A change here gives users other faults for the same `--seed`.
+//! Snapshots of the schedules for fixed seeds. A change here gives users different faults for the same
+//! `--seed`.
 //!
-//! Each file in `tests/schedules/` is a case: a request and its faults. To add one, copy a file, change
-//! the request and run `INSTA_UPDATE=always cargo test -p nemesis --test schedules`.
+//! Each file in `tests/schedules/` is a case: a request and its faults. To add one, copy a file, change the
+//! request and run `INSTA_UPDATE=always cargo test -p nemesis --test schedules`.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on ends")]
 

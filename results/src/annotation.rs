@@ -1,8 +1,8 @@
-//! An annotation that GitHub shows beside a commit, in the form of a workflow command:
+//! GitHub Actions annotations, which GitHub shows beside a commit. An annotation is a workflow command:
 //!
 //! `::error title=INVALID paxos decree::Decree 147 was decided twice: first as 17, then as 42.`
 //!
-//! A run has one annotation at most, since GitHub shows only ten per step. All details are in the
+//! A run has at most one annotation, because GitHub shows only ten per step. The details are in the job
 //! summary; see [`mod@crate::markdown`].
 
 use crate::document::{Outcome, Results};
@@ -22,7 +22,7 @@ pub fn annotation(results: &Results) -> Option<String> {
         ),
         None => results.verdict.word().to_owned(),
     };
-    // A property also ends at a colon or a comma.
+    // A colon or comma would end the property value, so escape them too.
     let title = escaped(&title).replace(':', "%3A").replace(',', "%2C");
     Some(format!(
         "::error title={title}::{}",
@@ -41,7 +41,7 @@ mod tests {
     use history::History;
 
     #[test]
-    fn a_sentence_cannot_contain_another_command() {
+    fn a_sentence_cannot_inject_a_workflow_command() {
         let sentence = "First as a%0A::error::b\n::warning::c".to_owned();
         let mut results = Results::error(None, &History::default(), sentence, vec![]);
         assert_eq!(annotation(&results), None, "only violations are annotated");

@@ -1,8 +1,7 @@
-//! The summary at the end of a run on the terminal: verdict, reason, evidence, files, and the next
-//! commands to type.
+//! The terminal summary at the end of a run: verdict, reason, evidence, files, and suggested commands.
 //!
-//! It has the same structure for every verdict, and at most 80 columns where the content allows.
-//! `markdown` shares some of its texts.
+//! The summary has the same structure for every verdict, and fits in 80 columns where the content allows.
+//! `markdown` reuses some of its text.
 
 use crate::document::{
     CoreRow, FaultRow, NoQuorum, Outcome, Results, STREAM_TITLES, StreamRow, ViolationRow, as_sentence,
@@ -21,10 +20,10 @@ pub struct BlockOptions {
 
 const WIDTH: usize = 80;
 
-/// The claim of a violation about events of subscriptions.
-pub const REVISIONS_DECIDE: &str = "The revisions order all changes, so nothing else can explain it.";
+/// The conclusion printed for a violation in subscription events.
+pub const REVISIONS_CLAIM: &str = "The revisions order all changes, so nothing else can explain it.";
 
-/// Formats the summary of a run, which ends with a newline. `directory` is the folder of the run.
+/// Formats the summary of a run, with a trailing newline. `directory` is the run's directory.
 pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOptions) -> String {
     let verdict = verdict(results.verdict, options.color);
     let mut lines = vec![
@@ -66,7 +65,7 @@ pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOpt
 /// The crashed nodes, each with the last lines of its log.
 fn crashes(results: &Results, lines: &mut Vec<String>) {
     const CRASHES_MAX: usize = 3;
-    let crashes = untold_crashes(results);
+    let crashes = crash_details(results);
     for (sentence, log) in crashes.iter().take(CRASHES_MAX) {
         lines.extend(sentence.iter().map(|sentence| format!("   {sentence}")));
         lines.extend(log.iter().map(|text| format!("   | {text}")));
@@ -78,38 +77,38 @@ fn crashes(results: &Results, lines: &mut Vec<String>) {
     }
 }
 
-/// What the headline does not say about crashes: each in a sentence, unless the headline has it, and the
-/// last lines of its log, unless an earlier one with the same cause has them.
-pub fn untold_crashes(results: &Results) -> Vec<(Option<String>, Vec<String>)> {
+/// The crash details that the headline omits. Each crash has a sentence, unless the headline covers it, and
+/// its last log lines, unless an earlier crash had the same signature.
+pub fn crash_details(results: &Results) -> Vec<(Option<String>, Vec<String>)> {
     let first = results.crashes.first();
-    // It also names the other nodes then.
-    let is_headline = first.is_some_and(|first| first.is_told_by(&results.reason));
+    // If the headline describes the first crash, it also names the other nodes with the same signature.
+    let is_headline = first.is_some_and(|first| first.is_described_by(&results.reason));
     let mut signatures: Vec<&str> = Vec::new();
-    let mut untold = Vec::new();
+    let mut details = Vec::new();
     for (index, crash) in results.crashes.iter().enumerate() {
         let is_known = signatures.contains(&crash.signature.as_str());
         signatures.push(&crash.signature);
-        let is_told = is_headline && (index == 0 || is_known);
-        let sentence = (!is_told).then(|| line(&crash.sentence));
+        let is_in_headline = is_headline && (index == 0 || is_known);
+        let sentence = (!is_in_headline).then(|| line(&crash.sentence));
         let log = crash.log.iter().filter(|_| !is_known);
         let log: Vec<String> = log.map(|text| line(text)).collect();
         if sentence.is_some() || !log.is_empty() {
-            untold.push((sentence, log));
+            details.push((sentence, log));
         }
     }
-    untold
+    details
 }
 
-/// Makes sentences printable, as lines below the headline.
+/// Sanitises sentences for the terminal and indents them below the headline.
 fn indented(sentences: impl IntoIterator<Item = impl AsRef<str>>) -> impl Iterator<Item = String> {
     let sentences = sentences.into_iter();
     sentences.map(|sentence| format!("   {}", line(sentence.as_ref())))
 }
 
-/// The most frequent errors of operations, one per line.
+/// The most frequent operation errors, one per line.
 fn errors(results: &Results, lines: &mut Vec<String>) {
     const LINES_MAX: usize = 3;
-    // The answer of a node at the end of an error is worth a second line on a terminal.
+    // An error ends with the node's response, which is worth wrapping onto a second terminal line.
     const CHARS_MAX: usize = 140;
     for (index, row) in results.errors.iter().take(LINES_MAX).enumerate() {
         let label = if index == 0 { "errors" } else { "" };
@@ -162,7 +161,7 @@ fn violation(results: &Results, lines: &mut Vec<String>) {
     let Some(violation) = results.violations.first() else {
         return;
     };
-    // The headline of several violations counts them.
+    // With several violations, the headline only counts them.
     if violation.sentence != results.reason.sentence {
         lines.extend([format!("   {}", line(&violation.sentence)), String::new()]);
     }
@@ -216,7 +215,7 @@ fn violation(results: &Results, lines: &mut Vec<String>) {
     }
 }
 
-/// The changes that a subscription covers, and when their events came.
+/// The changes that a subscription covers, and when their events arrived.
 fn stream_table(stream: &StreamRow) -> Vec<String> {
     let titles = STREAM_TITLES.map(str::to_owned);
     let rows = stream.changes.iter().map(|row| (row.is_problem, row.cells()));
@@ -242,7 +241,7 @@ fn passed_checks(results: &Results) -> String {
     }
 }
 
-/// A line with the names of all checks with this verdict. `None` if there are none.
+/// A line with the names of all checks with this verdict. `None` if no check has it.
 fn check_names(results: &Results, verdict: &str, label: &str) -> Option<String> {
     let names: Vec<String> = results
         .checks
@@ -253,11 +252,12 @@ fn check_names(results: &Results, verdict: &str, label: &str) -> Option<String> 
     (!names.is_empty()).then(|| format!("          {label}{}", names.join(", ")))
 }
 
-/// The rules of evidence that a run without violations failed.
+/// The evidence rules that failed in a run without violations.
 fn missing_evidence(results: &Results, lines: &mut Vec<String>) {
-    // Its last sentence is that no violation was found.
+    // The last sentence of the detail says that no violation was found.
     let found = line(results.reason.detail.last().map_or("", String::as_str));
-    // Failed rules that `--evidence` ignores are not part of the reason. The headline may be one.
+    // Failed rules that `--evidence` ignores are not part of the reason. One failed rule may already be the
+    // headline.
     let counts = |rule: &&Rule| !rule.ok && results.reason.detail.contains(&as_sentence(rule));
     let failed = results.coverage.evidence.iter().filter(counts);
     let failed = failed.filter(|rule| !is_headline(results, rule));
@@ -287,9 +287,9 @@ fn undecided(results: &Results, lines: &mut Vec<String>) {
         let more = unknown.undecided - unknown.objects.len();
         lines.push(format!("   and {} more", count(more)));
     }
-    let is_told = |rule: &Rule| rule.rule == "checker-finished" || is_headline(results, rule);
+    let is_in_headline = |rule: &Rule| rule.rule == "checker-finished" || is_headline(results, rule);
     let failed = results.coverage.evidence.iter().filter(|rule| !rule.ok);
-    let others = failed.filter(|rule| !is_told(rule));
+    let others = failed.filter(|rule| !is_in_headline(rule));
     lines.extend(others.map(|rule| format!("   ✕ {}", line(&rule.value))));
     lines.extend(indented(results.reason.detail.last()));
     lines.push(String::new());
@@ -306,7 +306,7 @@ pub fn claim(results: &Results, violation: &ViolationRow) -> String {
         return line(&possible.sentence);
     }
     match violation.labels().as_slice() {
-        _ if violation.is_about_events() => REVISIONS_DECIDE.to_owned(),
+        _ if violation.is_about_events() => REVISIONS_CLAIM.to_owned(),
         _ if violation.is_about_lasting_state() => {
             "All updates had ended before the last reads, so nothing else can explain them.".to_owned()
         }
@@ -338,14 +338,14 @@ pub fn when(member: &CoreRow, violation: &ViolationRow) -> String {
     format!("{} – {end} s", seconds(member.start_ns))
 }
 
-/// Formats an operation of a violation: `propose(42) → 42`. Long values are cut so that they differ from
-/// those of the other operations.
+/// Formats an operation of a violation: `propose(42) → 42`. Long values are shortened so that they still
+/// differ from the other operations' values.
 pub fn call(member: &CoreRow, violation: &ViolationRow) -> String {
     if let Some(call) = transaction_call(member) {
         return call;
     }
     let value = |json: &serde_json::Value| {
-        // The balances of all accounts show the total.
+        // Allow more room for objects: a reader needs all account balances to see the total.
         let chars_max = if json.is_object() { 80 } else { 40 };
         let text = json.to_string();
         if text.len() <= chars_max {
@@ -382,7 +382,7 @@ fn transaction_call(member: &CoreRow) -> Option<String> {
     Some(format!("{}{end}", visible(&steps, 80)))
 }
 
-/// The faults during a violation, one beginning or end per line.
+/// The faults during a violation, one start or end per line.
 fn fault_lines(results: &Results, violation: &ViolationRow) -> Vec<String> {
     let (changes, others) = shown_changes(results, violation);
     let first = violation.core.first().map_or("", |first| first.label.as_str());
@@ -390,7 +390,7 @@ fn fault_lines(results: &Results, violation: &ViolationRow) -> Vec<String> {
     let mut last_label = String::new();
     for change in changes {
         let label = match change.is_earlier() {
-            true => format!("In force at {first}:"),
+            true => format!("Active at {first}:"),
             false => format!("After {first} began:"),
         };
         let shown = if label == last_label { "" } else { &label };
@@ -407,7 +407,7 @@ fn fault_lines(results: &Results, violation: &ViolationRow) -> Vec<String> {
 /// Number of operations and faults, and special circumstances, one per line.
 pub fn numbers(results: &Results) -> Vec<String> {
     let ops = &results.ops;
-    // Histories of other tools may have no times.
+    // Histories from other tools may have no times.
     let duration = match results.duration_s > 0.0 {
         true => format!(" in {:.1} s", results.duration_s),
         false => String::new(),
@@ -417,7 +417,7 @@ pub fn numbers(results: &Results) -> Vec<String> {
     let kinds = fault_counts(results);
     let (confirmed, installed) = confirmed_faults(results);
     if !kinds.is_empty() && installed == 0 {
-        lines.push("no fault was in force".to_owned());
+        lines.push("no fault was active".to_owned());
     } else if !kinds.is_empty() {
         let no_quorum = &results.coverage.no_quorum;
         let without_quorum = match no_quorum.unknown {
@@ -444,14 +444,14 @@ fn numbers_block(results: &Results) -> impl Iterator<Item = String> {
     std::iter::once(String::new()).chain(numbers.map(|numbers| format!(" {numbers}")))
 }
 
-/// Number of faults with an observable effect, and number of faults that were in force.
+/// The number of faults with an observed effect, and the number of installed faults.
 fn confirmed_faults(results: &Results) -> (usize, usize) {
     let installed = results.faults.iter().filter(|fault| fault.started_s.is_some());
     let confirmed = installed.clone().filter(|fault| fault.confirmed);
     (confirmed.count(), installed.count())
 }
 
-/// What a valid run exercised.
+/// The coverage of a valid run.
 fn coverage(results: &Results, lines: &mut Vec<String>) {
     let coverage = &results.coverage;
     let faults = fault_counts(results);
@@ -493,7 +493,7 @@ fn coverage(results: &Results, lines: &mut Vec<String>) {
         "   unknown     {:.1} % of operations",
         coverage.unknown_share * 100.0
     ));
-    // Without any faults, the first line says so.
+    // If there were no faults, the headline already says so.
     if !faults.is_empty() {
         lines.push(format!("   Not exercised: {}", coverage.not_exercised.join(", ")));
     }
@@ -501,7 +501,7 @@ fn coverage(results: &Results, lines: &mut Vec<String>) {
     lines.extend(numbers_block(results));
 }
 
-/// Time with an interrupted quorum, after a separator. Empty if there was none.
+/// The time with an intermittent quorum, after `separator`. Empty if there was none.
 fn on_and_off(no_quorum: &NoQuorum, separator: &str) -> String {
     match no_quorum.on_and_off_s > 0.0 {
         true => format!("{separator}{:.1} s intermittent", no_quorum.on_and_off_s),
@@ -509,7 +509,7 @@ fn on_and_off(no_quorum: &NoQuorum, separator: &str) -> String {
     }
 }
 
-/// Number of faults in force, by kind: `3 partitions`, `1 kill`.
+/// The number of installed faults by kind: `3 partitions`, `1 kill`.
 fn fault_counts(results: &Results) -> Vec<String> {
     let is_power_failure = |fault: &&FaultRow| fault.power && fault.started_s.is_some();
     let power_failures = results.faults.iter().filter(is_power_failure).count();

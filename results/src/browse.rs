@@ -1,9 +1,9 @@
 //! Web pages for a store: the list of runs, a run with its files, a comparison of two runs, a run in
 //! progress, and campaigns.
 //!
-//! Each page is a function from data to HTML. The server and its access control are in
-//! `harness serve`. Like the report, the pages work without JavaScript, load nothing from other
-//! servers, and escape all text of the system under test.
+//! Each page is a function from data to HTML. The server and its access control are in `harness serve`. Like
+//! the report, the pages work without JavaScript, load nothing from other servers, and escape all text from
+//! the system under test.
 //!
 //! Read next: [`runs`] for the list, [`live`] for runs in progress, [`campaign`] for campaigns.
 
@@ -13,13 +13,13 @@ pub mod live;
 pub mod run;
 pub mod runs;
 
-/// Style sheet of all pages, which extends that of the report.
+/// The style sheet for all pages. It extends the report's style sheet.
 pub const STYLE: &str = concat!(
     include_str!("../templates/colors.css"),
     include_str!("../templates/report.css"),
     include_str!("../templates/browse.css")
 );
-/// Script of all pages. They also work without it.
+/// The script for all pages. The pages also work without it.
 pub const SCRIPT: &str = concat!(
     include_str!("../templates/theme.js"),
     include_str!("../templates/browse.js")
@@ -31,14 +31,14 @@ use askama::Template;
 /// A coloured label with the verdict of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Badge {
-    /// Verdict in capitals, or the state of a run without one.
+    /// The verdict in capitals, or the run's state if it has no verdict.
     pub word: &'static str,
-    /// CSS class of its colour.
+    /// The CSS class that sets the badge's colour.
     pub class: &'static str,
 }
 
 impl Badge {
-    /// Returns the badge of a run. One without a verdict is in progress, or was killed.
+    /// Returns the badge of a run. A run without a verdict is in progress or was killed.
     pub fn new(verdict: Option<Outcome>, is_in_progress: bool) -> Badge {
         let (word, class) = match verdict {
             _ if is_in_progress => ("RUNNING", "running"),

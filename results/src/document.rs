@@ -1,11 +1,10 @@
-//! The content of `results.json`: the verdict of a run and everything that it rests on, for
-//! programs.
+//! The content of `results.json`: a run's verdict and everything that supports it, in machine-readable form.
 //!
-//! The format is stable. Within `harness.results/v1`, fields are only added, and more values may
-//! appear where a field lists its values. Times count from the start of the clock of the run, in
-//! the unit that the name ends with. The doc comments are also the descriptions in the JSON Schema.
+//! The format is stable. Within `harness.results/v1`, fields are only added, and a field that lists its
+//! values may gain more values. Times are relative to the start of the run's clock, in the unit given by the
+//! field's suffix. The doc comments double as the descriptions in the JSON Schema.
 //!
-//! Read next: `build` for how a document is made, `verdict` for the verdict, `violation` for
+//! Read next: `build` for how a document is built, `verdict` for the verdict, `violation` for
 //! counterexamples.
 
 use crate::redaction::Redaction;
@@ -55,9 +54,9 @@ pub use violation::{
     CoreRow, EdgeRow, FrontierRow, OrderRow, PossibleStatesRow, ShrinkRow, ViolationRow, WeakenedRow,
 };
 
-/// Name of the format.
+/// The format identifier.
 pub const SCHEMA: &str = "harness.results/v1";
-/// Identifier of its JSON Schema. It is a name and no address.
+/// The `$id` of the JSON Schema. It is a URN and cannot be fetched.
 const SCHEMA_ID: &str = "urn:harness:schema:results:v1";
 
 /// Returns the JSON Schema of `results.json`.
@@ -92,7 +91,7 @@ impl Outcome {
         }
     }
 
-    /// Name in lower case, as in `results.json`. It is also the CSS class of its colour.
+    /// Name in lower case, as in `results.json`. It is also the CSS class for the verdict's colour.
     pub fn name(self) -> &'static str {
         match self {
             Outcome::Valid => "valid",
@@ -109,7 +108,7 @@ impl Outcome {
             .find(|outcome| outcome.word().eq_ignore_ascii_case(name))
     }
 
-    /// Exit code of the process. 1 always means a violation, and nothing else does.
+    /// The process exit code. The code is 1 if and only if there is a violation.
     pub fn exit_code(self) -> u8 {
         match self {
             Outcome::Valid => 0,
@@ -120,20 +119,20 @@ impl Outcome {
     }
 }
 
-/// Results of a run, or of the check of a history file.
+/// Results of a run, or of checking a history file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Results {
-    /// Name of the format: `harness.results/v1`.
+    /// The format identifier: `harness.results/v1`.
     pub schema: String,
     /// The verdict.
     pub verdict: Outcome,
     /// Exit code of the process: 0 valid, 1 invalid, 2 unknown, 255 error.
     pub exit_code: u8,
-    /// Reason of the verdict.
+    /// Reason for the verdict.
     pub reason: ReasonGiven,
     /// Identity and options of the run, without secrets; null for a history file that this harness did not write.
     pub run: Option<RunInfo>,
-    /// System under test when the run began. Absent for a history file.
+    /// The system under test, as it was when the run began. Absent for a history file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub system: Option<SystemRow>,
     /// Length of the main phase.
@@ -148,34 +147,35 @@ pub struct Results {
     /// The most frequent errors of operations.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub errors: Vec<ErrorRow>,
-    /// Updates whose outcome no client learned. Absent if there are none.
+    /// Updates with an unknown outcome. Absent if every outcome is known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown_updates: Option<UnknownUpdatesRow>,
-    /// Faults, in the order of their requests.
+    /// Faults, ordered by request time.
     pub faults: Vec<FaultRow>,
-    /// Nodes that exited by themselves, except during a disk fault: first those that make the run invalid.
-    /// Absent if there are none.
+    /// Nodes that exited unexpectedly, except during a disk fault. Crashes that make the run invalid come
+    /// first. Absent if no node crashed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub crashes: Vec<CrashRow>,
-    /// The primary. Absent if the descriptor does not tell how to ask the nodes for it.
+    /// Which nodes were the primary. Absent if the descriptor does not define how to query the nodes for it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub primary: Option<PrimaryRow>,
-    /// Versions of the nodes. Absent if none was upgraded.
+    /// Versions of the nodes. Absent if no node was upgraded.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub versions: Option<VersionsRow>,
-    /// Coverage of the run, and the rules of evidence.
+    /// Coverage of the run, and the results of the evidence rules.
     pub coverage: CoverageRow,
     /// Model that the history was checked against, such as `decree` or `cas-register`.
     #[serde(default)]
     pub model: String,
-    /// Checks and their results. The first one is the check against the model.
+    /// Checks and their results. The first is the check against the model.
     pub checks: Vec<Check>,
     /// Violations with an explanation.
     pub violations: Vec<ViolationRow>,
-    /// Elements of queues, sets and lists by what became of them. Absent for other objects.
+    /// Elements of queues, sets and lists, grouped by fate (lost, stale, and so on). Absent for other
+    /// objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub elements: Option<ElementsRow>,
-    /// Objects that the checker could not decide. Absent if there are none.
+    /// Objects that the checker could not decide. Absent if every object was decided.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unknown: Option<UnknownRow>,
     /// Proof that every object has a legal order. Absent without such a proof.
@@ -184,26 +184,26 @@ pub struct Results {
     /// Results of replays. Absent if the run was not replayed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replays: Option<Replays>,
-    /// Isolation levels that the transactions break and satisfy. Absent for other objects.
+    /// Isolation levels that the transactions violate and satisfy. Absent for other objects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub isolation: Option<IsolationRow>,
-    /// Further sentences for readers, such as a warning about a truncated history.
+    /// Additional remarks, such as a warning about a truncated history.
     pub remarks: Vec<String>,
-    /// Other files of the run by purpose, relative to this one. Empty if none were written.
+    /// The run's other files by purpose, with paths relative to this file. Empty if none were written.
     pub files: BTreeMap<String, String>,
-    /// Redaction of the logs and the history in reports. It is not stored, because its expression may contain
-    /// the secret.
+    /// The redaction that reports apply to logs and the history. It is not serialised, because its pattern
+    /// may contain the secret.
     #[serde(skip)]
     pub(crate) redaction: Redaction,
 }
 
 impl Results {
-    /// Redaction of the logs and the history in reports.
+    /// The redaction that reports apply to logs and the history.
     pub fn redaction(&self) -> &Redaction {
         &self.redaction
     }
 
-    /// Redacts more, in this document and in the reports that are made from it.
+    /// Applies a further redaction to this document, and to the reports built from it.
     pub fn redact(&mut self, redaction: Redaction) {
         if let Some(run) = &mut self.run {
             run.redact(&redaction);
@@ -217,13 +217,14 @@ impl Results {
         self.redaction.extend(redaction);
     }
 
-    /// Special circumstances of the run, as sentences: an early end, changes of the primary, late effects
-    /// of updates, the scenario of the faults, changes to the command of the nodes, and gaps in the descriptor.
+    /// Sentences about the run's special circumstances: an early end, node versions, primary changes, updates
+    /// that took effect despite an unknown outcome, the fault scenario, changes to the node command, and gaps
+    /// in the descriptor.
     pub fn circumstances(&self) -> Vec<String> {
         let run = self.run.as_ref();
         let scenario = run.and_then(|run| run.scenario.as_ref()).map(Scenario::sentence);
         let changed_command = run.and_then(RunInfo::changed_command);
-        // A single node has no successor, and without faults it needs none.
+        // A failover is expected only with several nodes and at least one fault.
         let may_fail_over = run.is_none_or(|run| run.nodes.len() > 1)
             && self.faults.iter().any(|fault| fault.started_s.is_some());
         let primary = self.primary.as_ref();
@@ -240,7 +241,7 @@ impl Results {
         let of_system = [versions, primary, late_effects];
         let of_run = [scenario, changed_command];
         let all = [self.cut_short()].into_iter().chain(of_system).chain(of_run);
-        // A violation shows that the faults sufficed.
+        // Gaps in the descriptor do not matter if the faults were enough to find a violation.
         let incomplete = run.filter(|_| self.verdict != Outcome::Invalid);
         let gaps = incomplete
             .into_iter()
@@ -256,7 +257,7 @@ impl Results {
 
     /// `Ran 4.4 s of 20 s: stopped at the first violation (--fail-fast).`
     fn cut_short(&self) -> Option<String> {
-        /// A main phase that ended this little before its time was not cut short.
+        /// A main phase that ends at most this much early does not count as cut short.
         const TOLERANCE_S: f64 = 0.2;
         let reason = match self.stopped {
             Some(StopReason::Violation) => ": stopped at the first violation (--fail-fast)",
@@ -278,7 +279,7 @@ impl Results {
 pub struct SystemRow {
     /// Name of the system, from its descriptor.
     pub name: String,
-    /// Version that the program reports; null if the descriptor has no command for it.
+    /// Version that the program reports; null if the descriptor has no version command.
     pub version: Option<String>,
     /// Path of the program that the nodes run, or the name of their container image; null if it was not found.
     pub program: Option<String>,
@@ -287,7 +288,7 @@ pub struct SystemRow {
     pub bytes: Option<u64>,
     /// SHA-256 of the program or the image in hexadecimal; null if it could not be read.
     pub sha256: Option<String>,
-    /// Command of a node, with placeholders and the flags of this run.
+    /// The node command, with placeholders and this run's flags.
     pub command: Vec<String>,
 }
 
@@ -308,25 +309,24 @@ impl SystemRow {
 /// Proof that every object has a legal order, verified by a second checker.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct WitnessRow {
-    /// File with a line for each object. `key` is its name, and `order` a legal order of its
-    /// operations by the event numbers of their invocations.
+    /// File with one line per object. `key` names the object, and `order` is a legal order of its operations,
+    /// given as the event numbers of their invocations.
     pub file: String,
 }
 
-/// Reason of a verdict.
+/// Reason for a verdict.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ReasonGiven {
     /// `violation`, `checker-limit`, `evidence`, `error` or `none`.
     pub kind: String,
-    /// Kind of violation, such as `register.stale-read`, or the failed rule of evidence. Empty if
-    /// there is none.
+    /// Kind of violation, such as `register.stale-read`, or the failed evidence rule. Otherwise empty.
     pub code: String,
-    /// The reason in one sentence. It is the same in all documents.
+    /// The reason in one sentence. All output formats use the same sentence.
     pub sentence: String,
     /// Parts of `sentence`, with values and operations marked. Absent if they are not known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spans: Vec<SpanRow>,
-    /// More sentences.
+    /// Further sentences of explanation.
     pub detail: Vec<String>,
 }
 
@@ -357,12 +357,12 @@ pub struct Operations {
     /// Counts by the node that handled the operation.
     #[serde(default)]
     pub by_node: BTreeMap<String, FunctionRow>,
-    /// Counts by the phase in which the operation began; empty for a history without phases.
+    /// Counts by the phase at the operation's start; empty for a history without phases.
     #[serde(default)]
     pub by_phase: BTreeMap<String, FunctionRow>,
     /// Operations per second in the main phase.
     pub rate_per_s: f64,
-    /// Latencies of the operations that succeeded in the main phase; null if there are none.
+    /// Latencies of the operations that succeeded in the main phase; null if none succeeded.
     #[serde(default)]
     pub latency_ms: Option<Latency>,
 }
@@ -376,7 +376,7 @@ pub struct FunctionRow {
     pub fail: usize,
     /// Operations with an unknown outcome.
     pub info: usize,
-    /// Latencies of the operations that succeeded; null if there are none.
+    /// Latencies of the operations that succeeded; null if none succeeded.
     pub latency_ms: Option<Latency>,
 }
 
@@ -402,13 +402,13 @@ pub struct FaultRow {
     pub id: u32,
     /// Kind of fault, such as `partition` or `kill`.
     pub kind: String,
-    /// Description of its start, such as `kill n3`.
+    /// Description of the fault's start, such as `kill n3`.
     #[serde(default)]
     pub beginning: String,
-    /// Description of its end, such as `start n3`.
+    /// Description of the fault's end, such as `start n3`.
     #[serde(default)]
     pub ending: String,
-    /// Whether a kill was a power failure, in which disks lose unsynced data.
+    /// Whether a kill was a power failure, which makes disks lose unsynced data.
     #[serde(default)]
     pub power: bool,
     /// Shape of a partition, such as `halves`; null for other faults.
@@ -417,13 +417,13 @@ pub struct FaultRow {
     pub sides: Option<Vec<Vec<String>>>,
     /// All affected nodes.
     pub nodes: Vec<String>,
-    /// Time of the request.
+    /// Time when the fault was requested.
     pub requested_s: f64,
-    /// Time from which the fault was in force; null if it never was.
+    /// Time when the fault became active; null if it never did.
     pub started_s: Option<f64>,
-    /// Time at which the fault was over; null if that was not observed.
+    /// Time when the fault ended; null if that was not observed.
     pub ended_s: Option<f64>,
-    /// Whether the fault was in force and had an observable effect.
+    /// Whether the fault was active and had an observed effect.
     pub confirmed: bool,
     /// Observed effects, such as the number of dropped packets.
     pub evidence: Vec<String>,
@@ -432,11 +432,11 @@ pub struct FaultRow {
 /// Coverage of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CoverageRow {
-    /// Coverage by kind of fault.
+    /// Coverage by fault kind.
     pub faults: Vec<KindRow>,
-    /// Operations that began while no fault was in force.
+    /// Operations that began while no fault was active.
     pub calm: KindRow,
-    /// Times without a quorum.
+    /// Periods without a quorum.
     pub no_quorum: NoQuorum,
     /// Time from the end of a fault until each kind of operation had succeeded again; null without
     /// faults.
@@ -445,44 +445,44 @@ pub struct CoverageRow {
     pub overlap_share: f64,
     /// Share of operations with an unknown outcome.
     pub unknown_share: f64,
-    /// Kinds of fault that were not injected.
+    /// Fault kinds that were not injected.
     pub not_exercised: Vec<String>,
-    /// Results of the rules of evidence.
+    /// Results of the evidence rules.
     pub evidence: Vec<Rule>,
 }
 
 /// Operations that began during one kind of fault.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct KindRow {
-    /// Kind of fault; `none` for operations without any.
+    /// Fault kind; `none` for operations outside any fault.
     pub kind: String,
-    /// Number of such faults that were in force.
+    /// Number of faults of this kind that became active.
     pub count: usize,
-    /// Time with at least one of them in force.
+    /// Total time with at least one of these faults active.
     pub active_s: f64,
-    /// Operations that began in that time.
+    /// Operations that began during that time.
     pub ops_begun: usize,
-    /// Of these, operations that succeeded.
+    /// Operations counted in `ops_begun` that succeeded.
     pub ok: usize,
-    /// Of these, operations that certainly had no effect.
+    /// Operations counted in `ops_begun` that certainly had no effect.
     pub fail: usize,
-    /// Of these, operations with an unknown outcome.
+    /// Operations counted in `ops_begun` that have an unknown outcome.
     pub info: usize,
 }
 
-/// Times without a quorum, that is, without a majority of nodes that were running and connected.
+/// Periods without a quorum, that is, without a majority of nodes that were running and connected.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct NoQuorum {
-    /// Number of such times.
+    /// Number of periods.
     pub count: usize,
-    /// Their total length.
+    /// Total length of the periods.
     pub total_s: f64,
-    /// Operations that began in them.
+    /// Operations that began during the periods.
     pub ops_begun: usize,
-    /// Length of further times in which a flapping fault interrupted the quorum repeatedly.
+    /// Total length of additional periods with an intermittent quorum, caused by a flapping fault.
     #[serde(default)]
     pub on_and_off_s: f64,
-    /// Whether nothing is known about quorums, because the history does not name the nodes.
+    /// Whether quorum information is unavailable, because the history does not name the nodes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unknown: bool,
 }
@@ -534,10 +534,9 @@ pub struct KeysRow {
 /// Cost of a check.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StatsRow {
-    /// Name of the algorithm. If there were several, each with the number of objects that it
-    /// decided.
+    /// Name of the algorithm. If several were used, lists each with the number of objects that it decided.
     pub algorithm: String,
-    /// Number of operations of the largest object.
+    /// Number of operations on the largest object.
     pub largest_key_ops: usize,
     /// Number of configurations that the searches visited; 0 if no search was needed.
     #[serde(default)]
@@ -551,9 +550,9 @@ pub struct StatsRow {
 pub struct LimitsRow {
     /// Time limit; null for none.
     pub time_s: Option<f64>,
-    /// Memory limit of all searches together; null for none.
+    /// Combined memory limit of all searches; null for none.
     pub memory_bytes: Option<usize>,
-    /// Limit that was reached, `time` or `memory`; null for none. With several undecided objects,
-    /// it is that of the one with the least progress.
+    /// Limit that was reached, `time` or `memory`; null for none. With several undecided objects, this is the
+    /// limit reached by the object with the least progress.
     pub hit: Option<String>,
 }

@@ -1,8 +1,8 @@
-//! Exports of a history for other tools: EDN for Jepsen, CSV for spreadsheets, a trace for Perfetto, and a
-//! report for the tracker of the system's makers.
+//! Exports a history for other tools: EDN for Jepsen, CSV for spreadsheets, a trace for Perfetto, and a bug
+//! report for the system's issue tracker.
 //!
-//! Each module lists what its format cannot express. Values of the system under test are escaped,
-//! so that no tool takes them for formulas or markup, and no terminal for control sequences.
+//! Each module lists what its format cannot express. Values from the system under test are escaped, so that
+//! no tool interprets them as formulas or markup, and no terminal as control sequences.
 //!
 //! Read next: [`edn`], [`csv`], [`perfetto`], and `events` for the order of events.
 
@@ -18,8 +18,7 @@ pub use edn::write_edn;
 pub use issue::{Repetition, issue};
 pub use perfetto::write_perfetto;
 
-/// Escapes invisible characters in JSON. They only occur within strings, so its meaning stays the
-/// same.
+/// Escapes invisible characters in JSON. They occur only inside strings, so the JSON value does not change.
 fn printable_json(json: &str) -> std::borrow::Cow<'_, str> {
     if !json.contains(crate::text::is_hidden) {
         return json.into();

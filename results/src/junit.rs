@@ -2,11 +2,11 @@
 //!
 //! | result | test case |
 //! | --- | --- |
-//! | violation, crash that shows a bug | *failure*, with the reason as message and the summary of the terminal as text |
-//! | undecided check, failed rule of evidence, run without a verdict | *error*: none is a pass |
-//! | rule that does not apply, or a failed rule of evidence beside a violation | *skipped* |
+//! | violation, crash that shows a bug | *failure*, with the reason as message and the terminal summary as text |
+//! | undecided check, failed evidence rule, run without a verdict | *error*, because none of these is a pass |
+//! | rule that does not apply, failed evidence rule in an invalid run | *skipped* |
 //!
-//! Read next: `names` for the identity of a test case.
+//! Read next: `names` for how test cases are identified.
 
 mod names;
 
@@ -18,10 +18,10 @@ use names::Names;
 use quick_junit::{NonSuccessKind, Property, Report, TestCase, TestCaseStatus, TestSuite};
 use std::time::Duration;
 
-/// Error of the XML writer, which is a defect.
+/// An error from the XML writer, which indicates a bug.
 pub type JunitError = quick_junit::SerializeError;
 
-/// Formats the test suite of a run. `directory` is its folder, if it has one.
+/// Formats the test suite of a run. `directory` is the run's directory, if it has one.
 pub fn junit_xml(results: &Results, directory: Option<&str>) -> Result<String, JunitError> {
     junit_xml_of(&[(results, directory)])
 }
@@ -55,7 +55,7 @@ fn suite(results: &Results, directory: Option<&str>, names: &Names) -> TestSuite
             && check.keys.is_some()
             && let Some(directory) = directory
         {
-            // GitLab and Jenkins show a file beside a case that names it in this form.
+            // GitLab and Jenkins attach a file to a test case that names it in this form.
             case.set_system_out(format!("[[ATTACHMENT|{}/counterexample.svg]]", line(directory)));
         }
         suite.add_test_case(case);
@@ -95,13 +95,13 @@ fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
             results.reason.code.as_str(),
             &results.reason.sentence,
         ),
-        // Beside a violation: a crash, or a rule that the user required.
+        // A crash, or a failed rule that the user required, in addition to a violation.
         "invalid" => {
             let is_crash = check.name == crashes::RULE.replace('-', " ");
             let error_type = if is_crash { crashes::CODE } else { &check.name };
             (NonSuccessKind::Failure, error_type, &check.result)
         }
-        // Beside a violation, missing evidence does not matter.
+        // Missing evidence does not matter if the run is invalid.
         verdict if results.verdict == Outcome::Invalid || verdict == "not-asked" => {
             let mut skipped = TestCaseStatus::skipped();
             skipped.set_message(line(&check.result));
@@ -113,7 +113,7 @@ fn status(results: &Results, check: &Check, block: &str) -> TestCaseStatus {
     problem(kind, error_type, message, description)
 }
 
-/// The status of a test case that did not succeed. Its texts may come from the system under test.
+/// The status of a test case that did not succeed. The strings may come from the system under test.
 pub fn problem(
     kind: NonSuccessKind,
     code: &str,
@@ -129,8 +129,8 @@ pub fn problem(
     status
 }
 
-/// Path of the system's descriptor if it is part of the checkout. CI servers show results beside
-/// it.
+/// The path of the system's descriptor, if it is inside the checkout. CI servers link the results to that
+/// file.
 fn descriptor(results: &Results) -> Option<String> {
     let options = &results.run.as_ref()?.options;
     let system = options.get("system")?.as_str()?;

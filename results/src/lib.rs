@@ -1,16 +1,14 @@
-//! Output for readers and other programs: `results.json`, the report, the summary on the terminal,
-//! and the store of runs.
+//! Output for people and programs: `results.json`, the report, the terminal summary, and the store of runs.
 //!
-//! Everything is derived from a history and its analysis, so the documents of a stored run can be
-//! written again on any machine. Text of the system under test is never trusted: [`text`] makes it
-//! printable, and the templates escape it for HTML.
+//! Everything is derived from a history and its analysis, so the documents of a stored run can be regenerated
+//! on any machine. Text from the system under test is never trusted: [`text`] makes it printable, and the
+//! templates escape it for HTML.
 //!
-//! [`junit`], [`mod@markdown`] and [`mod@annotation`] are for CI servers, and [`export`] is for
-//! other tools.
+//! [`junit`], [`mod@markdown`] and [`mod@annotation`] are for CI servers, and [`export`] is for other tools.
 //!
-//! Read next: [`document`] for `results.json`, [`block`] for the terminal, [`report`] for the page.
+//! Read next: [`document`] for `results.json`, [`block`] for the terminal, [`report`] for the HTML report.
 
-// Elsewhere, `harness/build.rs` ends the build.
+// On other platforms, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
 pub mod annotation;

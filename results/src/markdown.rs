@@ -1,25 +1,24 @@
-//! `summary.md`: the results of a run in Markdown, for the summary of a CI job or a comment on a
-//! pull request.
+//! `summary.md`: the results of a run in Markdown, for a CI job summary or a pull request comment.
 //!
-//! It has the verdict, the counterexample, the faults during it, the numbers, and the command that
-//! repeats the run. Text that may come from the system under test is written as code, so that no
-//! renderer turns it into markup, links or mentions.
+//! The summary has the verdict, the counterexample, the faults during it, statistics, and the command that
+//! repeats the run. Text that may come from the system under test is written as code, so that no renderer
+//! turns it into markup, links or mentions.
 //!
 //! Read next: [`mod@crate::annotation`] for the message beside a commit.
 
-use crate::block::{call, claim, is_headline, numbers, untold_crashes, when};
+use crate::block::{call, claim, is_headline, numbers, crash_details, when};
 use crate::document::{ChangeRow, CoreRow, Outcome, Results, STREAM_TITLES, ViolationRow, shown_changes};
 use crate::text::{command, count, counted, line, verdicts, visible};
 
-/// Largest summary, in characters. A comment on GitHub may have 65,536.
+/// Maximum length of a summary, in characters. GitHub limits comments to 65,536.
 pub const CHARS_MAX: usize = 60_000;
-/// Largest number of rows in a table or list.
+/// Maximum number of rows in a table or list.
 const ROWS_MAX: usize = 40;
-/// The note in place of what does not fit.
+/// The note that replaces truncated sections.
 const CUT: &str = "The rest is in the report.";
 
-/// Formats the summary of several runs: a table of all, then the full summary of the first
-/// violation. Without a violation, it is that of the first run that is not valid.
+/// Formats the summary of several runs: a table of all runs, then the full summary of the first invalid run
+/// or, if there is none, of the first run that is not valid.
 pub fn markdown_of(runs: &[(&Results, Option<&str>)]) -> String {
     if let [(results, directory)] = runs {
         return markdown(results, *directory);
@@ -58,7 +57,7 @@ fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
     table("| seed | verdict | | run |", rows)
 }
 
-/// Formats the summary of a run. `directory` is its folder, if it has one.
+/// Formats the summary of a run. `directory` is the run's directory, if it has one.
 pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
     let mut sections = vec![format!("### {} {heading}", results.verdict.word())];
@@ -91,7 +90,7 @@ pub fn markdown(results: &Results, directory: Option<&str>) -> String {
 /// The first crashed nodes, each with the last lines of its log.
 pub(crate) fn crashes(results: &Results, crashes_max: usize) -> Vec<String> {
     let mut sections = Vec::new();
-    for (sentence, log) in untold_crashes(results).into_iter().take(crashes_max) {
+    for (sentence, log) in crash_details(results).into_iter().take(crashes_max) {
         sections.extend(sentence.map(|sentence| prose(&sentence)));
         if !log.is_empty() {
             sections.push(code_block("", &log.join("\n")));
@@ -154,7 +153,7 @@ fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Ve
     let (earlier, later): (Vec<ChangeRow>, Vec<ChangeRow>) =
         changes.into_iter().partition(ChangeRow::is_earlier);
     for (title, changes) in [
-        (format!("In force when {first} began:"), earlier),
+        (format!("Active when {first} began:"), earlier),
         (format!("After {first} began:"), later),
     ] {
         if !changes.is_empty() {
@@ -169,7 +168,7 @@ fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Ve
     }
 }
 
-/// Reasons of an unknown verdict: undecided objects with suggestions, and failed rules of evidence.
+/// Reasons for an unknown verdict: undecided objects with suggestions, and failed evidence rules.
 fn missing(results: &Results) -> String {
     let mut items = Vec::new();
     if let Some(unknown) = &results.unknown {
@@ -185,7 +184,7 @@ fn missing(results: &Results) -> String {
     list(items.iter().map(|item| prose(item)))
 }
 
-/// Writes a table with a head such as `| a | b |`.
+/// Writes a table with a header such as `| a | b |`.
 pub(crate) fn table(head: &str, rows: impl IntoIterator<Item = String>) -> String {
     let rule = " --- |".repeat(head.matches('|').count() - 1);
     let rows: String = rows.into_iter().map(|row| format!("\n{row}")).collect();
@@ -197,7 +196,7 @@ fn list(items: impl Iterator<Item = String>) -> String {
     items.join("\n")
 }
 
-/// Joins sections with empty lines, as many as fit into [`CHARS_MAX`]. `cut` replaces the others.
+/// Joins as many sections as fit into [`CHARS_MAX`], separated by empty lines. `cut` replaces the rest.
 pub fn bounded(sections: &[String], cut: &str) -> String {
     let mut text = String::new();
     let mut chars = 0;
@@ -216,9 +215,10 @@ pub fn bounded(sections: &[String], cut: &str) -> String {
     text
 }
 
-/// Writes text that may contain values: as prose if no renderer can see markup in it, else as code.
+/// Writes text that may contain untrusted values: as prose if no renderer could find markup in it, otherwise
+/// as code.
 ///
-/// Escapes would not be enough, since renderers look for mentions and links after removing them.
+/// Escaping would not be enough, because renderers look for mentions and links after removing escapes.
 pub fn prose(text: &str) -> String {
     let is_harmless = |c: char| c.is_alphanumeric() || " .,;:()%'+-−→–┊…·±\"=/?".contains(c);
     let is_link = text.contains("://") || text.to_lowercase().contains("www.");
@@ -234,7 +234,7 @@ pub fn code(text: &str) -> String {
         return String::new();
     }
     let fence = "`".repeat(longest_backtick_run(text) + 1);
-    // A renderer strips one space from each end if there is one at both.
+    // A renderer strips one space from each end if both ends have one.
     let padding = match text.starts_with(['`', ' ']) || text.ends_with(['`', ' ']) {
         true => " ",
         false => "",
@@ -242,7 +242,7 @@ pub fn code(text: &str) -> String {
     format!("{fence}{padding}{text}{padding}{fence}")
 }
 
-/// Writes text as code in a table cell, where a bar ends the cell even within code.
+/// Writes text as code in a table cell, where `|` ends the cell even inside code.
 pub fn cell(text: &str) -> String {
     code(text).replace('|', r"\|")
 }

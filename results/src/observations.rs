@@ -1,23 +1,23 @@
-//! Gaps in the descriptor that the harness observed during a run, and the advice for each.
+//! Gaps in the descriptor that the harness observed during a run, with advice for each.
 //!
-//! They explain why faults had no effect, and never change a verdict. `harness/src/run/observations.rs`
+//! The gaps explain why faults had no effect, and never change a verdict. `harness/src/run/observations.rs`
 //! collects them.
 
 use crate::text::{listed, visible};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Number of ports in a sentence.
+/// Maximum number of ports listed in a sentence.
 const PORTS_MAX: usize = 8;
 
-/// Gaps in the descriptor that keep faults from taking effect.
+/// Gaps in the descriptor that prevent faults from taking effect.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Observations {
-    /// TCP ports on which nodes on other machines listened, although `ports` of the descriptor lacks them.
-    /// Absent if there are none, or the run had no network faults.
+    /// TCP ports that nodes on remote hosts listened on, but that are missing from the descriptor's `ports`.
+    /// Absent if no port is missing, or if the run had no network faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub unlisted_ports: Vec<u16>,
-    /// Place that disk faults affect, if no node wrote to it. Absent otherwise.
+    /// The storage that disk faults affect, if no node wrote to it. Absent otherwise.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub unused_storage: Option<Storage>,
     /// Result of the last probe for the primary, if no node ever claimed the role. Absent otherwise.
@@ -25,7 +25,7 @@ pub struct Observations {
     pub primary_probe: Option<ProbeFailure>,
 }
 
-/// The place that disk faults affect.
+/// The storage that disk faults affect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Storage {
@@ -40,7 +40,7 @@ pub enum Storage {
 pub struct ProbeFailure {
     /// The response or the error, such as `no answer within 500 ms`.
     pub reason: String,
-    /// Whether the probe reached its time limit.
+    /// Whether the probe timed out.
     pub timed_out: bool,
 }
 
@@ -102,7 +102,7 @@ impl Observations {
 }
 
 impl ProbeFailure {
-    /// The end of the sentence that no node claimed the role.
+    /// The suffix for the sentence "No node ever claimed to be the primary": the reason and advice.
     pub(crate) fn explanation(&self) -> String {
         let advice = match self.timed_out {
             true => "raise `timeout_ms` of",

@@ -1,10 +1,9 @@
-//! Redaction of secrets in everything that readers see: the matches of `--redact`, and always the passwords
-//! of URLs.
+//! Redacts secrets from all output meant for people: matches of `--redact`, and always the passwords in URLs.
 //!
-//! The verdict is derived from the original values. Documents and the report are then made from
-//! redacted copies of the options, the history and its analysis. The files from which a run is checked or
-//! replayed are never redacted: `options.json`, the copy of the descriptor, `history.jsonl`,
-//! `counterexample.jsonl` and the logs of the nodes.
+//! The verdict is derived from the original values. Documents and the report are then built from redacted
+//! copies of the options, the history and its analysis. The files needed to check or replay a run are never
+//! redacted: `options.json`, the copy of the descriptor, `history.jsonl`, `counterexample.jsonl` and the node
+//! logs.
 
 mod passwords;
 
@@ -18,10 +17,11 @@ use std::collections::{HashMap, HashSet};
 use std::ops::Range;
 
 /// Replacement for redacted text.
-pub(crate) const BLACK: &str = "███";
+pub(crate) const REDACTED: &str = "███";
 const FLAG: &str = "--redact";
 
-/// The text to redact: the passwords of URLs, and the matches of some regular expressions (by default none).
+/// The text to redact: passwords in URLs, and the matches of a list of regular expressions (empty by
+/// default).
 #[derive(Clone, Debug, Default)]
 pub struct Redaction(Vec<Regex>);
 
@@ -62,7 +62,7 @@ impl Redaction {
         self.0.extend(other.0);
     }
 
-    /// Also redacts the passwords of the URLs in this text wherever else they occur.
+    /// Also redacts the passwords of the URLs in `text`, wherever else they occur.
     #[must_use]
     pub fn with_passwords_in(mut self, text: &str) -> Redaction {
         self.0.extend(passwords::literals(text));
@@ -73,7 +73,7 @@ impl Redaction {
     pub fn apply<'t>(&self, text: &'t str) -> Cow<'t, str> {
         match self.ranges(text).as_slice() {
             [] => Cow::Borrowed(text),
-            ranges => Cow::Owned(black_out(text, 0..text.len(), ranges)),
+            ranges => Cow::Owned(mask_ranges(text, 0..text.len(), ranges)),
         }
     }
 
@@ -83,9 +83,9 @@ impl Redaction {
         let ranges = self.ranges(&line);
         let mut start = 0;
         let redact = |word: &String| {
-            let redacted = black_out(&line, start..start + word.len(), &ranges);
+            let redacted = mask_ranges(&line, start..start + word.len(), &ranges);
             start += word.len() + 1;
-            // An expression with `^` or `$` matches the word, but not the line.
+            // An expression with `^` or `$` may match the word although it does not match the whole line.
             self.apply(&redacted).into_owned()
         };
         words.iter().map(redact).collect()
@@ -96,7 +96,7 @@ impl Redaction {
         let mut redacted = self.words(argv);
         if let Some(index) = expression_index(argv) {
             FLAG.clone_into(&mut redacted[index - 1]);
-            BLACK.clone_into(&mut redacted[index]);
+            REDACTED.clone_into(&mut redacted[index]);
         }
         redacted
     }
@@ -127,22 +127,22 @@ fn expression_index(argv: &[String]) -> Option<usize> {
     (index < argv.len()).then_some(index)
 }
 
-/// Returns a part of a text, with [`BLACK`] in place of these ordered ranges of the text.
-fn black_out(text: &str, part: Range<usize>, ranges: &[Range<usize>]) -> String {
+/// Returns `text[part]`, with each of the sorted `ranges` replaced by [`REDACTED`].
+fn mask_ranges(text: &str, part: Range<usize>, ranges: &[Range<usize>]) -> String {
     let (mut redacted, mut position) = (String::new(), part.start);
     for range in ranges
         .iter()
         .filter(|range| range.start < part.end && range.end > part.start)
     {
         redacted += &text[position..range.start.max(position)];
-        redacted += BLACK;
+        redacted += REDACTED;
         position = range.end.min(part.end);
     }
     redacted + &text[position..part.end]
 }
 
-/// Sections of the document without free text, and `run` and `system`, which [`Results::redact`] redacts as
-/// command lines.
+/// Document sections that are skipped: those without free text, and `run` and `system`, which
+/// [`Results::redact`] redacts as command lines.
 const KEPT_SECTIONS: [&str; 12] = [
     "schema",
     "verdict",
@@ -158,8 +158,8 @@ const KEPT_SECTIONS: [&str; 12] = [
     "files",
 ];
 
-/// Fields of the other sections that are never redacted: names of nodes, functions and files, and
-/// identifiers of this harness.
+/// Fields in the other sections that are never redacted: names of nodes, functions and files, and the
+/// harness's identifiers.
 const KEPT_FIELDS: [&str; 26] = [
     "algorithm",
     "beginning",
@@ -206,8 +206,8 @@ impl Redaction {
         }
     }
 
-    /// Returns a redacted copy of a history, or the history itself if it has no secret. Different values stay
-    /// different.
+    /// Returns a redacted copy of a history, or the history itself if there is nothing to redact. Distinct
+    /// values stay distinct.
     pub(crate) fn history<'h>(&self, history: &'h History) -> Cow<'h, History> {
         if self.0.is_empty() && !has_password(history) {
             return Cow::Borrowed(history);
@@ -264,7 +264,7 @@ impl Redaction {
         }
     }
 
-    /// Redacts a sentence. Its parts repeat the original text, so they are dropped if it changes.
+    /// Redacts a sentence. Its spans repeat the original text, so they are dropped if the sentence changes.
     fn sentence(&self, sentence: &mut String, spans: &mut Vec<Span>) {
         if let Cow::Owned(redacted) = self.apply(sentence) {
             *sentence = redacted;
@@ -286,7 +286,8 @@ impl Redaction {
             let text = sentence.as_str().unwrap_or_default();
             matches!(self.apply(text), Cow::Owned(_))
         };
-        // As in `sentence`. Parts of an unchanged sentence stay as they are.
+        // As in `sentence`, drop the spans of a changed sentence. The spans of an unchanged sentence are
+        // kept.
         if fields.get("sentence").is_some_and(is_changed) {
             fields.remove("spans");
         }
@@ -307,7 +308,7 @@ impl Redaction {
     }
 }
 
-/// The text from a node or a client in a note.
+/// The free text in a note, which comes from a node or a client.
 fn free_text(note: &mut Note) -> Option<&mut String> {
     match note {
         Note::Fault(fault) => fault.evidence.as_mut(),
@@ -322,7 +323,7 @@ fn free_text(note: &mut Note) -> Option<&mut String> {
     }
 }
 
-/// Whether a history has a URL with a password. Most have none, and need no copy.
+/// Whether a history has a URL with a password. Most histories do not, and so need no redacted copy.
 fn has_password(history: &History) -> bool {
     let is_in = |text: &str| passwords::ranges(text).next().is_some();
     let is_in_note = |(_, note): &(u64, Note)| free_text(&mut note.clone()).is_some_and(|text| is_in(text));
@@ -331,7 +332,7 @@ fn has_password(history: &History) -> bool {
         || history.notes.iter().any(is_in_note)
 }
 
-/// Replacements for texts in values. Different texts get different ones: `███`, `███ 2`.
+/// Replacements for strings in values. Distinct strings get distinct replacements: `███`, `███ 2`.
 struct Replacements<'r> {
     redaction: &'r Redaction,
     by_text: HashMap<String, String>,
@@ -469,11 +470,11 @@ mod tests {
         let mut results = Results::new(None, &history, &analysis, &coverage);
         let original = results.clone();
         Redaction::everything().results(&mut results);
-        assert_eq!(results.reason.sentence, BLACK);
+        assert_eq!(results.reason.sentence, REDACTED);
         assert_eq!(results.reason.spans, []);
         assert_eq!(results.reason.code, original.reason.code);
         let (violation, known) = (&results.violations[0], &original.violations[0]);
-        assert_eq!(violation.key, BLACK);
+        assert_eq!(violation.key, REDACTED);
         assert_eq!(violation.code, known.code);
         assert_eq!(violation.core[0].label, known.core[0].label);
         assert_eq!(results.checks[0].name, original.checks[0].name);

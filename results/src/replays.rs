@@ -1,8 +1,8 @@
 //! Results of replays, which repeat the operations and faults of a run.
 //!
-//! `replays.jsonl` in the folder of the original run has a line for each replay. The timing of the
-//! system under test varies, so a violation recurs at some rate. It is reported with its confidence
-//! interval. Replays are started elsewhere, by `harness replay`.
+//! `replays.jsonl` in the original run's directory has one line per replay. The timing of the system under
+//! test varies, so a violation recurs only at some rate, which is reported with a confidence interval.
+//! `harness replay` runs the replays.
 
 use crate::document::{Outcome, Results};
 use crate::store::{RunDir, StoreError, read_json_lines};
@@ -12,19 +12,19 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// File in the folder of the original run.
+/// The file in the original run's directory.
 const FILE: &str = "replays.jsonl";
-/// Largest file that is read. It holds some ten thousand replays.
+/// Maximum file size to read, enough for tens of thousands of replays.
 const BYTES_MAX: u64 = 8 << 20;
 
 /// Result of one replay: a line of `replays.jsonl`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Replay {
-    /// Identifier of the replay's own run. Empty if it failed before it had one.
+    /// The run id of the replay. Empty if the replay failed before it got an id.
     pub run: String,
     /// Verdict of the replay.
     pub verdict: Outcome,
-    /// Kind of its violation, or another `reason.code` of its results.
+    /// The replay's `reason.code`, such as its kind of violation.
     pub code: String,
 }
 
@@ -47,23 +47,24 @@ pub struct Replays {
     pub attempted: usize,
     /// Number of replays with a violation.
     pub invalid: usize,
-    /// Number of replays in which the violation of the original run came back: with the same code, or
-    /// with one of `other_symptoms`.
+    /// Number of replays that reproduced the original violation, with the same code or with one of
+    /// `other_symptoms`.
     pub same_code: usize,
-    /// Codes of the violations that the same bug may have caused in a replay, with the number of
-    /// replays. Absent if there are none.
+    /// Other violation codes that the same bug may have caused, each with its number of replays. Absent if
+    /// empty.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub other_symptoms: BTreeMap<String, usize>,
-    /// Number of replays without a verdict. They do not count for the rate.
+    /// Number of replays without a verdict. They do not count towards the rate.
     pub error: usize,
-    /// Share of replays with a violation among those with a verdict; null if there are none.
+    /// Share of replays with a violation among the replays with a verdict; null if no replay has a verdict.
     pub rate: Option<f64>,
     /// 95 % confidence interval of the rate (Wilson score interval).
     pub ci95: Option<[f64; 2]>,
 }
 
 impl Replays {
-    /// Summarizes the replays of a run with this kind of violation. `None` without replays.
+    /// Summarizes the replays of a run. `code` is the original violation's code. Returns `None` if there are
+    /// no replays.
     pub fn sum(replays: &[Replay], code: &str) -> Option<Replays> {
         let count = |is_counted: &dyn Fn(&Replay) -> bool| replays.iter().filter(|it| is_counted(it)).count();
         let is_same = |it: &Replay| it.verdict == Outcome::Invalid && is_same_bug(code, &it.code);
@@ -102,7 +103,7 @@ impl Replays {
         };
         let symptoms = match self.other_symptoms.is_empty() {
             true => String::new(),
-            false => format!(" It also showed itself as {}.", listed(&self.symptoms(), "and")),
+            false => format!(" It also appeared as {}.", listed(&self.symptoms(), "and")),
         };
         format!(
             "{} of {} had a violation{kind} (95 % interval: {:.0} to {:.0} %).{symptoms}{errors}",
@@ -122,8 +123,8 @@ impl Replays {
     }
 }
 
-/// 95 % confidence interval of a proportion, which also fits few trials: E. B. Wilson, *Probable
-/// inference, the law of succession, and statistical inference*, 1927.
+/// The 95 % Wilson score interval of a proportion, which is accurate even for few trials: E. B. Wilson,
+/// *Probable inference, the law of succession, and statistical inference*, 1927.
 pub fn wilson(hits: usize, trials: usize) -> [f64; 2] {
     /// The 97.5 % quantile of the normal distribution.
     const Z: f64 = 1.959_963_984_540_054;
@@ -132,7 +133,8 @@ pub fn wilson(hits: usize, trials: usize) -> [f64; 2] {
     let middle = share + Z * Z / (2.0 * n);
     let half = Z * (share * (1.0 - share) / n + Z * Z / (4.0 * n * n)).sqrt();
     let scale = 1.0 + Z * Z / n;
-    // For shares of 0 and 1, a bound equals the share, and rounding must not exceed it.
+    // For shares of 0 and 1, one bound equals the share. Clamp so that rounding cannot move the bound past
+    // it.
     [
         ((middle - half) / scale).clamp(0.0, share),
         ((middle + half) / scale).clamp(share, 1.0),
@@ -200,7 +202,7 @@ mod tests {
         assert_eq!(
             sum.sentence(),
             "4 of 4 replays had a violation, of the same kind (95 % interval: 51 to 100 %). \
-             It also showed itself as going back (1) and stale read (2)."
+             It also appeared as going back (1) and stale read (2)."
         );
         let sum = Replays::sum(&replays, "register.aborted-effect").unwrap();
         assert_eq!((sum.same_code, sum.other_symptoms.len()), (2, 2));

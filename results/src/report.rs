@@ -1,12 +1,12 @@
 //! `report.html`: one self-contained page that opens offline and needs no JavaScript.
 //!
-//! All HTML and SVG is rendered here, except the interactive view of single operations: these are
-//! embedded as data (`operations`) and drawn by the page's scripts. The page's content security
-//! policy forbids every request. Text of the system under test is made printable by [`crate::text`]
-//! and escaped by the templates and by [`svg`]; it never becomes markup.
+//! All HTML and SVG is rendered here, except for the interactive view of individual operations, which are
+//! embedded as data (`operations`) and drawn by the page's scripts. The page's content security policy
+//! forbids all requests. Text from the system under test is made printable by [`crate::text`] and escaped by
+//! the templates and by [`svg`]; it never becomes markup.
 //!
-//! Read next: `page` for the sections, `timeline` for the drawing of a counterexample,
-//! `overview` for the plots of the whole run, `logs` for excerpts of the nodes' logs.
+//! Read next: `page` for the sections, `timeline` for the drawing of a counterexample, `overview` for the
+//! plots of the whole run, `logs` for node log excerpts.
 
 mod axis;
 mod cycle;
@@ -44,7 +44,7 @@ pub static STYLE: LazyLock<String> = LazyLock::new(|| {
         include_str!("../templates/drawing.css"),
     ];
     let mut style = sheets.join("\n");
-    // Bars get their length by class, since a `style` attribute would be blocked.
+    // Bars get their width from a class, because the content security policy blocks `style` attributes.
     for percent in 0..=100 {
         // Writing to a string cannot fail.
         let _ = write!(style, " .w{percent} {{ width: {percent}%; }}");
@@ -52,7 +52,7 @@ pub static STYLE: LazyLock<String> = LazyLock::new(|| {
     style
 });
 
-/// What pages and exports are made from, beside the results.
+/// The inputs of pages and exports, in addition to the results.
 pub struct Run<'a> {
     /// History of the run.
     pub history: &'a History,
@@ -60,8 +60,8 @@ pub struct Run<'a> {
     pub coverage: &'a Coverage,
     /// Analysis of the history, if it was checked.
     pub analysis: Option<&'a Analysis>,
-    /// Folder of the run with the logs of its nodes and the captured messages, if there is one.
+    /// The run's directory, which has the node logs and captured messages, if there is one.
     pub directory: Option<&'a Path>,
-    /// Text from nodes and clients to redact.
+    /// The redaction to apply to text from nodes and clients.
     pub redaction: &'a Redaction,
 }

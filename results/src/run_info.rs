@@ -1,10 +1,10 @@
-//! Identity, options and machine of a run: the content of `options.json`.
+//! The identity, options and machine of a run: the content of `options.json`.
 //!
-//! Most of it is known before the run starts. The load of the machine and the program of the nodes
-//! are added at the end.
+//! Most fields are known before the run starts. The machine's load and the nodes' program file are added at
+//! the end.
 
 use crate::observations::Observations;
-use crate::redaction::{BLACK, Redaction};
+use crate::redaction::{REDACTED, Redaction};
 use crate::text::{command, visible};
 use evidence::{RunFacts, Strictness};
 use schemars::JsonSchema;
@@ -20,14 +20,14 @@ pub struct RunInfo {
     pub system: String,
     /// Name of the workload.
     pub workload: String,
-    /// Requested kinds of fault; empty for none.
+    /// Requested fault kinds; empty for none.
     pub nemesis: Vec<String>,
     /// Scenario that defines the faults. Absent if they were random or came from a file.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scenario: Option<Scenario>,
     /// Seed of the operations and faults.
     pub seed: u64,
-    /// Identifier of the run that this one replays. Absent if it is no replay.
+    /// Identifier of the run that this run replays. Absent if it is not a replay.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub replay_of: Option<String>,
     /// Arguments of `harness` that repeat the run.
@@ -40,25 +40,25 @@ pub struct RunInfo {
     pub nodes: Vec<String>,
     /// Number of clients.
     pub clients: u64,
-    /// Copy of the descriptor in the folder of the run. Absent if there is none.
+    /// File name of the descriptor's copy in the run's directory. Absent if no copy was stored.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub descriptor: Option<String>,
-    /// Command of a node from the descriptor, with placeholders.
+    /// The node command from the descriptor, with placeholders.
     pub command: Vec<String>,
-    /// Arguments that this run added to that command.
+    /// Arguments that this run added to the node command.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub node_args: Vec<String>,
-    /// Program that this run used instead of the one in the descriptor. Absent if it used that one.
+    /// Program that this run used instead of the descriptor's program. Absent if there was no override.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// Program file of a node when the run began. Absent while the run is in progress, if the file
-    /// was not found, and in runs of early versions.
+    /// The nodes' program file, as it was when the run began. Absent while the run is in progress, if the
+    /// file was not found, and in runs from early versions.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program_file: Option<ProgramFile>,
     /// Number of messages between nodes. Only present for finished runs of Maelstrom nodes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub server_messages: Option<u64>,
-    /// Gaps in the descriptor that kept faults from taking effect. Absent if none was observed.
+    /// Gaps in the descriptor that prevented faults from taking effect. Absent if none were observed.
     #[serde(default, skip_serializing_if = "Observations::is_empty")]
     pub observations: Observations,
     /// The machine and the version of the harness.
@@ -68,17 +68,18 @@ pub struct RunInfo {
 /// A program file, identified by its hash.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ProgramFile {
-    /// Path without symbolic links, or the name of exactly this container image.
+    /// Path with symbolic links resolved, or the exact name of the container image.
     pub path: String,
     /// Size of the file. 0 for an image.
     pub bytes: u64,
     /// SHA-256 in hexadecimal.
     pub sha256: String,
-    /// Version that the program reports, or the image as the user named it; null if the descriptor has no command for it.
+    /// Version that the program reports, or the image name as the user gave it; null if the descriptor has no
+    /// version command.
     pub version: Option<String>,
 }
 
-/// A named schedule of faults.
+/// A named fault schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Scenario {
     /// Name on the command line.
@@ -88,15 +89,15 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// `The faults are those of q1-missed: A proposal is accepted …`
+    /// `The faults follow scenario q1-missed: A proposal is accepted …`
     pub fn sentence(&self) -> String {
         let (name, about) = (visible(&self.name, 60), visible(&self.about, 300));
-        format!("The faults are those of {name}: {about}")
+        format!("The faults follow scenario {name}: {about}")
     }
 }
 
 impl RunInfo {
-    /// Facts about the run that the rules of evidence need.
+    /// Facts about the run that the evidence rules need.
     pub fn facts(&self) -> RunFacts {
         let leaves_nodes_running = self.option("leave_db_running").and_then(|value| value.as_bool());
         RunFacts {
@@ -119,13 +120,13 @@ impl RunInfo {
         Redaction::requested(self.option("redact").and_then(Value::as_str))
     }
 
-    /// The same if there may be no run.
+    /// The run's redaction, or the default redaction if there is no run.
     pub fn redaction_of(run: Option<&RunInfo>) -> Redaction {
         run.map(RunInfo::redaction).unwrap_or_default()
     }
 
-    /// A copy for readers, without secrets and without the expression of `--redact`, which may contain one.
-    /// It cannot repeat the run.
+    /// A copy for display, without secrets and without the `--redact` expression, which may contain a secret.
+    /// The copy cannot be used to repeat the run.
     #[must_use]
     pub fn redacted(&self) -> RunInfo {
         let mut info = self.clone();
@@ -147,7 +148,7 @@ impl RunInfo {
         }
         for (name, value) in &mut self.options {
             match value {
-                Value::String(text) if name == "redact" => BLACK.clone_into(text),
+                Value::String(text) if name == "redact" => REDACTED.clone_into(text),
                 Value::String(text) => redaction.text(text),
                 Value::Array(words) => {
                     let texts: Option<Vec<String>> =
@@ -173,7 +174,7 @@ impl RunInfo {
         argv
     }
 
-    /// Largest number of operations in the report (`--report-max-ops`).
+    /// Maximum number of operations in the report (`--report-max-ops`).
     pub fn report_max_ops(&self) -> Option<usize> {
         let operations = self.option("report_max_ops")?.as_u64()?;
         Some(usize::try_from(operations).unwrap_or(usize::MAX))
@@ -184,7 +185,7 @@ impl RunInfo {
         self.number("time_limit_s")
     }
 
-    /// Describes how this run changed the command of the nodes. `None` if it did not.
+    /// Describes how this run changed the node command. `None` if it did not.
     ///
     /// `The nodes were started from /tmp/n with -v.`
     pub fn changed_command(&self) -> Option<String> {
@@ -220,13 +221,12 @@ pub struct Environment {
     pub cpus: usize,
     /// Memory of the machine.
     pub memory_bytes: u64,
-    /// Network between the nodes: `switch`, `proxy`, `messages` or `hosts`.
+    /// Network backend: `switch`, `proxy`, `messages` or `hosts`.
     pub network: String,
-    /// Highest load average over one minute during the run; null while it is in progress.
+    /// Highest one-minute load average during the run; null while the run is in progress.
     #[serde(default)]
     pub load_max: Option<f64>,
-    /// By how much the times of log lines from other machines may be wrong. Absent if all nodes ran on this
-    /// one.
+    /// Maximum error in the timestamps of log lines from remote hosts. Absent if all nodes ran locally.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub clock_error_ms: Option<f64>,
 }

@@ -1,4 +1,4 @@
-//! The store of runs: a folder for each run, with links to the current and the latest one.
+//! The store of runs: one directory per run, with links to the current and the latest run.
 //!
 //! ```text
 //! store/
@@ -7,19 +7,18 @@
 //!   latest  -> paxos/<id>           set when a run has its results
 //!   paxos/latest -> <id>
 //!   paxos/<id>/                     start time in UTC, then seed
-//!   shrink-<random>/                scratch folder of a command that is running
+//!   shrink-<random>/                scratch directory of a running command
 //! ```
 //!
-//! A run that was killed has a history but no `results.json`. The link `latest` never points to it,
-//! and never goes back to an older run when that is checked again. On a command line, however,
-//! `latest` also means a killed run if it is the newest, so that `harness check latest` gives it a
-//! verdict.
+//! A killed run has a history but no `results.json`. The `latest` link never points to such a run, and never
+//! moves back to an older run that is checked again. On the command line, however, `latest` also resolves to
+//! a killed run if that is the newest, so that `harness check latest` gives it a verdict.
 //!
-//! Runs are only deleted on request.
+//! Runs are deleted only on request.
 //!
-//! Read next: `names` for how a run is found, `index` for lists, `lock` for runs in progress,
-//! `retention` for deletion, `disks` for what the nodes wrote, `scratch` for files of running
-//! commands, `version` for runs of newer versions.
+//! Read next: `names` for how a run is found, `index` for lists, `lock` for runs in progress, `retention` for
+//! deletion, `disks` for the nodes' data, `scratch` for the files of running commands, `version` for runs
+//! from newer versions.
 
 mod disks;
 mod index;
@@ -43,19 +42,19 @@ use std::fs;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
 
-/// A folder with runs.
+/// A directory that contains runs.
 #[derive(Clone, Debug)]
 pub struct Store {
     root: PathBuf,
 }
 
-/// The folder of a run.
+/// The directory of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunDir {
     path: PathBuf,
 }
 
-/// An error of the store.
+/// A store error.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
     /// A file operation failed.
@@ -63,9 +62,9 @@ pub enum StoreError {
     Io {
         /// Verb for the operation, such as `write`.
         action: &'static str,
-        /// Path of the file or folder.
+        /// Path of the file or directory.
         path: PathBuf,
-        /// Error of the operating system.
+        /// The operating system's error.
         source: io::Error,
     },
     /// A newer version of the harness wrote the run.
@@ -80,19 +79,19 @@ pub enum StoreError {
         /// Format that this version reads.
         understood: &'static str,
     },
-    /// A name is invalid, or does not lead to a single run.
+    /// A name is invalid, or does not identify exactly one run.
     #[error("{0}")]
     Name(String),
 }
 
 impl StoreError {
-    /// Whether a run with this identifier exists already.
+    /// Whether a run with this identifier already exists.
     pub fn is_taken(&self) -> bool {
         matches!(self, StoreError::Io { source, .. } if source.kind() == io::ErrorKind::AlreadyExists)
     }
 }
 
-/// Largest document that is read. Those of this harness are far smaller.
+/// Maximum document size to read. The harness writes far smaller documents.
 const DOCUMENT_BYTES_MAX: u64 = 256 << 20;
 
 /// Reads a file of at most `bytes_max` bytes. `None` if it is larger or cannot be read.
@@ -103,7 +102,7 @@ fn read_bounded(path: &Path, bytes_max: u64) -> Option<Vec<u8>> {
     (length as u64 <= bytes_max).then_some(bytes)
 }
 
-/// Reads a file with a value on each line. Invalid lines, such as a truncated one, are skipped.
+/// Reads a JSON Lines file. Invalid lines, such as a truncated line, are skipped.
 pub(crate) fn read_json_lines<T: DeserializeOwned>(path: &Path, bytes_max: u64) -> Vec<T> {
     let bytes = read_bounded(path, bytes_max).unwrap_or_default();
     let lines = bytes.split(|byte| *byte == b'\n');
@@ -116,23 +115,24 @@ fn json_line(value: &impl Serialize) -> String {
     serde_json::to_string(value).expect("a row is plain data") + "\n"
 }
 
-/// The files and folders in a folder; none if it cannot be read.
+/// The entries of a directory. Empty if the directory cannot be read.
 fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries.map(|entry| entry.path())
 }
 
-/// The folders in a folder. Links are left out: they are names of runs, or could lead out of one.
+/// The subdirectories of a directory. Symbolic links are skipped, because they are aliases of runs or could
+/// point outside a run.
 fn folders(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     entries(folder).filter(|path| is_folder(path))
 }
 
-/// Whether this is a folder, and not a link to one.
+/// Whether `path` is a directory, and not a symbolic link to one.
 fn is_folder(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
 }
 
-/// Everything but folders in a folder and below it, without following links.
+/// All non-directory entries below a directory, recursively, without following links.
 fn walk(folder: &Path) -> Vec<(PathBuf, fs::Metadata)> {
     let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
     while let Some(folder) = folders.pop() {
@@ -148,7 +148,7 @@ fn walk(folder: &Path) -> Vec<(PathBuf, fs::Metadata)> {
     files
 }
 
-/// Size of a folder in bytes, without the targets of links.
+/// Size of a directory in bytes, not counting link targets.
 fn size(folder: &Path) -> u64 {
     walk(folder).iter().map(|(_, metadata)| metadata.len()).sum()
 }
@@ -159,14 +159,14 @@ fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Stor
 }
 
 impl Store {
-    /// Returns the store in this folder. The folder is created with the first run.
+    /// Returns the store at `root`. The directory is created with the first run.
     pub fn at(root: &Path) -> Store {
         Store {
             root: root.to_owned(),
         }
     }
 
-    /// Creates the folder of a new run with its `options.json`, and points `current` to it. `group` is the
+    /// Creates the directory of a new run with its `options.json`, and points `current` to it. `group` is the
     /// name of the system, or the value of `--name`.
     pub fn create_run_named(&self, group: &str, info: &RunInfo) -> Result<RunDir, StoreError> {
         for name in [group, &info.id] {
@@ -188,7 +188,7 @@ impl Store {
         Ok(run)
     }
 
-    /// Moves a run of another store into this one.
+    /// Moves a run from another store into this store.
     pub fn adopt(&self, run: &RunDir) -> Result<RunDir, StoreError> {
         let folder = self.root.join(index::group(&run.path));
         fs::create_dir_all(&folder).map_err(io_error("create", &folder))?;
@@ -200,10 +200,10 @@ impl Store {
     /// Adds a run with results to the index, and points the `latest` links to it unless they point
     /// to a newer run.
     pub fn finish(&self, run: &RunDir, info: &RunInfo, results: &Results) -> Result<(), StoreError> {
-        // The path may contain one of the links.
+        // Canonicalise, because the path may go through `current` or `latest`.
         let run = &RunDir::at(&run.path.canonicalize().unwrap_or_else(|_| run.path.clone()));
         let group = index::group(&run.path);
-        // A run outside this store, such as one of a scorecard, is not added.
+        // A run outside this store, such as a scorecard run, is not added.
         if self.root.join(&group).join(&info.id).canonicalize().ok().as_ref() != Some(&run.path) {
             return Ok(());
         }
@@ -223,15 +223,15 @@ impl Store {
         &self.root
     }
 
-    /// Folders of all runs with a history or results, newest first.
+    /// The directories of all runs that have a history or results, newest first.
     fn runs(&self) -> Vec<PathBuf> {
         let mut runs: Vec<PathBuf> = folders(&self.root)
             .filter(|group| !scratch::is_scratch(group))
             .flat_map(|group| folders(&group))
             .filter(|path| path.join("history.jsonl").exists() || path.join("results.json").exists())
             .collect();
-        // Identifiers have a resolution of one second. Within it, the time of `options.json`
-        // decides.
+        // Identifiers have a resolution of one second, so break ties by the modification time of
+        // `options.json`.
         runs.sort_by_cached_key(|path| {
             let id = id_of(path);
             let written = fs::metadata(path.join("options.json")).and_then(|it| it.modified());
@@ -241,7 +241,7 @@ impl Store {
     }
 }
 
-/// Last part of a path. For the folder of a run, that is its identifier.
+/// The last component of a path. For a run's directory, that is the run's identifier.
 fn id_of(path: &Path) -> String {
     path.file_name()
         .map(|name| name.to_string_lossy().into_owned())
@@ -253,26 +253,26 @@ fn start_time(id: &str) -> &str {
     id.split_once('-').map_or(id, |(time, _)| time)
 }
 
-/// Whether a link is missing or broken, or points to a run that started no later than this one.
+/// Whether a link is missing or broken, or points to a run that started no later than the run `id`.
 fn is_older(link: &Path, id: &str) -> bool {
     let target = fs::read_link(link).ok().filter(|_| link.exists());
     target.is_none_or(|target| start_time(&id_of(&target)) <= start_time(id))
 }
 
 impl RunDir {
-    /// Returns the run in this folder, which need not be in a store.
+    /// Returns the run at `path`, which need not be in a store.
     pub fn at(path: &Path) -> RunDir {
         RunDir {
             path: path.to_owned(),
         }
     }
 
-    /// Path of the folder.
+    /// Path of the run's directory.
     pub fn path(&self) -> &Path {
         &self.path
     }
 
-    /// Path of a file in the folder.
+    /// Path of a file in the run's directory.
     pub fn file(&self, name: &str) -> PathBuf {
         self.path.join(name)
     }
@@ -327,7 +327,7 @@ impl RunDir {
 /// Points a link to a target, atomically.
 fn link(link: &Path, target: &Path) -> Result<(), StoreError> {
     let temporary = link.with_file_name(format!(".{}.new", id_of(link)));
-    // A run that was killed at this point may have left one.
+    // A run that was killed at this point may have left the temporary link behind.
     let _ = fs::remove_file(&temporary);
     std::os::unix::fs::symlink(target, &temporary)
         .and_then(|()| fs::rename(&temporary, link))

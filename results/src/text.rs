@@ -1,4 +1,4 @@
-//! Text for readers, and the terms that a model uses for its objects.
+//! Text formatting helpers, and the terms that a model uses for its objects.
 
 mod transaction;
 

@@ -1,4 +1,4 @@
-//! Faults of clients. The harness runs the clients, so it pauses and kills them; see
+//! Client faults. The harness runs the clients, so it implements pausing and killing them; see
 //! [`ClientControl`].
 
 use super::Task;
@@ -7,42 +7,42 @@ use history::{Fault, FaultStep};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// How long a fault of the client that holds a lock waits for one.
-const HOLDER_WAIT_MAX: Duration = Duration::from_millis(100);
-/// The time between two looks.
-const HOLDER_POLL: Duration = Duration::from_millis(1);
+/// How long a fault that targets the lock holder waits for a client to hold a lock.
+const HOLDER_TIMEOUT: Duration = Duration::from_millis(100);
+/// The polling interval during that wait.
+const HOLDER_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The clients of a run, as far as faults need them.
+/// The operations that faults need on the clients of a run.
 ///
-/// Clients of several faults at once work again when the last of these faults has ended.
+/// A client that is hit by overlapping faults resumes when the last of them ends.
 pub trait ClientControl: Send + Sync {
-    /// Chooses the clients for a fault that begins now. `fault` is its number, so that one fault
-    /// after another hits different clients.
+    /// Chooses the clients for a fault that begins now. `fault` is the fault's id, so that successive faults
+    /// hit different clients.
     fn choose(&self, clients: &ClientSet, fault: u32) -> Vec<ChosenClient>;
 
     /// Stops a client in the middle of its work.
     fn pause(&self, client: u64);
 
-    /// Ends a client with everything it holds. It stays away until the fault is healed.
+    /// Kills a client, which drops all its state. The client stays down until the fault is healed.
     fn kill(&self, client: u64);
 
-    /// Lets a client go on after a pause, or start again after a kill.
+    /// Resumes a paused client, or restarts a killed client.
     fn resume(&self, client: u64);
 
-    /// Holds back further updates of all clients, or lets them go on. Several faults may do so at once:
-    /// each one that held them back has to let them go on.
+    /// Blocks or unblocks new updates from all clients. Several faults may block updates at once, and each of
+    /// them must unblock them again.
     fn hold_updates(&self, is_held: bool);
 
-    /// The updates so far, and those under way.
+    /// Counts the acknowledged and pending updates.
     fn updates(&self) -> UpdateCount;
 }
 
-/// The updates of all clients.
+/// Update counts, summed over all clients.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct UpdateCount {
     /// Number of acknowledged updates so far.
     pub acknowledged: u64,
-    /// Number of updates under way, without those of stopped clients.
+    /// Number of updates in flight, not counting stopped clients.
     pub pending: u64,
 }
 
@@ -75,9 +75,9 @@ impl ClientControl for () {
 }
 
 impl Task {
-    /// Chooses the clients. Locks may be free for a moment, so a holder is waited for.
+    /// Chooses the clients. Locks may be free for a moment, so this waits briefly for a lock holder.
     async fn choose_clients(&self, clients: &ClientSet) -> Vec<ChosenClient> {
-        let latest = Instant::now() + HOLDER_WAIT_MAX;
+        let latest = Instant::now() + HOLDER_TIMEOUT;
         loop {
             let chosen = self.clients.choose(clients, self.planned.id);
             let is_holder_missing =
@@ -85,7 +85,7 @@ impl Task {
             if !is_holder_missing || Instant::now() >= latest {
                 return chosen;
             }
-            tokio::time::sleep(HOLDER_POLL).await;
+            tokio::time::sleep(HOLDER_POLL_INTERVAL).await;
         }
     }
 

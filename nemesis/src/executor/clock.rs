@@ -7,8 +7,8 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 impl Task {
-    /// Makes clocks wrong until `end`. The fault took effect if another program in the node's
-    /// environment reads the wrong time, and the node has read its clock meanwhile.
+    /// Skews the nodes' clocks until `end`. The fault took effect if a probe program in the node's
+    /// environment reads the skewed time, and the node read its clock during the fault.
     pub(super) async fn clocks(
         &mut self,
         fault: &Fault,
@@ -26,7 +26,7 @@ impl Task {
                 Ok(clock) => clocks.push((node, clock)),
                 Err(error) => {
                     for (_, clock) in clocks {
-                        // A host that does not answer heals itself.
+                        // An unreachable host heals its own faults.
                         let _ = clock.heal();
                     }
                     return self.step(FaultStep::Failed, fault, None, Some(error.to_string()));

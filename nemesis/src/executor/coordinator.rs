@@ -1,5 +1,5 @@
-//! Coordination between the faults of a run: which fault restarts a node, and which nodes others
-//! keep from starting.
+//! Coordinates the faults of a run: which fault restarts a node, and which nodes cannot start because of
+//! another fault.
 
 use super::{StepError, nodes};
 use cluster::Cluster;
@@ -9,10 +9,10 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 use tokio::sync::watch;
 
-/// The largest number of attempts to start nodes that another fault hinders.
-const STARTS_MAX: usize = 10;
-/// The longest wait for the end of such a fault before the next attempt.
-const OBSTACLE_MAX: Duration = Duration::from_secs(60);
+/// The maximum number of attempts to start nodes that another fault prevents from starting.
+const START_ATTEMPTS_MAX: usize = 10;
+/// The maximum wait for such a fault to end before the next attempt.
+const OBSTACLE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The state that all faults of a run share.
 #[derive(Debug, Default)]
@@ -20,28 +20,28 @@ pub struct FaultCoordinator {
     /// Nodes that a fault has stopped, or is about to, and will restart.
     claimed: watch::Sender<BTreeSet<String>>,
     obstacles: watch::Sender<Obstacles>,
-    /// The lock of the one fault that may change the membership.
+    /// Held by the fault that is changing the membership.
     pub membership: tokio::sync::Mutex<()>,
-    /// The lock of the one upgrade in progress.
+    /// Held by the upgrade in progress.
     pub upgrade: tokio::sync::Mutex<()>,
-    /// The versions with which a node did not start, and that node.
+    /// Maps each version that failed to start to the nodes on which it failed.
     refused: Mutex<BTreeMap<String, String>>,
 }
 
-/// Faults that can keep a node from starting: its disk fails, or the harness cannot reach it to see
-/// whether it is ready.
+/// Faults that can prevent a node from starting: its disk fails, or the harness cannot reach the node to
+/// check readiness.
 #[derive(Debug, Default)]
 struct Obstacles {
-    /// The affected nodes, once for each fault in force.
-    hindered: Vec<String>,
-    /// The number of such faults of each node since the start of the run. It reveals those that came
-    /// and went during an attempt to start the node.
+    /// The affected nodes, listed once per active fault.
+    blocked: Vec<String>,
+    /// The number of such faults per node since the start of the run. The count reveals faults that began and
+    /// ended during one start attempt.
     counts: BTreeMap<String, u64>,
 }
 
 impl Obstacles {
-    fn is_any_hindered(&self, nodes: &[String]) -> bool {
-        nodes.iter().any(|node| self.hindered.contains(node))
+    fn is_any_blocked(&self, nodes: &[String]) -> bool {
+        nodes.iter().any(|node| self.blocked.contains(node))
     }
 
     fn count(&self, nodes: &[String]) -> u64 {
@@ -50,8 +50,8 @@ impl Obstacles {
 }
 
 impl FaultCoordinator {
-    /// Claims a node for a fault that will stop and restart it. Returns false if another fault has
-    /// it.
+    /// Claims a node for a fault that will stop and restart it. Returns false if another fault has claimed
+    /// the node.
     pub fn claim(&self, node: &str) -> bool {
         self.claimed
             .send_if_modified(|claimed| claimed.insert(node.to_owned()))
@@ -61,24 +61,24 @@ impl FaultCoordinator {
         self.claimed.borrow().contains(node)
     }
 
-    /// Claims a node as soon as no other fault has it. This ends, because every fault releases its
-    /// nodes.
+    /// Waits until no other fault has claimed the node, then claims it. The wait is finite, because every
+    /// fault releases its nodes.
     pub async fn claim_when_free(&self, node: &str) {
         let mut claimed = self.claimed.subscribe();
         while !self.claim(node) {
-            // Fails only without a sender, which `self` keeps.
+            // Cannot fail, because `self` owns the sender.
             let _ = claimed.wait_for(|claimed| !claimed.contains(node)).await;
         }
     }
 
-    /// Records that nodes did not start with a version. No other node changes to it.
-    pub fn refuse_version(&self, version: &str, nodes: &[String]) {
+    /// Records that nodes failed to start with a version, so that no other node changes to that version.
+    pub fn mark_version_failed(&self, version: &str, nodes: &[String]) {
         let mut refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         refused.insert(version.to_owned(), nodes.join(" "));
     }
 
-    /// The nodes that did not start with a version.
-    pub fn refused_by(&self, version: &str) -> Option<String> {
+    /// The nodes that failed to start with a version.
+    pub fn nodes_that_failed_with(&self, version: &str) -> Option<String> {
         let refused = self.refused.lock().unwrap_or_else(PoisonError::into_inner);
         refused.get(version).cloned()
     }
@@ -88,29 +88,29 @@ impl FaultCoordinator {
         self.claimed.send_if_modified(|claimed| claimed.remove(node));
     }
 
-    /// Records the begin of a fault that can keep nodes from starting.
-    pub fn hinder_starts(&self, nodes: &[String]) {
+    /// Records that a fault that can prevent nodes from starting has begun.
+    pub fn block_starts(&self, nodes: &[String]) {
         self.obstacles.send_modify(|obstacles| {
-            obstacles.hindered.extend_from_slice(nodes);
+            obstacles.blocked.extend_from_slice(nodes);
             for node in nodes {
                 *obstacles.counts.entry(node.clone()).or_default() += 1;
             }
         });
     }
 
-    /// Records the end of such a fault.
+    /// Records that such a fault has ended.
     pub fn allow_starts(&self, nodes: &[String]) {
         self.obstacles.send_modify(|obstacles| {
             for node in nodes {
-                if let Some(index) = obstacles.hindered.iter().position(|other| other == node) {
-                    obstacles.hindered.swap_remove(index);
+                if let Some(index) = obstacles.blocked.iter().position(|other| other == node) {
+                    obstacles.blocked.swap_remove(index);
                 }
             }
         });
     }
 
-    /// Starts those of the nodes that are down, all at once. If another fault hinders them,
-    /// it waits for the end of that fault and tries again.
+    /// Concurrently starts each of `nodes` that is down. If another fault prevents the start, waits for that
+    /// fault to end and retries.
     ///
     /// # Errors
     /// The errors of all nodes that did not start.
@@ -121,12 +121,12 @@ impl FaultCoordinator {
         slow_start: Option<SlowStart>,
     ) -> Result<String, StepError> {
         let mut evidence = Vec::new();
-        for _ in 0..STARTS_MAX {
+        for _ in 0..START_ATTEMPTS_MAX {
             let down = nodes::down(cluster, nodes);
             let mut obstacles = self.obstacles.subscribe();
             let count = obstacles.borrow().count(&down);
-            let was_hindered = obstacles.borrow().is_any_hindered(&down);
-            let is_excused = |obstacles: &Obstacles| was_hindered || obstacles.count(&down) > count;
+            let was_blocked = obstacles.borrow().is_any_blocked(&down);
+            let is_excused = |obstacles: &Obstacles| was_blocked || obstacles.count(&down) > count;
             match nodes::start_all(cluster, &down, slow_start).await {
                 Ok(started) => {
                     evidence.push(started);
@@ -136,8 +136,8 @@ impl FaultCoordinator {
                     let message = reason.to_string();
                     let first_line = message.lines().next().unwrap_or_default();
                     evidence.push(format!("{first_line}, during another fault"));
-                    let healed = obstacles.wait_for(|obstacles| !obstacles.is_any_hindered(&down));
-                    if tokio::time::timeout(OBSTACLE_MAX, healed).await.is_err() {
+                    let healed = obstacles.wait_for(|obstacles| !obstacles.is_any_blocked(&down));
+                    if tokio::time::timeout(OBSTACLE_TIMEOUT, healed).await.is_err() {
                         return Err(reason);
                     }
                 }

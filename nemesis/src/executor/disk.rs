@@ -10,15 +10,15 @@ use std::sync::Arc;
 use tokio::time::Instant;
 
 impl Task {
-    /// Makes disks fail until `end`, and then restarts the nodes that saw an error: they may have
-    /// stopped, as they should.
+    /// Injects disk faults until `end`, then restarts the nodes that saw an error, because stopping is a
+    /// correct reaction to a disk error.
     pub(super) async fn disks(&mut self, fault: &Fault, nodes: &[String], effect: DiskEffect, end: Instant) {
         let cluster = Arc::clone(&self.cluster);
         let files = match self.planned.files.as_deref().map(compile_pattern).transpose() {
             Ok(files) => files,
             Err(error) => return self.step(FaultStep::Failed, fault, None, Some(error.to_string())),
         };
-        self.coordinator.hinder_starts(nodes);
+        self.coordinator.block_starts(nodes);
         let mut installed = Vec::new();
         for node in nodes {
             match cluster
@@ -28,7 +28,7 @@ impl Task {
                 Ok((disk, id)) => installed.push((node, disk, id)),
                 Err(reason) => {
                     for (_, disk, id) in installed {
-                        // A host that does not answer heals itself.
+                        // An unreachable host heals its own faults.
                         let _ = disk.heal(id);
                     }
                     self.coordinator.allow_starts(nodes);
@@ -43,7 +43,7 @@ impl Task {
         let mut evidence = Vec::new();
         let mut affected = Vec::new();
         for (node, disk, id) in installed {
-            // It is installed, so this fails only if a host is lost, which ends the run.
+            // The fault is installed, so healing fails only if a host is lost, which ends the run.
             let counters = disk.heal(id).unwrap_or_default();
             evidence.push(format!("{node}: {}", describe(effect, &counters)));
             if counters.affected > 0 {
@@ -53,7 +53,7 @@ impl Task {
         self.coordinator.allow_starts(nodes);
         let took_effect = !affected.is_empty();
         let mut step = FaultStep::Healed;
-        // After an error, a node may have stopped, as it should if it cannot make its promises durable.
+        // After an error, a node may have stopped, which is correct if it cannot persist its state.
         if took_effect && !matches!(effect, DiskEffect::Slow { .. }) {
             match self.restart_affected(&affected).await {
                 Ok(started) => evidence.push(started),
@@ -66,12 +66,12 @@ impl Task {
         self.step(step, fault, Some(took_effect), Some(evidence.join("; ")));
     }
 
-    /// Kills those of the nodes that still run, and starts all of them. Nodes that another fault
-    /// has stopped follow when that fault ends. Returns the evidence.
+    /// Kills the nodes that still run, then starts all of `nodes`. If another fault has stopped a node, first
+    /// waits for that fault to end. Returns the evidence.
     async fn restart_affected(&self, nodes: &[String]) -> Result<String, StepError> {
         join_all(nodes.iter().map(|node| async move {
             self.coordinator.claim_when_free(node).await;
-            // An error means that the node has ended already.
+            // An error means that the node has already exited.
             let _ = self.cluster.kill(node).await;
         }))
         .await;

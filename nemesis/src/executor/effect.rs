@@ -1,13 +1,13 @@
-//! Rules that hold or watch messages, and the evidence in the counters of a rule.
+//! Network rules that hold or observe messages, and the evidence derived from a rule's counters.
 
 use cluster::network::{Effect, LinkRule, RuleCounters, RuleLinkCounters, Traffic};
 use history::fault::{Link, PacketEffect, PacketMatch};
 use std::time::Duration;
 
-/// The time in which late messages of the new primary arrive. Its single messages are then some
+/// The period over which the new primary's late messages are delivered, so that they arrive a few
 /// milliseconds apart.
 const TRICKLE: Duration = Duration::from_millis(150);
-/// The lowest bandwidth meanwhile.
+/// The minimum bandwidth during that period.
 const TRICKLE_BYTES_PER_SECOND_MIN: u64 = 20_000;
 
 /// A rule that holds matching packets, by default all with a payload.
@@ -19,7 +19,7 @@ pub fn hold_messages(link: Link, matching: Option<&PacketMatch>) -> LinkRule {
     }
 }
 
-/// A rule that spreads this number of bytes over [`TRICKLE`].
+/// A rule that spreads `bytes` over [`TRICKLE`].
 pub fn trickle(link: Link, bytes: u64) -> LinkRule {
     let bytes_per_second = (bytes as f64 / TRICKLE.as_secs_f64()) as u64;
     LinkRule {
@@ -31,9 +31,9 @@ pub fn trickle(link: Link, bytes: u64) -> LinkRule {
     }
 }
 
-/// A rule that notices matching packets, by default any with a payload. They pass, or the first one is
-/// held.
-pub fn watch(link: Link, matching: Option<&PacketMatch>, held: bool) -> LinkRule {
+/// A rule that detects matching packets, by default any packet with a payload. If `held`, the rule holds the
+/// first match; otherwise all packets pass.
+pub fn detect(link: Link, matching: Option<&PacketMatch>, held: bool) -> LinkRule {
     let mut rule = hold_messages(link, matching);
     if let Some(matching) = &mut rule.matching {
         matching.count = held.then_some(1);
@@ -96,10 +96,10 @@ mod tests {
             let matching = rule.matching.as_ref().unwrap();
             (matching.from, matching.count)
         };
-        let rule = watch(link(), Some(&all_from_the_third), true);
+        let rule = detect(link(), Some(&all_from_the_third), true);
         assert_eq!(window(&rule), (3, Some(1)));
         assert_eq!(rule.effect, PacketEffect::Hold.into());
-        let rule = watch(link(), None, false);
+        let rule = detect(link(), None, false);
         assert_eq!(window(&rule), (1, None));
         assert_eq!(rule.effect, Effect::Pass);
     }

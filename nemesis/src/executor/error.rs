@@ -1,11 +1,11 @@
-//! Why a step of a fault failed. The message becomes the evidence of that step in the history.
+//! Errors of fault steps. The message becomes the step's evidence in the history.
 
 use cluster::StartError;
 
 /// The failure of a step.
 #[derive(Debug, thiserror::Error)]
 pub enum StepError {
-    /// An operation of the cluster failed.
+    /// A cluster operation failed.
     #[error(transparent)]
     Cluster(#[from] cluster::Error),
     /// These nodes did not start.
@@ -16,7 +16,7 @@ pub enum StepError {
     Other(String),
 }
 
-/// A [`StepError::Other`] from the arguments of `format!`.
+/// Builds a [`StepError::Other`] from `format!` arguments.
 macro_rules! step_error {
     ($($arguments:tt)+) => {
         $crate::executor::StepError::Other(format!($($arguments)+))

@@ -1,21 +1,21 @@
-//! Faults that switch on and off while they are in force: flapping partitions and restart storms.
+//! Faults that toggle on and off while they are active: flapping partitions and restart storms.
 
 use super::Task;
 use history::Flap;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The state of a fault that has been installed, and is on. Without a [`Flap`] it stays on.
+/// The on/off state of an installed fault, initially on. Without a [`Flap`], the fault stays on.
 pub(super) struct Flapping {
     flap: Option<Flap>,
     end: Instant,
     is_on: bool,
-    /// How many times the fault has been on, the first time included.
+    /// How many times the fault has been on, including the first time.
     pub times: u32,
 }
 
 /// The next change of a flapping fault.
-pub(super) enum Switch {
+pub(super) enum Toggle {
     On,
     Off,
 }
@@ -32,29 +32,29 @@ impl Flapping {
 }
 
 impl Task {
-    /// Waits until the fault has to be switched on or off. Returns `None` at its end, or when the
-    /// run stops; the fault then stays as it is until it is healed.
-    pub(super) async fn next_switch(&mut self, flapping: &mut Flapping) -> Option<Switch> {
-        let switch_at = match flapping.flap {
+    /// Waits until the fault must be toggled. Returns `None` when the fault ends or the run stops; the fault
+    /// then keeps its state until it is healed.
+    pub(super) async fn next_toggle(&mut self, flapping: &mut Flapping) -> Option<Toggle> {
+        let toggle_at = match flapping.flap {
             None => flapping.end,
             Some(flap) => {
-                let lasts_ms = match flapping.is_on {
+                let duration_ms = match flapping.is_on {
                     true => flap.cut_ms,
                     false => flap.whole_ms,
                 };
-                // 0 would make this a busy loop. Schedule files cannot have it.
-                Instant::now() + Duration::from_millis(lasts_ms.max(1))
+                // 0 would make this a busy loop. Validation rejects 0 in schedule files.
+                Instant::now() + Duration::from_millis(duration_ms.max(1))
             }
         };
-        if self.stopped_before(switch_at.min(flapping.end)).await || switch_at >= flapping.end {
+        if self.stopped_before(toggle_at.min(flapping.end)).await || toggle_at >= flapping.end {
             return None;
         }
         flapping.is_on = !flapping.is_on;
         if flapping.is_on {
             flapping.times += 1;
-            Some(Switch::On)
+            Some(Toggle::On)
         } else {
-            Some(Switch::Off)
+            Some(Toggle::Off)
         }
     }
 }

@@ -1,8 +1,8 @@
-//! Groups: faults that have the same primary and keep their distances in time.
+//! Groups: faults that share one primary and keep their relative timing.
 //!
-//! The first fault of a group waits for its time, its trigger and the primary, as it would alone.
-//! The others begin as much later as planned. If the first one is skipped, or one of the others
-//! gives up waiting for its trigger, all that have not begun are skipped.
+//! The first fault of a group waits for its start time, its trigger and the primary, like an ungrouped fault.
+//! The other faults begin at their planned offsets from the first. If the first fault is skipped, or another
+//! fault gives up waiting for its trigger, all faults that have not begun are skipped.
 
 use super::Task;
 use crate::{PlannedFault, role};
@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// The reason of faults that are skipped with their group.
+/// The recorded reason for faults that are skipped with their group.
 pub(super) const SKIPPED: &str = "the rest of the group was skipped";
 
 /// The state that the faults of a group share.
@@ -31,14 +31,14 @@ enum GroupState {
     Skipped,
 }
 
-/// The beginning of the first fault of a group.
+/// The start of a group's first fault.
 #[derive(Clone)]
 struct Beginning {
     at: Instant,
-    /// The primary at that time. If none was known, the one that the schedule recorded.
+    /// The primary at that time, or the primary recorded in the schedule if none was known.
     primary: Option<String>,
-    /// The delay to note in the executed schedule. It is 0 after a trigger, which a replay waits
-    /// for again.
+    /// The delay to record in the executed schedule. It is 0 after a trigger, because a replay waits for the
+    /// trigger again.
     late_ms: u64,
 }
 
@@ -68,11 +68,11 @@ impl Group {
         self.state.send_replace(GroupState::Skipped);
     }
 
-    /// Waits for the beginning of the first fault. `None` if the group is skipped.
+    /// Waits for the first fault to begin. Returns `None` if the group is skipped.
     async fn begun(&self) -> Option<Beginning> {
         let mut state = self.state.subscribe();
         let has_changed = |state: &GroupState| !matches!(state, GroupState::Waiting);
-        // Fails only without a sender, which `self` keeps.
+        // Cannot fail, because `self` owns the sender.
         let state = state.wait_for(has_changed).await.ok()?.clone();
         match state {
             GroupState::Begun(beginning) => Some(beginning),
@@ -88,7 +88,7 @@ impl Group {
     }
 }
 
-/// Waits until the group of a fault is skipped; for ever if it has none.
+/// Waits until the group is skipped. Never returns if `group` is `None`.
 pub(super) async fn skipped(group: Option<&Group>) {
     match group {
         Some(group) => group.skipped().await,
@@ -97,33 +97,33 @@ pub(super) async fn skipped(group: Option<&Group>) {
 }
 
 impl Task {
-    /// Whether another fault of the group depends on the primary, which is not known yet.
+    /// Whether some fault of the group depends on the primary and the primary is not known yet.
     pub(super) fn group_needs_primary(&self) -> bool {
         let group = self.group.as_ref();
         self.primary.is_none() && group.is_some_and(|group| group.names_primary)
     }
 
     /// Begins the first fault of a group, and with it the group.
-    pub(super) async fn lead(&mut self, group: &Group, lasts: Duration) -> Option<(Instant, Vec<String>)> {
-        let begun = self.begin_alone(lasts).await;
+    pub(super) async fn lead(&mut self, group: &Group, duration: Duration) -> Option<(Instant, Vec<String>)> {
+        let begun = self.begin_alone(duration).await;
         match &begun {
             Some((end, _)) => {
                 let beginning = Beginning {
-                    at: *end - lasts,
+                    at: *end - duration,
                     primary: self.planned.was_primary.clone(),
                     late_ms: self.planned.start_ms.saturating_sub(group.start_ms),
                 };
                 group.state.send_replace(GroupState::Begun(beginning));
             }
-            // At the end of the run, the others stop by themselves.
+            // At the end of the run, the other faults see the stop signal themselves.
             None if *self.stop.borrow() => {}
             None => group.skip(),
         }
         begun
     }
 
-    /// Begins another fault of a group, as much later than the first one as planned.
-    pub(super) async fn follow(&mut self, group: &Group, lasts: Duration) -> Option<(Instant, Vec<String>)> {
+    /// Begins a later fault of a group, at its planned offset from the first fault.
+    pub(super) async fn follow(&mut self, group: &Group, duration: Duration) -> Option<(Instant, Vec<String>)> {
         let begun = tokio::select! {
             biased;
             _ = self.stop.wait_for(|stop| *stop) => return None,
@@ -156,14 +156,14 @@ impl Task {
                 }
                 evidence.push(known);
             }
-            Some(primary) => evidence.extend(self.exchange_primary(primary)),
+            Some(primary) => evidence.extend(self.swap_primary(primary)),
             None => {}
         }
         let Some(trigger) = self.planned.when.clone() else {
-            return Some((start + lasts, evidence));
+            return Some((start + duration, evidence));
         };
         evidence.push(self.wait_for(&trigger).await?);
-        Some((Instant::now() + lasts, evidence))
+        Some((Instant::now() + duration, evidence))
     }
 }
 
@@ -173,7 +173,7 @@ mod tests {
     use history::Fault;
 
     #[test]
-    fn the_first_fault_of_a_group_asks_for_the_primary_if_any_needs_it() {
+    fn a_group_needs_the_primary_if_any_of_its_faults_does() {
         let planned = |id: u32, group: Option<u32>, start_ms: u64, node: &str| {
             let nodes = vec![node.to_owned()];
             PlannedFault {

@@ -1,17 +1,16 @@
-//! Late messages: links keep their messages until the fault ends, and then deliver them one link after
-//! another.
+//! Late messages: links hold their messages until the fault ends, and then deliver them one link at a time.
 //!
-//! The links of a primary fall silent in three steps: half of those to it, those from it, then the rest. In
-//! between, it still gets a majority of the answers to some questions of other nodes, but they never hear
-//! the result. So they ask again, while the missing answers are on their way. The first link that fell
-//! silent delivers last.
+//! A primary's links are blocked in three steps: half of the inbound links, the outbound links, then the
+//! remaining inbound links. Between the steps, the primary still gets a majority of responses for some
+//! requests that other nodes made, but those nodes never learn the result. So they retry while the missing
+//! responses are still in transit. The link that was blocked first delivers last.
 //!
-//! Only packets with a payload are held. TCP's acknowledgements pass, so a sender that has tried again
-//! in vain for seconds continues as soon as its first message has arrived, and not after its next
-//! timeout.
+//! Only packets with a payload are held. TCP acknowledgements pass, so a sender that has been retransmitting
+//! for seconds continues as soon as its first message arrives, instead of waiting for its next timeout.
 //!
-//! An old primary should act on every message before it hears of its successor. The links from that node
-//! therefore come last, and slowly: else the receiver reads all of their messages at once.
+//! The old primary should process every other message before it hears from its successor. The successor's
+//! links are therefore released last, and throttled, because otherwise the receiver would read all their
+//! messages at once.
 
 use super::links::{delivered, may_be_idle, observed, on_links};
 use super::{StepError, Task, effect};
@@ -22,14 +21,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest time between two steps in which links fall silent.
+/// The maximum time between two blocking steps.
 const STEP_MAX: Duration = Duration::from_millis(500);
-/// The longest time from the release of the first link to that of the last.
+/// The maximum time between releasing the first link and the last link.
 const RELEASE_MAX: Duration = Duration::from_secs(1);
 
 impl Task {
-    /// Keeps the messages of links until `end`, and then delivers them link by link. `apart` is the time
-    /// between two links, and before that between two steps in which they fall silent.
+    /// Holds the messages on `links` until `end`, then delivers them link by link. `apart` is the interval
+    /// between two releases, and also between two blocking steps.
     pub(super) async fn late_messages(
         &mut self,
         fault: &Fault,
@@ -54,7 +53,7 @@ impl Task {
             if self.stopped_before(end.min(next_step)).await {
                 break;
             }
-            // The first links have the same rule, so this succeeds too.
+            // The same rule was installed on the first links, so this succeeds too.
             held.extend(hold(network, &links, matching).unwrap_or_default());
         }
         let delivered_before = delivered(network, links);
@@ -74,8 +73,8 @@ impl Task {
     }
 }
 
-/// The links in the order in which they fall silent. In each `turn`, other ones begin. Without a `former`
-/// primary, all do so at once.
+/// Groups the links into blocking steps. `turn` rotates which links are blocked first. Without a `former`
+/// primary, all links are blocked in one step.
 fn steps(links: &[Link], turn: u32, former: Option<&str>) -> Vec<Vec<Link>> {
     let is_from_former = |(sender, _): &&Link| Some(sender.as_str()) == former;
     let (from_former, mut others): (Vec<&Link>, Vec<&Link>) = links.iter().partition(is_from_former);
@@ -94,7 +93,7 @@ fn steps(links: &[Link], turn: u32, former: Option<&str>) -> Vec<Vec<Link>> {
         .collect()
 }
 
-/// Installs a rule for each link. If one fails, all are removed.
+/// Installs a hold rule on each link. If one installation fails, removes all the rules.
 fn hold(
     network: &Network,
     links: &[Link],
@@ -115,8 +114,8 @@ fn hold(
     Ok(held)
 }
 
-/// Sorts links by the time of their release: the last one that fell silent is the first. Those from the
-/// `successor` come after others, and those from the `former` primary last.
+/// Sorts links into release order, the reverse of the blocking order. Links from the `successor` come after
+/// the other links, and links from the `former` primary come last.
 fn sort_for_release<T>(held: &mut [(Link, T)], former: Option<&str>, successor: Option<&str>) {
     held.reverse();
     held.sort_by_key(|((sender, _), _)| match Some(sender.as_str()) {
@@ -126,8 +125,8 @@ fn sort_for_release<T>(held: &mut [(Link, T)], former: Option<&str>, successor: 
     });
 }
 
-/// Releases one link after another. This also happens at the end of a run, which it delays by a second at
-/// most.
+/// Releases the links one at a time. This also happens at the end of a run, and delays the end by at most a
+/// second.
 async fn release(
     network: &Network,
     held: Vec<(Link, RuleId)>,
@@ -164,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn an_old_primary_hears_some_nodes_longer_than_they_hear_it() {
+    fn links_of_the_old_primary_are_blocked_in_three_steps() {
         let links = links(&[
             ("n2", "n1"),
             ("n3", "n1"),
@@ -191,7 +190,7 @@ mod tests {
     }
 
     #[test]
-    fn the_messages_of_the_new_primary_come_after_those_of_the_others() {
+    fn links_from_the_new_primary_are_released_after_other_peers() {
         let links = links(&[
             ("n2", "n1"),
             ("n3", "n1"),

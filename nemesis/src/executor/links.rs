@@ -1,6 +1,6 @@
-//! Faults of the network: partitions, and disturbed packets. `late` has those that arrive much later.
+//! Network faults: partitions and packet faults. Late messages are in `late`.
 
-use super::flapping::{Flapping, Switch};
+use super::flapping::{Flapping, Toggle};
 use super::{Task, effect};
 use cluster::network::{CLIENT, LinkCounters, LinkRule, Network, RuleCounters};
 use history::fault::{Link, PacketEffect, PacketMatch};
@@ -21,21 +21,21 @@ impl Task {
         };
         let delivered_before = delivered(network, cut);
         let unreachable = cut_off_from_clients(cut);
-        self.coordinator.hinder_starts(&unreachable);
+        self.coordinator.block_starts(&unreachable);
         let installed = format!("{links} of {links} links cut");
         self.step(FaultStep::Installed, fault, None, Some(installed));
-        // Packets by link.
+        // Dropped packets per link.
         let mut dropped = vec![0; links];
         let mut flapping = Flapping::new(fault.flap(), end);
-        while let Some(switch) = self.next_switch(&mut flapping).await {
-            match switch {
-                Switch::Off => {
+        while let Some(toggle) = self.next_toggle(&mut flapping).await {
+            match toggle {
+                Toggle::Off => {
                     if let Some(rule) = rule.take() {
                         add_dropped(&mut dropped, &network.heal(rule));
                     }
                 }
-                // The first cut of the same links succeeded, so this one does too.
-                Switch::On => rule = network.cut(cut).ok(),
+                // The first cut of the same links succeeded, so this cut succeeds too.
+                Toggle::On => rule = network.cut(cut).ok(),
             }
         }
         self.step(FaultStep::Healing, fault, None, None);
@@ -54,7 +54,7 @@ impl Task {
         self.step(FaultStep::Healed, fault, took_effect, Some(evidence));
     }
 
-    /// Disturbs packets until `end`.
+    /// Applies a packet effect to `links` until `end`.
     pub(super) async fn packets(
         &mut self,
         fault: &Fault,
@@ -89,7 +89,7 @@ impl Task {
     }
 }
 
-/// The evidence that a fault was installed on this number of links.
+/// The evidence that a fault was installed on `count` links.
 pub(super) fn on_links(count: usize) -> String {
     match count {
         1 => "on 1 link".to_owned(),
@@ -97,8 +97,8 @@ pub(super) fn on_links(count: usize) -> String {
     }
 }
 
-/// Whether a network fault took effect. `None` if nothing could show it, because its links carried no
-/// packet while it was in force: in many systems, only the leader talks to the others.
+/// Whether a network fault took effect. Returns `None` if its links carried no packets while it was active,
+/// so that no effect could be observed: in many systems, only the leader talks to the other nodes.
 pub(super) fn observed(took_effect: bool, carried: u64, may_be_idle: impl FnOnce() -> bool) -> Option<bool> {
     match !took_effect && carried == 0 && may_be_idle() {
         true => None,
@@ -106,8 +106,9 @@ pub(super) fn observed(took_effect: bool, carried: u64, may_be_idle: impl FnOnce
     }
 }
 
-/// Whether idle links are normal for these nodes. Nodes that speak by messages need not do so. Nodes
-/// with connections that have not used any since the start of the run are worth a remark.
+/// Whether idle links are normal for this cluster. Nodes on the message backend need not talk to each other.
+/// Nodes that use connections but have not sent each other a packet since the start of the run are
+/// suspicious.
 pub(super) fn may_be_idle(network: &Network) -> bool {
     let is_between_nodes = |link: &LinkCounters| link.from != CLIENT && link.to != CLIENT;
     let is_used = |link: &LinkCounters| link.packets > 0 || link.dropped > 0;
@@ -126,7 +127,7 @@ pub(super) fn delivered(network: &Network, links: &[Link]) -> u64 {
     counters.iter().filter(is_listed).map(|link| link.packets).sum()
 }
 
-/// The nodes that clients cannot reach, and neither can the harness.
+/// The nodes that this cut makes unreachable for the clients, and so also for the harness.
 fn cut_off_from_clients(cut: &[Link]) -> Vec<String> {
     let links = cut.iter().filter(|(from, _)| from == CLIENT);
     links.map(|(_, to)| to.clone()).collect()
@@ -144,7 +145,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_link_that_carried_nothing_does_not_show_that_its_cut_failed() {
+    fn a_fault_on_an_idle_link_has_an_unknown_effect() {
         assert_eq!(observed(true, 3, || true), Some(true));
         assert_eq!(observed(false, 0, || true), None);
         assert_eq!(

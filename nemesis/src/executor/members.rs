@@ -1,16 +1,16 @@
-//! Membership changes: another node removes a node from the membership, and it is killed. When the
-//! fault ends, its disk is emptied, and it joins as a new member.
+//! Membership changes: a peer removes a node from the cluster, and the executor kills the node. When the
+//! fault ends, the node's disk is wiped and it joins as a new member.
 //!
-//! A request without an answer may still be carried out, and a node that lags behind lists an old
-//! membership. So a change counts only once a node's member list shows it: a node that has listed a
-//! member and no longer does has seen the removal, and a node that lists it under a new id has seen
-//! the return. Until then all nodes are asked again. A requested removal is followed to its end,
-//! even after that of the fault.
+//! A request without a response may still take effect, and a lagging node lists an old membership. So a
+//! change counts only once a node's member list shows it: a node that listed a member and no longer does has
+//! seen the removal, and a node that lists the member under a new id has seen it rejoin. Until then, the
+//! executor retries on all nodes. It follows a requested removal to completion, even past the fault's end
+//! time.
 //!
-//! One such fault is in force at a time, so that never more than a minority is away. The next one
-//! waits, and keeps its duration.
+//! Only one membership fault is active at a time, so that at most a minority of the nodes is missing. The
+//! next fault waits, and keeps its full duration.
 //!
-//! An upgrade can replace nodes in the same way: they return with another version.
+//! An upgrade can replace nodes in the same way: they rejoin with another version.
 
 use super::error::step_error;
 use super::{StepError, Task, milliseconds, on_nodes};
@@ -22,8 +22,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest wait for a requested change.
-const CHANGE_MAX: Duration = Duration::from_secs(60);
+/// The timeout for a requested membership change.
+const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 /// The pause between two rounds of requests to all nodes.
 const RETRY_AFTER: Duration = Duration::from_millis(100);
 
@@ -31,7 +31,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(100);
 struct RemovedMember {
     node: String,
     evidence: String,
-    /// The ids under which it was a member.
+    /// The member ids that the node had.
     ids: BTreeSet<String>,
 }
 
@@ -45,16 +45,16 @@ enum RemovalError {
 /// The progress of the removal of one node.
 #[derive(Default)]
 struct Removal {
-    /// The id under which each other node has listed it.
+    /// For each peer, the id under which the peer listed the node.
     listed: BTreeMap<String, String>,
-    /// The ids whose removal was requested.
+    /// The member ids with a requested removal.
     requested: BTreeSet<String>,
     last_error: Option<String>,
 }
 
 impl Task {
-    /// Removes nodes from the membership, and adds them again after the duration that the fault has
-    /// until `end`. An upgrade has the `version` with which they return.
+    /// Removes nodes from the cluster, and adds them back after the fault's duration (the time from now to
+    /// `end`). In an upgrade, they rejoin with `version`.
     pub(super) async fn replace_members(
         &mut self,
         fault: &Fault,
@@ -62,7 +62,7 @@ impl Task {
         version: Option<&str>,
         end: Instant,
     ) {
-        let lasts = end.saturating_duration_since(Instant::now());
+        let duration = end.saturating_duration_since(Instant::now());
         let coordinator = Arc::clone(&self.coordinator);
         let lock = tokio::select! {
             biased;
@@ -82,7 +82,7 @@ impl Task {
                 evidence.push(format!("{node}: skipped, because a minority is away already"));
                 continue;
             }
-            match self.remove_member(node, lasts).await {
+            match self.remove_member(node, duration).await {
                 Ok(member) => {
                     evidence.push(format!("{node}: {}", member.evidence));
                     removed.push(member);
@@ -101,12 +101,12 @@ impl Task {
         let hit: Vec<String> = removed.iter().map(|member| member.node.clone()).collect();
         let fault = on_nodes(fault, &hit);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
-        self.stopped_before(Instant::now() + lasts).await;
+        self.stopped_before(Instant::now() + duration).await;
         self.step(FaultStep::Healing, &fault, None, None);
         let mut evidence = Vec::new();
         let mut errors = Vec::new();
         for member in removed {
-            match self.return_member(&member, version).await {
+            match self.rejoin_member(&member, version).await {
                 Ok(returned) => evidence.push(format!("{}: {returned}", member.node)),
                 Err(reason) => errors.push(format!("{}: {reason}", member.node)),
             }
@@ -118,23 +118,22 @@ impl Task {
         }
     }
 
-    /// Removes a node from the membership and kills it. The node stays claimed until it has
-    /// returned.
-    async fn remove_member(&mut self, node: &str, lasts: Duration) -> Result<RemovedMember, RemovalError> {
+    /// Removes a node from the cluster and kills it. The node stays claimed until it has rejoined.
+    async fn remove_member(&mut self, node: &str, duration: Duration) -> Result<RemovedMember, RemovalError> {
         if *self.stop.borrow() {
             let reason = "skipped, because the fault had to end".to_owned();
             return Err(RemovalError::NotRequested(reason));
         }
-        // If another fault has stopped the node, it will start it again.
-        let patience = Instant::now() + CHANGE_MAX;
+        // If another fault has stopped the node, wait for that fault to restart it.
+        let wait_limit = Instant::now() + CHANGE_TIMEOUT;
         while self.cluster.state(node) != NodeState::Up || !self.coordinator.claim(node) {
-            if Instant::now() >= patience || self.stopped_before(Instant::now() + RETRY_AFTER).await {
+            if Instant::now() >= wait_limit || self.stopped_before(Instant::now() + RETRY_AFTER).await {
                 let state = self.cluster.state(node);
                 let reason = format!("skipped, because it is {state} or another fault will restart it");
                 return Err(RemovalError::NotRequested(reason));
             }
         }
-        // A node may end when it learns of its removal.
+        // A node may exit when it learns of its removal.
         self.cluster.allow_exit(node, true);
         let mut removal = Removal::default();
         let start = Instant::now();
@@ -142,13 +141,13 @@ impl Task {
             if let Some(confirmation) = self.request_removal(node, &mut removal).await {
                 break Some(confirmation);
             }
-            let patience = match removal.requested.is_empty() {
+            let wait_limit = match removal.requested.is_empty() {
                 true if *self.stop.borrow() => break None,
-                true => lasts,
-                // The request may be carried out at any time, so the outcome must be known.
-                false => CHANGE_MAX,
+                true => duration,
+                // The request may take effect at any time, so wait until the outcome is known.
+                false => CHANGE_TIMEOUT,
             };
-            if start.elapsed() >= patience {
+            if start.elapsed() >= wait_limit {
                 break None;
             }
             tokio::time::sleep(RETRY_AFTER).await;
@@ -178,8 +177,7 @@ impl Task {
         })
     }
 
-    /// Asks every other node once to remove a node. Returns the evidence as soon as one of them has
-    /// seen the removal.
+    /// Asks each peer once to remove `node`. Returns the evidence as soon as one peer has seen the removal.
     async fn request_removal(&self, node: &str, removal: &mut Removal) -> Option<String> {
         let cluster = &self.cluster;
         let others = others(cluster, node);
@@ -214,9 +212,9 @@ impl Task {
         None
     }
 
-    /// Adds a node as a new member, perhaps with another version, and starts it. Both are tried until they
-    /// succeed.
-    async fn return_member(
+    /// Adds a node as a new member, optionally with another version, and starts it. Retries both steps until
+    /// `CHANGE_TIMEOUT` has passed.
+    async fn rejoin_member(
         &self,
         removed: &RemovedMember,
         version: Option<&str>,
@@ -228,12 +226,12 @@ impl Task {
         }
         self.cluster.allow_exit(node, false);
         self.cluster.count_join(node);
-        let deadline = Instant::now() + CHANGE_MAX;
+        let deadline = Instant::now() + CHANGE_TIMEOUT;
         let mut error = step_error!("no node could be asked to add it");
         let mut joined = None;
         while Instant::now() < deadline {
             if joined.is_none() {
-                match self.join_anew(removed).await {
+                match self.join_as_new_member(removed).await {
                     Ok(evidence) => joined = Some(evidence),
                     Err(reason) => error = reason,
                 }
@@ -241,7 +239,7 @@ impl Task {
             if let Some(joined) = &joined {
                 match self.coordinator.start(&self.cluster, nodes, None).await {
                     Ok(started) => return Ok(format!("{joined}; {started}")),
-                    // It may not reach the other nodes yet.
+                    // The node may not be able to reach its peers yet.
                     Err(reason) => error = reason,
                 }
             }
@@ -250,17 +248,17 @@ impl Task {
         Err(error)
     }
 
-    /// Adds a node as a new member, and empties its disk. This must succeed only once: later data
-    /// belongs to the new member.
-    async fn join_anew(&self, removed: &RemovedMember) -> Result<String, StepError> {
+    /// Adds a node as a new member and wipes its disk. Must not be repeated after it succeeds, because later
+    /// data belongs to the new member.
+    async fn join_as_new_member(&self, removed: &RemovedMember) -> Result<String, StepError> {
         let (members, evidence) = self.add_member(&removed.node, &removed.ids).await?;
         let emptied = self.cluster.reset_as_new_member(&removed.node, members).await;
         emptied?;
         Ok(evidence)
     }
 
-    /// Asks every other node once to add a node. Returns the names of all members and the evidence
-    /// as soon as one of them lists the node under an id that is not in `old_ids`.
+    /// Asks each peer once to add `node`. Returns the names of all members and the evidence as soon as one
+    /// peer lists the node under an id that is not in `old_ids`.
     async fn add_member(
         &self,
         node: &str,
@@ -306,8 +304,8 @@ impl Removal {
     }
 }
 
-/// The other nodes that are up. The first one depends on `node`, so that not always the same node
-/// is asked first.
+/// The peers of `node` that are up, rotated by the position of `node` so that requests do not always go to
+/// the same peer first.
 fn others(cluster: &Cluster, node: &str) -> Vec<String> {
     let is_other = |other: &&String| *other != node && cluster.state(other) == NodeState::Up;
     let mut others: Vec<String> = cluster.nodes().iter().filter(is_other).cloned().collect();

@@ -1,7 +1,7 @@
-//! Faults of processes: kills, power failures and terminations with their restarts, and pauses.
+//! Process faults: kills, power failures and terminations (each followed by a restart), and pauses.
 
 use super::error::step_error;
-use super::flapping::{Flapping, Switch};
+use super::flapping::{Flapping, Toggle};
 use super::{StepError, Task, milliseconds, on_nodes};
 use cluster::{Cluster, EndedBy, Killed, NodeState, Terminated};
 use disk::{LossPolicy, Lost};
@@ -10,11 +10,11 @@ use history::{Fault, FaultStep, Flap, SlowStart};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The time between SIGTERM and SIGKILL for nodes that do not end.
-const SIGTERM_MAX: Duration = Duration::from_secs(5);
+/// The grace period between SIGTERM and SIGKILL.
+const SIGTERM_GRACE_PERIOD: Duration = Duration::from_secs(5);
 
-/// The time between two looks at nodes that are down.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// The polling interval while a fault waits for one of its nodes to come up.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// How nodes are stopped before a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub enum StopMethod {
 }
 
 impl Task {
-    /// Stops nodes and starts them again at `end`; in a restart storm also several times before.
+    /// Stops nodes and restarts them at `end`. A restart storm also restarts them several times before `end`.
     pub(super) async fn restart_nodes(
         &mut self,
         fault: &Fault,
@@ -74,8 +74,8 @@ impl Task {
         self.step(step, &fault, None, Some(evidence));
     }
 
-    /// Starts and stops nodes in turns until `end`, and leaves them as they are then. Returns how
-    /// many times they have been stopped, the first time included. Without a flap this only waits.
+    /// Alternately starts and stops nodes until `end`, and leaves them in their last state. Returns how many
+    /// times they were stopped, including the first time. Without a flap, this only waits.
     async fn restart_loop(
         &mut self,
         nodes: &[String],
@@ -84,14 +84,14 @@ impl Task {
         end: Instant,
     ) -> u32 {
         let mut flapping = Flapping::new(flap, end);
-        while let Some(switch) = self.next_switch(&mut flapping).await {
-            match switch {
-                Switch::Off => {
+        while let Some(toggle) = self.next_toggle(&mut flapping).await {
+            match toggle {
+                Toggle::Off => {
                     // Errors are ignored here: the last start, when the fault is healed, reports
                     // them.
                     let _ = self.coordinator.start(&self.cluster, nodes, None).await;
                 }
-                Switch::On => {
+                Toggle::On => {
                     join_all(nodes.iter().map(|node| self.stop_node(node, method))).await;
                 }
             }
@@ -99,8 +99,8 @@ impl Task {
         flapping.times
     }
 
-    /// Stops a node, unless its state does not allow that or another fault has it. Returns the
-    /// evidence, or the reason.
+    /// Stops a node, unless its state does not allow that or another fault has claimed it. Returns the
+    /// evidence.
     async fn claim_and_stop(&self, node: &str, method: StopMethod) -> Result<String, StepError> {
         let state = self.cluster.state(node);
         if !can_stop(state, method) || !self.coordinator.claim(node) {
@@ -126,12 +126,12 @@ impl Task {
                 )
             }
             StopMethod::Terminate => {
-                describe_termination(cluster.terminate(node, SIGTERM_MAX).await?, cluster.stop_signal())
+                describe_termination(cluster.terminate(node, SIGTERM_GRACE_PERIOD).await?, cluster.stop_signal())
             }
         })
     }
 
-    /// Faults with an odd id lose all unsynced data, the others a random part of it.
+    /// Faults with an odd id lose all unsynced data; faults with an even id lose a random part of it.
     fn loss_policy(&self) -> LossPolicy {
         match self.planned.id % 2 {
             0 => LossPolicy::Random,
@@ -139,11 +139,11 @@ impl Task {
         }
     }
 
-    /// Waits until the fault can hit one of its nodes, or would be over. Other faults may have
-    /// stopped them all.
+    /// Waits until the fault can hit at least one of its nodes, or until `end`. Other faults may have stopped
+    /// all of them.
     async fn wait_for_any(&mut self, nodes: &[String], end: Instant, can_hit: impl Fn(&Task, &str) -> bool) {
         while !nodes.iter().any(|node| can_hit(self, node)) {
-            let next = Instant::now() + LOOK_EVERY;
+            let next = Instant::now() + POLL_INTERVAL;
             if next >= end || self.stopped_before(next).await {
                 return;
             }
@@ -178,7 +178,7 @@ impl Task {
         let attempts = join_all(paused.iter().map(|node| self.cluster.resume(node))).await;
         let evidence = paused.iter().zip(attempts).map(|(node, outcome)| match outcome {
             Ok(resumed) => format!("{node} resumed after {}", milliseconds(resumed.took)),
-            // Another fault has killed the node meanwhile, and restarts it; or the node has ended.
+            // Either another fault has killed the node and will restart it, or the node has exited.
             Err(error) => error.to_string(),
         });
         let evidence = evidence.collect::<Vec<_>>().join("; ");
@@ -186,7 +186,7 @@ impl Task {
     }
 }
 
-/// Those of the nodes that are down.
+/// The subset of `nodes` that is down.
 pub(super) fn down(cluster: &Cluster, nodes: &[String]) -> Vec<String> {
     let is_down = |node: &&String| cluster.state(node) == NodeState::Down;
     nodes.iter().filter(is_down).cloned().collect()
@@ -233,7 +233,8 @@ fn describe_loss(lost: &Lost) -> String {
     }
 }
 
-/// Starts nodes all at once, perhaps with an interruption of each start. Returns how long each took to answer.
+/// Starts nodes concurrently, optionally pausing each during startup. Returns evidence of how long each node
+/// took to respond.
 ///
 /// # Errors
 /// The errors of all nodes that did not start.

@@ -1,9 +1,9 @@
-//! The search for the primary when a fault on it begins. All nodes are asked at once.
+//! Finds the primary when a fault that targets it begins, by querying all nodes concurrently.
 //!
-//! If no node claims the role, as during an election, all are asked again for a while, and then the
-//! fault is skipped: it never hits another node instead. If several nodes claim the role, because
-//! an old primary has not yet noticed its successor, successive faults hit them in turn. Groups of faults
-//! are rarer, so they are worth a longer search.
+//! If no node claims the role, for example during an election, the executor retries for a while and then
+//! skips the fault. It never hits another node instead. If several nodes claim the role, because an old
+//! primary has not yet noticed its successor, successive faults hit them in turn. Groups of faults are rarer,
+//! so they get a longer timeout.
 
 use super::{Task, milliseconds};
 use crate::{PlannedFault, role};
@@ -12,22 +12,22 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest search for a single fault.
-const SEARCH_MAX: Duration = Duration::from_secs(1);
-/// The longest search for a group of faults.
-const SEARCH_FOR_GROUP_MAX: Duration = Duration::from_secs(3);
-/// The pause between two rounds of questions.
+/// The search timeout for a single fault.
+const SEARCH_TIMEOUT: Duration = Duration::from_secs(1);
+/// The search timeout for a group of faults.
+const GROUP_SEARCH_TIMEOUT: Duration = Duration::from_secs(3);
+/// The pause between two rounds of queries.
 const RETRY_AFTER: Duration = Duration::from_millis(50);
 
 impl Task {
-    /// Replaces roles in the fault by names, and returns the evidence. Returns `None` if there is
-    /// no primary, which is recorded.
+    /// Replaces the roles in the fault with node names, and returns the evidence. If there is no primary,
+    /// records the fault as skipped and returns `None`.
     pub(super) async fn find_primary(&mut self) -> Option<String> {
         let start = Instant::now();
         let cluster = Arc::clone(&self.cluster);
         let search_max = match self.group {
-            Some(_) => SEARCH_FOR_GROUP_MAX,
-            None => SEARCH_MAX,
+            Some(_) => GROUP_SEARCH_TIMEOUT,
+            None => SEARCH_TIMEOUT,
         };
         loop {
             let Ok(answers) = self.unless_stopped(cluster.ask_for_primary()).await else {
@@ -60,9 +60,9 @@ impl Task {
         }
     }
 
-    /// Adapts a fault without roles to the primary of this run. Returns the evidence if the schedule
-    /// recorded another one.
-    pub(super) fn exchange_primary(&mut self, primary: &str) -> Option<String> {
+    /// Adapts a fault without roles to this run's primary. Returns evidence if the schedule recorded a
+    /// different primary.
+    pub(super) fn swap_primary(&mut self, primary: &str) -> Option<String> {
         let recorded = self.planned.was_primary.clone();
         self.planned = PlannedFault {
             was_primary: Some(primary.to_owned()),
@@ -73,7 +73,7 @@ impl Task {
     }
 }
 
-/// Chooses one of several primaries in turn, by the number of the fault or its group.
+/// Chooses among several primaries round-robin. `turn` is the number of the fault or its group.
 fn choose<'a>(primaries: &[&'a str], turn: u32) -> Option<&'a str> {
     let index = (turn as usize).checked_rem(primaries.len())?;
     Some(primaries[index])

@@ -9,27 +9,27 @@ use disk::Progress;
 use std::time::Duration;
 use tokio::time::sleep;
 
-/// The time between two looks at the number of operations or updates, or at the primary.
-const POLL_EVERY: Duration = Duration::from_millis(1);
+/// The polling interval for operation counts, update counts and the primary.
+const POLL_INTERVAL: Duration = Duration::from_millis(1);
 
-/// The evidence that a packet or disk is released when the fault is in force.
+/// Appended to the evidence if a packet or disk was held until the fault became active.
 const HELD: &str = ", held until now";
 
-/// What a trigger holds until the fault is in force.
+/// A resource that a trigger holds until the fault is active.
 pub(super) enum Hold {
-    /// The rule that noticed the packet, and holds it if requested.
+    /// The rule that detected the packet, and holds it if requested.
     Packet(RuleId),
     /// The disk, frozen if requested.
     Disk(Box<dyn NodeBreakpoint>),
-    /// Further updates of the clients.
+    /// New updates from the clients.
     Updates,
 }
 
-/// Why a wait has ended without its event.
+/// Why a wait ended before its event occurred.
 pub(super) enum NoEvent {
     /// The run stopped first.
     Stopped,
-    /// This run has no such event; with the reason.
+    /// The event cannot occur in this run, for the given reason.
     Impossible(String),
 }
 
@@ -65,16 +65,16 @@ impl Task {
             } => {
                 let link = (from.clone(), to.clone());
                 let network = self.cluster.network();
-                let rule = network.install(&effect::watch(link, matching.as_ref(), *held));
+                let rule = network.install(&effect::detect(link, matching.as_ref(), *held));
                 let rule = rule.map_err(|error| NoEvent::Impossible(error.to_string()))?;
                 let mut matched = network.matched(&rule);
                 // From here on, every outcome leads to a step that releases the rule.
                 self.hold = Some(Hold::Packet(rule));
                 let mut before = 0;
-                // A packet that passes before the fault does not end it.
-                if self.is_end {
-                    let mut in_force = self.in_force.subscribe();
-                    drop(self.unless_stopped(in_force.wait_for(|is| *is)).await?);
+                // A packet that passes before the fault is active must not end the fault.
+                if self.waits_for_end {
+                    let mut is_active = self.is_active.subscribe();
+                    drop(self.unless_stopped(is_active.wait_for(|is| *is)).await?);
                     before = *matched.borrow();
                 }
                 let next = matched.wait_for(|packets| *packets > before);
@@ -91,7 +91,7 @@ impl Task {
         then_requests: u32,
         held: bool,
     ) -> Result<String, NoEvent> {
-        // Changes during a start do not count: most faults are impossible then.
+        // Ignore changes during startup, when most faults cannot be injected.
         let moment = loop {
             let moment = self
                 .cluster
@@ -113,22 +113,22 @@ impl Task {
         Ok(format!("{requests}after a directory change of {node}{held}"))
     }
 
-    /// Waits until an update is acknowledged, and then for the end of the others under way. Meanwhile no
-    /// further one begins.
+    /// Waits until an update is acknowledged, then blocks new updates and waits for the pending updates to
+    /// complete.
     async fn update_acknowledged(&mut self) -> Result<String, NoEvent> {
         let before = self.clients.updates().acknowledged;
         self.poll_until(|task| task.clients.updates().acknowledged != before)
             .await?;
         self.clients.hold_updates(true);
-        // From here on, every outcome leads to a step that lets them go on.
+        // From here on, every outcome leads to a step that unblocks the updates.
         self.hold = Some(Hold::Updates);
         self.poll_until(|task| task.clients.updates().pending == 0)
             .await?;
         Ok("right after an update was acknowledged".to_owned())
     }
 
-    /// Waits until another node than the primary of this fault leads, and then for a while. If no
-    /// primary was found for the fault, the one at the beginning of the wait counts.
+    /// Waits until a node other than this fault's primary leads, and then for `then`. If no primary was found
+    /// for the fault, compares with the primary at the start of the wait.
     async fn primary_changed(&mut self, then: Duration) -> Result<String, NoEvent> {
         let mut former = self.primary.clone();
         let new = loop {
@@ -136,7 +136,7 @@ impl Task {
                 Some(new) if former.as_ref().is_some_and(|former| *former != new) => break new,
                 primary => former = former.or(primary),
             }
-            self.unless_stopped(sleep(POLL_EVERY)).await?;
+            self.unless_stopped(sleep(POLL_INTERVAL)).await?;
         };
         self.unless_stopped(sleep(then)).await?;
         Ok(format!("after {new} had led for {}", milliseconds(then)))
@@ -144,7 +144,7 @@ impl Task {
 
     async fn poll_until(&mut self, is_reached: impl Fn(&Task) -> bool) -> Result<(), NoEvent> {
         while !is_reached(self) {
-            self.unless_stopped(sleep(POLL_EVERY)).await?;
+            self.unless_stopped(sleep(POLL_INTERVAL)).await?;
         }
         Ok(())
     }

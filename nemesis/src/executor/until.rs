@@ -9,11 +9,11 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 impl Task {
-    /// Carries out the fault until `end`, or until the event of a trigger if that comes first.
+    /// Injects the fault until `end`, or until `event` fires if that is earlier.
     pub(super) async fn inject_until(&mut self, event: &Trigger, fault: &Fault, end: Instant) {
-        // To the fault, the event looks like the end of the run, at which it heals at once.
+        // The fault sees the event as a stop signal, and heals immediately.
         let (ends, stop) = watch::channel(false);
-        let mut watcher = Task {
+        let mut end_task = Task {
             planned: self.planned.clone(),
             cluster: Arc::clone(&self.cluster),
             journal: Arc::clone(&self.journal),
@@ -25,30 +25,30 @@ impl Task {
             group: None,
             primary: self.primary.clone(),
             ended_by: Arc::clone(&self.ended_by),
-            in_force: self.in_force.clone(),
-            is_end: true,
+            is_active: self.is_active.clone(),
+            waits_for_end: true,
         };
-        let watching = async {
-            match watcher.triggered(event).await {
+        let wait_for_event = async {
+            match end_task.triggered(event).await {
                 Ok(evidence) => {
                     // Set only here, and only once.
-                    let _ = watcher.ended_by.set(format!("ended {evidence}"));
+                    let _ = end_task.ended_by.set(format!("ended {evidence}"));
                 }
                 Err(NoEvent::Stopped) => {}
                 Err(NoEvent::Impossible(reason)) => {
-                    tracing::warn!("fault {} ends by time only: {reason}", watcher.planned.id);
-                    let _ = watcher.stop.wait_for(|stop| *stop).await;
+                    tracing::warn!("fault {} ends by time only: {reason}", end_task.planned.id);
+                    let _ = end_task.stop.wait_for(|stop| *stop).await;
                 }
             }
             ends.send_replace(true);
             std::future::pending::<()>().await;
         };
         tokio::select! {
-            // In this order: the watch has to see the packets that the fault drops or holds.
+            // Order matters: the trigger's rule must see packets before the fault drops or holds them.
             biased;
-            () = watching => {}
+            () = wait_for_event => {}
             () = self.inject(fault, end) => {}
         }
-        watcher.release_hold();
+        end_task.release_hold();
     }
 }

@@ -1,8 +1,9 @@
-//! Upgrades: nodes stop, and start with another version on their old data.
+//! Upgrades: nodes stop, then restart with another version on their old data.
 //!
-//! As operators do it, an upgrade waits until the nodes of the one before answer. It also waits for nodes that
-//! other faults have stopped, because every node should have the new version in the end. If a node does not start
-//! with it, the node returns to the old version, and the others keep theirs. So they do if it exits by itself later.
+//! Like a human operator, an upgrade waits until the nodes of the previous upgrade respond. It also waits for
+//! nodes that other faults have stopped, because every node should end up on the new version. If a node fails
+//! to start with the new version, it is rolled back and the rollout stops. A later crash on the new version
+//! also stops the rollout.
 
 use super::error::step_error;
 use super::nodes::{describe_termination, down};
@@ -14,14 +15,14 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The longest wait for a node that another fault has stopped.
-const DOWN_MAX: Duration = Duration::from_secs(30);
-/// The time that a node gets to end by itself. Some hand over their work first.
-const STOP_MAX: Duration = Duration::from_secs(30);
-/// The time between two looks at a node that is down.
-const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// The maximum wait for a node that another fault has stopped.
+const DOWN_TIMEOUT: Duration = Duration::from_secs(30);
+/// The grace period for a node to exit. Some systems hand over their work first.
+const STOP_GRACE_PERIOD: Duration = Duration::from_secs(30);
+/// The polling interval while a node is down.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
-/// An upgrade as it is recorded: with the version that its nodes had before.
+/// A copy of the upgrade that records its nodes' previous version.
 pub(super) fn from_version(upgrade: &Fault, version: Option<String>) -> Fault {
     let mut upgrade = upgrade.clone();
     if let Fault::Upgrade { from, .. } = &mut upgrade {
@@ -31,12 +32,12 @@ pub(super) fn from_version(upgrade: &Fault, version: Option<String>) -> Fault {
 }
 
 impl Task {
-    /// The version that the first of these nodes has now.
+    /// The current version of the first of `nodes`.
     pub(super) fn version_of(&self, nodes: &[String]) -> Option<String> {
         self.cluster.version(nodes.first()?)
     }
 
-    /// Makes the nodes start with this version from now on.
+    /// Sets the version that the nodes use from their next start on.
     pub(super) async fn change_versions(&self, nodes: &[String], version: &str) -> Result<(), StepError> {
         for node in nodes {
             let changed = self.cluster.change_version(node, version).await;
@@ -45,9 +46,10 @@ impl Task {
         Ok(())
     }
 
-    /// Stops nodes, and starts them with another version after the duration that the fault has until `end`.
+    /// Stops nodes, and restarts them with version `to` after the fault's duration (the time from now to
+    /// `end`).
     pub(super) async fn upgrade(&mut self, fault: &Fault, nodes: &[String], to: &str, end: Instant) {
-        let lasts = end.saturating_duration_since(Instant::now());
+        let duration = end.saturating_duration_since(Instant::now());
         let coordinator = Arc::clone(&self.coordinator);
         let turn = tokio::select! {
             biased;
@@ -58,7 +60,7 @@ impl Task {
             let reason = "the run ended during another upgrade".to_owned();
             return self.step(FaultStep::Skipped, fault, None, Some(reason.to_string()));
         };
-        if let Some(node) = coordinator.refused_by(to).or_else(|| self.crashed_with(to)) {
+        if let Some(node) = coordinator.nodes_that_failed_with(to).or_else(|| self.crashed_with(to)) {
             let reason = format!("{node} does not run with {to}");
             return self.step(FaultStep::Skipped, fault, None, Some(reason.to_string()));
         }
@@ -83,7 +85,7 @@ impl Task {
                 Some(reason.to_string()),
             );
         }
-        let stops = claimed.iter().map(|node| self.cluster.terminate(node, STOP_MAX));
+        let stops = claimed.iter().map(|node| self.cluster.terminate(node, STOP_GRACE_PERIOD));
         let mut stopped = Vec::new();
         for (node, outcome) in claimed.iter().zip(join_all(stops).await) {
             match outcome {
@@ -104,17 +106,17 @@ impl Task {
         }
         let fault = on_nodes(fault, &stopped);
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
-        self.stopped_before(Instant::now() + lasts).await;
+        self.stopped_before(Instant::now() + duration).await;
         self.step(FaultStep::Healing, &fault, None, None);
         match self.start_with_version(&stopped, to).await {
             Ok(evidence) => self.step(FaultStep::Healed, &fault, None, Some(evidence)),
             Err(reason) => {
-                // The nodes may run although the last command of the descriptor failed.
+                // The nodes may be running even though the post-upgrade hook failed.
                 if !down(&self.cluster, &stopped).is_empty() {
-                    coordinator.refuse_version(to, &stopped);
+                    coordinator.mark_version_failed(to, &stopped);
                 }
                 self.step(FaultStep::Failed, &fault, None, Some(reason.to_string()));
-                if let Ok(evidence) = self.return_to_old_version(&stopped, from, to).await {
+                if let Ok(evidence) = self.roll_back(&stopped, from, to).await {
                     self.step(FaultStep::Healed, &fault, None, Some(evidence));
                 }
             }
@@ -122,7 +124,7 @@ impl Task {
         stopped.iter().for_each(|node| coordinator.release(node));
     }
 
-    /// Executes what the descriptor has to be done before the first node changes, unless the run ends.
+    /// Runs the descriptor's pre-upgrade hook, unless the run ends first.
     async fn prepare(&mut self, version: &str) -> Result<(), StepError> {
         tokio::select! {
             prepared = self.cluster.prepare_version(version) => Ok(prepared?),
@@ -130,8 +132,8 @@ impl Task {
         }
     }
 
-    /// Starts those of the nodes that are down with the version that they had before.
-    async fn return_to_old_version(
+    /// Rolls back the nodes that are down to their previous version, and starts them.
+    async fn roll_back(
         &self,
         nodes: &[String],
         from: Option<String>,
@@ -147,7 +149,7 @@ impl Task {
         Ok(format!("back with {from}, {started}"))
     }
 
-    /// A node that has this version, and exited by itself.
+    /// A node that exited unexpectedly while running this version.
     fn crashed_with(&self, version: &str) -> Option<String> {
         let mut nodes = self.cluster.nodes().iter();
         let has_crashed = |node: &&String| {
@@ -157,11 +159,11 @@ impl Task {
         nodes.find(has_crashed).cloned()
     }
 
-    /// Claims a node as soon as it runs and no other fault has it.
+    /// Waits until a node is up and unclaimed, then claims it.
     async fn claim_running(&mut self, node: &str) -> Result<(), StepError> {
-        let deadline = Instant::now() + DOWN_MAX;
+        let deadline = Instant::now() + DOWN_TIMEOUT;
         while self.cluster.state(node) != NodeState::Up || !self.coordinator.claim(node) {
-            let next = Instant::now() + LOOK_EVERY;
+            let next = Instant::now() + POLL_INTERVAL;
             if next >= deadline || self.stopped_before(next).await {
                 return Err(step_error!("{}, skipped", self.cluster.state(node)));
             }
@@ -186,16 +188,16 @@ impl Task {
             evidence.push(format!("killed {} after the start", milliseconds(after)));
         }
         let started = self.coordinator.start(cluster, nodes, None).await;
-        evidence.push(started.map_err(|reason| refusal(&reason, to))?);
+        evidence.push(started.map_err(|reason| start_failure(&reason, to))?);
         let finished = cluster.finish_version(to).await;
         finished?;
         Ok(evidence.join("; "))
     }
 }
 
-/// The error of a start with a version, and the last line of the node's output:
-/// `n1 did not start with 2.12: exit status 1 after 5 ms: unknown format`.
-fn refusal(error: &StepError, version: &str) -> StepError {
+/// Describes a failed start with a version, including the node's last output line: `n1 did not start with
+/// 2.12: exit status 1 after 5 ms: unknown format`.
+fn start_failure(error: &StepError, version: &str) -> StepError {
     let errors = match error {
         StepError::Start(errors) => errors.as_slice(),
         _ => &[],
@@ -223,7 +225,7 @@ fn refusal(error: &StepError, version: &str) -> StepError {
         ),
     };
     match errors.first().and_then(|error| error.output().last()) {
-        // The verdict continues the sentence.
+        // Drop the final period, because the verdict embeds this text in a longer sentence.
         Some(last) => step_error!("{summary}: {}", last.trim_end_matches('.')),
         None => StepError::Other(summary),
     }
@@ -234,7 +236,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refused_start_is_told_with_the_last_words_of_the_node() {
+    fn a_failed_start_quotes_the_last_output_line() {
         let error = StepError::Start(vec![StartError::Exited {
             node: "n1".to_owned(),
             companion: None,
@@ -243,11 +245,11 @@ mod tests {
             stderr: vec!["reading".to_owned(), "unknown format.".to_owned()],
         }]);
         assert_eq!(
-            refusal(&error, "2.12").to_string(),
+            start_failure(&error, "2.12").to_string(),
             "n1 did not start with 2.12: exit status 3 after 5 ms: unknown format"
         );
         assert_eq!(
-            refusal(&step_error!("n1 was not ready"), "2.12").to_string(),
+            start_failure(&step_error!("n1 was not ready"), "2.12").to_string(),
             "n1 was not ready; it ran 2.12"
         );
     }

@@ -1,7 +1,7 @@
-//! Forms of the faults `client-pause` and `client-kill`: which clients a fault hits.
+//! Forms of `client-pause` and `client-kill`: which clients a fault hits.
 //!
-//! The harness chooses the clients when the fault begins, because only then it knows which of them
-//! holds a lock. `executor/clients.rs` carries these faults out.
+//! The harness chooses the clients when the fault begins, because only then does it know which client holds a
+//! lock. `executor/clients.rs` injects these faults.
 
 use super::Form;
 use history::Fault;
@@ -11,7 +11,7 @@ const HOLDER: &str = "one client that holds a lock, or any one if none does";
 const ONE: &str = "one client";
 const HALF: &str = "half of the clients";
 
-/// Every form of `client-pause`, in the order of the documentation.
+/// Every form of `client-pause`, in documentation order.
 pub const PAUSES: &[Form] = &[
     Form::new("holder", HOLDER, |_, _| pause(ClientSet::Holder)),
     Form::new("one", ONE, |_, _| pause(ClientSet::One)),

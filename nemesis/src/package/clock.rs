@@ -1,4 +1,4 @@
-//! Forms of clock faults, and the limits of their numbers. Only the time of day changes, never the
+//! Forms of clock faults, and the limits of their parameters. Only the wall clock changes, never the
 //! monotonic clock.
 
 use super::{Form, check_range};
@@ -8,7 +8,7 @@ use history::Fault;
 use history::fault::ClockEffect;
 use rand::{Rng, RngExt};
 
-/// Every form, in the order of the documentation.
+/// Every form, in documentation order.
 pub const FORMS: &[Form] = &[
     Form::new(
         "jump",
@@ -20,7 +20,7 @@ pub const FORMS: &[Form] = &[
     ),
     Form::new(
         "strobe",
-        "switches every 20 to 500 ms between right and 100 ms to 1 minute off",
+        "toggles an offset of 100 ms to 1 minute on and off every 20 to 500 ms",
         |nodes, rng| {
             let ms = sign(rng) * log_uniform(rng, (100.0, 60_000.0)) as i64;
             let period_ms = log_uniform(rng, (20.0, 500.0));
@@ -44,16 +44,16 @@ fn sign(rng: &mut impl Rng) -> i64 {
     if rng.random_bool(0.5) { 1 } else { -1 }
 }
 
-/// A fault of the clocks of less than half of the nodes.
+/// Draws a clock fault on a minority of the nodes.
 fn draw(effect: ClockEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
     let nodes = Target::draw_few(nodes, rng);
     Fault::Clock { nodes, effect }
 }
 
-/// The largest offset of a clock: a year.
+/// The maximum clock offset: one year.
 const CLOCK_MS_MAX: i64 = 366 * 24 * 3600 * 1000;
 
-/// Checks the numbers of a handwritten schedule.
+/// Validates the parameters of a clock fault in a handwritten schedule.
 pub fn check(effect: ClockEffect) -> Result<(), Error> {
     match effect {
         ClockEffect::Offset { ms } => check_range("ms", ms, -CLOCK_MS_MAX, CLOCK_MS_MAX),

@@ -1,7 +1,6 @@
-//! Forms of disk faults while a node runs, and the limits of their numbers.
+//! Forms of disk faults on a running node, and the limits of their parameters.
 //!
-//! The loss of unsynced data is not among them: with `disk` in `--nemesis`, every kill is a power
-//! failure.
+//! Loss of unsynced data is not a form: with `disk` in `--nemesis`, every kill is a power failure.
 
 use super::{Form, check_range};
 use crate::random::log_uniform;
@@ -10,9 +9,9 @@ use history::Fault;
 use history::fault::DiskEffect;
 use rand::Rng;
 
-/// Every form, in the order of the documentation. No protocol is expected to survive a disk that
-/// fails to return what was written, so those forms are requested by name only. So is `open-error`,
-/// to keep the schedules of earlier seeds.
+/// Every form, in documentation order. No protocol is expected to survive a disk that does not return the
+/// data written to it, so those forms must be requested by name. `open-error` is also opt-in, so that
+/// existing seeds keep their schedules.
 pub const FORMS: &[Form] = &[
     Form::new(
         "slow",
@@ -22,7 +21,7 @@ pub const FORMS: &[Form] = &[
             draw(DiskEffect::Slow { mean_ms }, nodes, rng)
         },
     ),
-    Form::new("full", "ENOSPC for everything that grows", |nodes, rng| {
+    Form::new("full", "ENOSPC for requests that need more space", |nodes, rng| {
         draw(DiskEffect::Full, nodes, rng)
     }),
     Form::new(
@@ -39,26 +38,26 @@ pub const FORMS: &[Form] = &[
     }),
     Form::new(
         "open-error",
-        "ENFILE (too many open files in system) for opens; only by name",
+        "ENFILE (too many open files in system) for opens; opt-in",
         |nodes, rng| {
             let percent = percent(rng);
             draw(DiskEffect::OpenError { percent }, nodes, rng)
         },
     )
     .by_name(),
-    Form::new("read-error", "EIO for reads; only by name", |nodes, rng| {
+    Form::new("read-error", "EIO for reads; opt-in", |nodes, rng| {
         let percent = percent(rng);
         draw(DiskEffect::ReadError { percent }, nodes, rng)
     })
     .by_name(),
-    Form::new("flip-bits", "returns flipped bits; only by name", |nodes, rng| {
+    Form::new("flip-bits", "returns flipped bits; opt-in", |nodes, rng| {
         let per_mille = log_uniform(rng, (1.0, 200.0)) as u16;
         draw(DiskEffect::FlipBits { per_mille }, nodes, rng)
     })
     .by_name(),
     Form::new(
         "stale-blocks",
-        "returns the previous content of blocks; only by name",
+        "returns the previous content of blocks; opt-in",
         |nodes, rng| {
             let per_mille = log_uniform(rng, (1.0, 200.0)) as u16;
             draw(DiskEffect::StaleBlocks { per_mille }, nodes, rng)
@@ -67,13 +66,13 @@ pub const FORMS: &[Form] = &[
     .by_name(),
 ];
 
-/// A fault of the disks of less than half of the nodes.
+/// Draws a disk fault on a minority of the nodes.
 fn draw(effect: DiskEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
     let nodes = Target::draw_few(nodes, rng);
     Fault::Disk { nodes, effect }
 }
 
-/// The percentage of requests that fail: all of them in a third of the faults.
+/// Draws the percentage of requests that fail. It is 100 in a third of the faults.
 fn percent(rng: &mut impl Rng) -> u8 {
     match rng.next_u32() % 3 {
         0 => 100,
@@ -81,7 +80,7 @@ fn percent(rng: &mut impl Rng) -> u8 {
     }
 }
 
-/// Checks the numbers of a handwritten schedule.
+/// Validates the parameters of a disk fault in a handwritten schedule.
 pub fn check(effect: DiskEffect) -> Result<(), Error> {
     match effect {
         DiskEffect::Slow { mean_ms } => check_range("mean_ms", mean_ms, 1, 60_000),

@@ -1,5 +1,4 @@
-//! Forms of packet faults: what happens to packets, and on which links. Also the limits of their
-//! numbers.
+//! Forms of packet faults: their effects, the links that they hit, and the limits of their parameters.
 
 use super::shape::{self, all_links};
 use super::{Form, check_range};
@@ -11,11 +10,11 @@ use rand::seq::{IndexedRandom, SliceRandom};
 use rand::{Rng, RngExt};
 use rand_chacha::ChaCha8Rng;
 
-/// The form that several faults together bring about; see `schedule/late.rs`.
+/// The form for late messages, which combines several faults; see `schedule/late.rs`.
 pub const LATE: &str = "late";
 
-/// Every form, in the order of the documentation. Few systems claim to survive corruption that passes
-/// a checksum, so that form is requested by name only. Systems with a primary also have [`LATE`].
+/// Every form, in documentation order. Few systems claim to survive corruption that passes a checksum, so
+/// that form must be requested by name. [`LATE`] is a default only for systems with a primary.
 pub const FORMS: &[Form] = &[
     Form::new(
         "delay",
@@ -37,7 +36,7 @@ pub const FORMS: &[Form] = &[
     ),
     Form::new(
         "loss",
-        "drops 2 to 50 %, singly or in bursts of up to 20",
+        "drops 2 to 50 % of packets, singly or in bursts of up to 20",
         |nodes, rng| {
             let percent = percent(rng, 2.0, 50.0);
             let burst = if rng.random_bool(0.5) {
@@ -48,13 +47,13 @@ pub const FORMS: &[Form] = &[
             draw(PacketEffect::Loss { percent, burst }, nodes, rng)
         },
     ),
-    Form::new("duplicate", "delivers 5 to 50 % twice", |nodes, rng| {
+    Form::new("duplicate", "delivers 5 to 50 % of packets twice", |nodes, rng| {
         let percent = percent(rng, 5.0, 50.0);
         draw(PacketEffect::Duplicate { percent }, nodes, rng)
     }),
     Form::new(
         "reorder",
-        "lets 1 to 10 later packets overtake 5 to 60 %",
+        "lets 1 to 10 later packets overtake 5 to 60 % of packets",
         |nodes, rng| {
             let percent = percent(rng, 5.0, 60.0);
             let gap_packets = rng.random_range(1..=10);
@@ -63,12 +62,12 @@ pub const FORMS: &[Form] = &[
     ),
     Form::new(
         "corrupt",
-        "flips three bits in 1 to 30 %; checksums catch them",
+        "flips three bits in 1 to 30 % of packets; checksums catch them",
         |nodes, rng| corrupt(false, nodes, rng),
     ),
     Form::new(
         "corrupt-past-checksum",
-        "flips three bits in 1 to 30 %, with correct checksums; only by name",
+        "flips three bits in 1 to 30 % of packets, with correct checksums; opt-in",
         |nodes, rng| corrupt(true, nodes, rng),
     )
     .by_name(),
@@ -85,7 +84,7 @@ pub const FORMS: &[Form] = &[
         "stalls each link for 3 to 100 ms on average, again and again",
         |nodes, rng| draw(stutter((3.0, 100.0), rng), nodes, rng),
     ),
-    Form::new("hold", "keeps packets until the fault ends", |nodes, rng| {
+    Form::new("hold", "holds packets until the fault ends", |nodes, rng| {
         draw(PacketEffect::Hold, nodes, rng)
     }),
     Form::new(
@@ -98,7 +97,7 @@ pub const FORMS: &[Form] = &[
     ),
     Form::new(
         LATE,
-        "delivers messages from before a failover; only by name, or by default with a primary",
+        "delivers messages from before a failover; opt-in, but a default with a primary",
         |nodes, rng| {
             let apart_ms = log_uniform(rng, (20.0, 100.0));
             draw(PacketEffect::Late { apart_ms }, nodes, rng)
@@ -122,18 +121,18 @@ fn stutter(range_ms: (f64, f64), rng: &mut impl Rng) -> PacketEffect {
     }
 }
 
-/// A fault on links between nodes, rarely on those between a node and its clients.
+/// Draws a fault on links between nodes or, rarely, between a node and its clients.
 fn draw(effect: PacketEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
     let mut links = links(nodes, rng);
     let waits = matches!(effect, PacketEffect::Hold | PacketEffect::Late { .. });
     if waits && links.len() == all_links(nodes).len() {
-        // If all nodes wait, none falls behind. Some have to make progress.
+        // If all links are held, no node falls behind. Some nodes must make progress.
         links = links_of_one_node(nodes, rng);
     }
     on_links(links, effect)
 }
 
-/// A fault of all packets on these links.
+/// A fault that applies `effect` to all packets on `links`.
 pub(crate) fn on_links(links: Vec<Link>, effect: PacketEffect) -> Fault {
     Fault::Packet {
         links,
@@ -142,8 +141,8 @@ pub(crate) fn on_links(links: Vec<Link>, effect: PacketEffect) -> Fault {
     }
 }
 
-/// The relative frequency of a form in the background noise; 0 for forms without a mild variant.
-/// Stuttering links give the most message orders: nothing is lost, so no time is lost on
+/// The relative frequency of a form in the background noise; 0 for forms without a mild variant. Stuttering
+/// links produce the most message orderings, because they drop nothing and so waste no time on
 /// retransmissions.
 pub fn noise_weight(form: &Form) -> usize {
     match form.name {
@@ -177,14 +176,13 @@ pub fn draw_noise(form: &Form, nodes: &[String], rng: &mut ChaCha8Rng) -> Fault 
     on_links(all_links(nodes), effect)
 }
 
-/// A log-uniform percentage. Mild faults let the system make progress, so they meet more of its
-/// states.
+/// A log-uniform percentage. Mild faults let the system make progress, so they reach more of its states.
 fn percent(rng: &mut impl Rng, min: f64, max: f64) -> u8 {
     log_uniform(rng, (min, max)) as u8
 }
 
-/// Draws the links of one fault. All links are the most frequent choice: then the fastest node
-/// changes all the time, and every majority forms sooner or later.
+/// Draws the links of one fault. The most frequent choice is all links, because the fastest node then changes
+/// constantly and every majority eventually forms.
 fn links(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     let mut shuffled = nodes.to_vec();
     shuffled.shuffle(rng);
@@ -192,12 +190,12 @@ fn links(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     let client = &[cluster::network::CLIENT.to_owned()];
     let out = |to: &[String]| shape::links(one, to);
     let into = |from: &[String]| shape::links(from, one);
-    // Links of clients are rare: operations without a response reveal little.
+    // Client links are rare, because operations without a response reveal little.
     let mut links = match rng.random_range(0..100) {
         _ if others.is_empty() => [out(client), into(client)].concat(),
         0..14 => [out(others), into(others)].concat(),
         14..26 => out(others),
-        // A node that receives late acts on old information.
+        // A node whose incoming messages are late acts on stale information.
         26..48 => into(others),
         48..53 => out(&others[..1]),
         53..93 => all_links(nodes),
@@ -208,7 +206,7 @@ fn links(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     links
 }
 
-/// All links to one node, or all from it.
+/// All inbound links, or all outbound links, of one node.
 fn links_of_one_node(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     let one = nodes.choose(rng).expect("a cluster has a node");
     let others = nodes.iter().filter(|node| *node != one);
@@ -220,10 +218,10 @@ fn links_of_one_node(nodes: &[String], rng: &mut impl Rng) -> Vec<Link> {
     links
 }
 
-/// The longest period of a fault that switches on and off.
+/// The maximum period of a fault that toggles on and off.
 pub const PERIOD_MS_MAX: u64 = 60_000;
 
-/// Checks the numbers of a handwritten schedule.
+/// Validates the parameters of a packet fault in a handwritten schedule.
 pub fn check(effect: PacketEffect) -> Result<(), Error> {
     match effect {
         PacketEffect::Delay {
@@ -265,7 +263,7 @@ mod tests {
     use rand_chacha::ChaCha8Rng;
 
     #[test]
-    fn every_form_draws_links_between_different_hosts_of_the_cluster() {
+    fn every_form_draws_links_between_distinct_known_endpoints() {
         let mut rng = ChaCha8Rng::seed_from_u64(1);
         for count in [1, 2, 3, 5, 9] {
             let nodes: Vec<String> = (1..=count).map(|i| format!("n{i}")).collect();
@@ -300,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn corruption_that_passes_checksums_and_late_messages_are_no_usual_forms() {
+    fn corrupt_past_checksum_and_late_are_opt_in() {
         let unusual = FORMS.iter().filter(|form| !form.is_usual);
         let names: Vec<&str> = unusual.map(|form| form.name).collect();
         assert_eq!(names, ["corrupt-past-checksum", LATE]);

@@ -1,12 +1,11 @@
-//! Forms of the process faults `kill`, `terminate`, `pause` and `member`: which nodes a fault hits,
-//! and how.
+//! Forms of the process faults `kill`, `terminate`, `pause` and `member`: which nodes a fault hits, and how.
 //!
-//! A new way to kill or pause is a [`Mode`] here. `schedule/generator.rs` draws its parameters, and
-//! `executor/nodes.rs` carries it out.
+//! To add a way to kill or pause, add a [`Mode`] here. `schedule/generator.rs` draws its parameters, and
+//! `executor/nodes.rs` injects it.
 
 use crate::Target;
 
-/// The name that makes the faults of a kind last for the whole interval.
+/// The name of the form that makes a kind's faults last for the whole interval.
 pub const STEADY: &str = "steady";
 
 /// A form of a process fault, such as `majority` in `--nemesis kill:majority`.
@@ -14,18 +13,18 @@ pub const STEADY: &str = "steady";
 pub struct ProcessForm {
     /// The nodes that the fault hits.
     pub target: Target,
-    /// The way in which it hits them, if it differs from the usual one of its kind.
+    /// How the fault hits the nodes, if that differs from the kind's default.
     pub mode: Option<Mode>,
 }
 
-/// A special way to kill, terminate, pause or replace nodes. It is requested by name only, and hits
-/// one node.
+/// A special way to kill, terminate, pause or replace nodes. A mode must be requested by name, and hits one
+/// node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Mode {
     /// SIGSTOP interrupts the next start of a killed node for a while.
     SlowStart,
-    /// Nodes stay down or paused for the whole interval. This applies to all forms of the list; see
-    /// [`crate::Package::is_steady`].
+    /// Nodes stay down or paused for the whole interval. This mode applies to all forms listed for the kind;
+    /// see [`crate::Package::is_steady`].
     Steady,
 }
 
@@ -47,8 +46,8 @@ impl Mode {
 
     fn summary(self) -> &'static str {
         match self {
-            Mode::SlowStart => "one node, and SIGSTOP interrupts its next start; only by name",
-            Mode::Steady => "keeps nodes away for the whole interval; alone or with targets; only by name",
+            Mode::SlowStart => "one node, and SIGSTOP interrupts its next start; opt-in",
+            Mode::Steady => "keeps nodes down or paused for the whole interval; alone or with targets; opt-in",
         }
     }
 }
@@ -60,17 +59,17 @@ impl From<Target> for ProcessForm {
 }
 
 impl ProcessForm {
-    /// The forms of a kind that is named without any, as in `--nemesis kill`.
+    /// The default forms of a kind, as selected by `--nemesis kill`.
     pub fn usual(kind: &str) -> Vec<ProcessForm> {
         let targets = match kind {
-            // A majority has to remain to accept the new members.
+            // A majority must remain to accept the new members.
             "member" => vec![Target::One, Target::Minority],
             _ => Target::USUAL.to_vec(),
         };
         targets.into_iter().map(ProcessForm::from).collect()
     }
 
-    /// Every form of a kind, in the order of the documentation. `n1` stands for all names of nodes.
+    /// Every form of a kind, in documentation order. `n1` stands for any node name.
     pub fn all(kind: &str) -> Vec<ProcessForm> {
         let by_name = [Target::Primary, Target::Node("n1".to_owned())].map(ProcessForm::from);
         let modes = Mode::of_kind(kind).iter().map(|mode| ProcessForm {
@@ -83,7 +82,7 @@ impl ProcessForm {
         forms
     }
 
-    /// The form of a kind with this name; `None` if there is none.
+    /// Looks up a form of a kind by name.
     pub fn from_name(kind: &str, name: &str) -> Option<ProcessForm> {
         let number = name.strip_prefix('n');
         if number.is_some_and(|number| number.parse::<u16>().is_ok()) {
@@ -102,7 +101,7 @@ impl ProcessForm {
         }
     }
 
-    /// A description of one line.
+    /// A one-line description.
     pub fn summary(&self) -> &'static str {
         match self.mode {
             Some(mode) => mode.summary(),

@@ -1,6 +1,6 @@
-//! Ways in which a cluster changes to its next version.
+//! Rollout strategies for upgrading a cluster to its next version.
 
-/// The order and the way in which the nodes change to another version. Each change of the cluster draws one.
+/// The order and method of a version change. The generator draws one rollout per version change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Rollout {
     /// One node after another, in a random order.
@@ -9,7 +9,7 @@ pub enum Rollout {
     PrimaryFirst,
     /// One node after another, the primary last.
     PrimaryLast,
-    /// Some nodes, then back to the old version, then all nodes.
+    /// Upgrade some nodes, roll them back, then upgrade all nodes.
     Retreat,
     /// One node after another. Each is killed during its first start with the new version.
     Killed,
@@ -20,7 +20,7 @@ pub enum Rollout {
 }
 
 impl Rollout {
-    /// Every way, in the order of the documentation.
+    /// Every rollout, in documentation order.
     pub const ALL: [Rollout; 7] = [
         Rollout::Rolling,
         Rollout::PrimaryFirst,
@@ -44,20 +44,20 @@ impl Rollout {
         }
     }
 
-    /// A description of one line.
+    /// A one-line description.
     pub fn summary(self) -> &'static str {
         match self {
             Rollout::Rolling => {
                 "one node after another; if the primary is known, it is sometimes the first or the last"
             }
-            Rollout::PrimaryFirst => "one node after another, the primary first; only by name",
-            Rollout::PrimaryLast => "one node after another, the primary last; only by name",
-            Rollout::Retreat => "some nodes, then these back to the old version, then all; only by name",
+            Rollout::PrimaryFirst => "one node after another, the primary first; opt-in",
+            Rollout::PrimaryLast => "one node after another, the primary last; opt-in",
+            Rollout::Retreat => "upgrades some nodes, rolls them back, then upgrades all; opt-in",
             Rollout::Killed => {
-                "one node after another; SIGKILL interrupts the first start of each; only by name"
+                "one node after another; SIGKILL interrupts the first start of each; opt-in"
             }
-            Rollout::AtOnce => "all nodes at the same time; only by name",
-            Rollout::Replace => "new members with empty disks replace one node after another; only by name",
+            Rollout::AtOnce => "all nodes at the same time; opt-in",
+            Rollout::Replace => "new members with empty disks replace one node after another; opt-in",
         }
     }
 

@@ -1,7 +1,6 @@
-//! Shapes of partitions: which directed links a partition cuts.
+//! Partition shapes: which directed links a partition cuts.
 //!
-//! The names are Jepsen's where it has the same shape. A symmetric cut consists of both directed
-//! links.
+//! Shapes that Jepsen also has use Jepsen's names. A symmetric cut consists of both directed links.
 
 use super::process::STEADY;
 use crate::role::{OTHERS, PRIMARY};
@@ -14,14 +13,13 @@ use rand::{Rng, RngExt};
 /// A family of partitions. Each fault draws the nodes on each side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Shape {
-    /// The first half of the nodes, in their order, against the second; the first is the smaller
-    /// one.
+    /// The first half of the node list against the second half. With an odd count, the first half is smaller.
     Halves,
     /// Two random halves.
     RandomHalves,
     /// One node against all others.
     One,
-    /// Every node reaches a majority, but no two nodes reach the same one.
+    /// Every node reaches a majority, but no two nodes reach the same majority.
     MajoritiesRing,
     /// Two halves that are connected by one node only.
     Bridge,
@@ -29,21 +27,21 @@ pub enum Shape {
     OneWay,
     /// Less than a third of the nodes against the rest.
     MinorityThird,
-    /// Groups without a majority.
+    /// Several groups, each smaller than a majority.
     Shards,
-    /// Each directed link with probability 0.5.
+    /// Cuts each directed link with probability 0.5.
     RandomLinks,
-    /// The primary at the time when the fault begins against all others; see [`crate::role`].
+    /// The node that is the primary when the fault begins, against all others; see [`crate::role`].
     Primary,
     /// Some nodes and all clients against the other nodes.
     Clients,
-    /// One node against all others, for the whole interval. With other shapes in the list, it makes
-    /// those last as long; see [`crate::Package::is_steady`].
+    /// One node against all others, for the whole interval. If the list has other shapes, makes those shapes
+    /// last the whole interval instead; see [`crate::Package::is_steady`].
     Steady,
 }
 
 impl Shape {
-    /// Every shape, in the order of the documentation: the usual ones first.
+    /// Every shape, in documentation order, with the default shapes first.
     pub const ALL: [Shape; 12] = [
         Shape::Halves,
         Shape::RandomHalves,
@@ -59,8 +57,8 @@ impl Shape {
         Shape::Steady,
     ];
 
-    /// The shapes of `--nemesis partition`: all but [`Shape::Primary`], which not every system has,
-    /// [`Shape::Clients`], which leaves many operations without an answer, and [`Shape::Steady`].
+    /// The default shapes of `--nemesis partition`. They exclude [`Shape::Primary`] (not every system has a
+    /// primary), [`Shape::Clients`] (it leaves many operations without a response), and [`Shape::Steady`].
     pub const USUAL: [Shape; 9] = *Shape::ALL.first_chunk().expect("they are the first ones");
 
     /// The name, as in `--nemesis partition:bridge` and in files.
@@ -81,7 +79,7 @@ impl Shape {
         }
     }
 
-    /// A description of one line.
+    /// A one-line description.
     pub fn summary(self) -> &'static str {
         match self {
             Shape::Halves => "cuts the first half of the nodes from the second",
@@ -94,13 +92,13 @@ impl Shape {
             Shape::Shards => "splits the nodes into groups without a majority",
             Shape::RandomLinks => "cuts each direction of each link with probability 0.5",
             Shape::Primary => {
-                "cuts the node that is the primary when the fault begins from all others; only by name"
+                "cuts the node that is the primary when the fault begins from all others; opt-in"
             }
             Shape::Clients => {
-                "cuts some nodes from the others and from all clients; by default for locks, else only by name"
+                "cuts some nodes from the others and from all clients; a default for locks, otherwise opt-in"
             }
             Shape::Steady => {
-                "keeps links cut for the whole interval; alone (one node) or with shapes; only by name"
+                "keeps links cut for the whole interval; alone (one node) or with shapes; opt-in"
             }
         }
     }
@@ -114,7 +112,7 @@ impl Shape {
         )
     }
 
-    /// The smallest cluster in which this shape cuts a link.
+    /// The minimum cluster size for this shape to cut a link.
     pub fn nodes_min(self) -> usize {
         match self {
             Shape::Halves
@@ -126,7 +124,7 @@ impl Shape {
             | Shape::Clients
             | Shape::Steady => 2,
             Shape::Bridge | Shape::Shards => 3,
-            // Among three nodes, a ring of majorities has all links, and less than a third is none.
+            // With three nodes, a majorities ring cuts no link, and less than a third is zero nodes.
             Shape::MajoritiesRing | Shape::MinorityThird => 4,
         }
     }
@@ -203,8 +201,8 @@ impl Shape {
     }
 }
 
-/// A partition that is in force without interruption. Names are sorted within each side for
-/// readers; the order of the sides has a meaning.
+/// Builds a partition that does not flap. Names are sorted within each side for readability; the order of the
+/// sides is significant.
 pub(crate) fn partition(shape: &str, mut sides: Vec<Vec<String>>, mut cut: Vec<Link>) -> Fault {
     sides.iter_mut().for_each(|side| side.sort());
     cut.sort();
@@ -248,7 +246,7 @@ fn one_per_side(nodes: &[String]) -> Vec<Vec<String>> {
     nodes.iter().map(|node| vec![node.clone()]).collect()
 }
 
-/// The links of a ring that lead out of the majority around each node.
+/// The links from each node of a ring to the nodes outside the majority that surrounds it.
 fn outside_majorities(ring: &[String]) -> Vec<Link> {
     let count = ring.len();
     let reach = (count / 2).div_ceil(2);
@@ -275,7 +273,7 @@ mod tests {
         (1..=count).map(|i| format!("n{i}")).collect()
     }
 
-    /// The nodes to which each node can still send, itself included.
+    /// The nodes that each node can still send to, including itself.
     fn reach(nodes: &[String], cut: &[(String, String)]) -> BTreeMap<String, BTreeSet<String>> {
         let open = |a: &String, b: &String| !cut.contains(&(a.clone(), b.clone()));
         let row = |a: &String| nodes.iter().filter(|b| open(a, b)).cloned().collect();
@@ -291,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn every_shape_cuts_a_link_and_never_one_from_a_node_to_itself() {
+    fn every_shape_cuts_a_link_but_never_a_self_link() {
         for shape in Shape::USUAL.into_iter().chain([Shape::Clients]) {
             for count in shape.nodes_min()..=9 {
                 for seed in 0..50 {

@@ -1,9 +1,9 @@
-//! Schedules from files, stored by a run or handwritten.
+//! Parses schedule files, whether stored by a run or handwritten.
 //!
-//! Handwritten files may leave out `schema`, `seed` and the `id` of faults. They may have `about`
-//! for readers, `every_ms` to repeat the faults, and `$schema` for editors. Errors name the line.
+//! Handwritten files may omit `schema`, `seed` and the `id` of faults. They may add `about` as a description,
+//! `every_ms` to repeat the faults, and `$schema` for editors. Errors include the line number.
 //!
-//! `check` has the rules for single faults.
+//! `check` validates individual faults.
 
 mod check;
 
@@ -17,7 +17,7 @@ use serde::de::IgnoredAny;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// The largest number of faults, far more than any run can carry out.
+/// The maximum number of faults, far more than any run can inject.
 const FAULTS_MAX: usize = 100_000;
 
 /// A schedule: which faults happen when.
@@ -25,20 +25,20 @@ const FAULTS_MAX: usize = 100_000;
 #[serde(deny_unknown_fields)]
 #[schemars(rename = "Schedule")]
 struct FileForm<'a> {
-    /// The JSON Schema for editors: a file or an address.
+    /// The JSON Schema for editors: a path or a URL.
     #[serde(default, rename = "$schema")]
     #[schemars(with = "Option<String>")]
     _editor: IgnoredAny,
-    /// The version of the format; the first one by default.
+    /// The format version. Defaults to the first version.
     #[schemars(extend("const" = SCHEMA))]
     schema: Option<String>,
     /// The seed that generated the faults.
     #[serde(default)]
     seed: u64,
-    /// The purpose of the schedule, for readers.
+    /// A free-text description of the schedule's purpose.
     #[serde(default, rename = "about")]
     _about: String,
-    /// Repeat all faults after this number of milliseconds, until the time limit of the run.
+    /// Repeat all faults with this period in milliseconds, until the run's time limit.
     every_ms: Option<u64>,
     /// The faults, in any order.
     #[serde(borrow)]
@@ -105,7 +105,7 @@ impl Schedule {
         self.faults.iter().find(|planned| planned.needs_primary(nodes))
     }
 
-    /// The kinds of fault in this schedule, in the order of the documentation.
+    /// The fault kinds in this schedule, in documentation order.
     pub fn kinds(&self) -> Vec<&'static str> {
         let has = |kind: &&'static str| self.faults.iter().any(|planned| planned.fault.kind() == *kind);
         history::fault::KINDS.into_iter().filter(has).collect()
@@ -131,9 +131,9 @@ fn form_error(error: &serde_json::Error, first_line: usize) -> Error {
     Error(format!("line {line}, column {}: {reason}", error.column()))
 }
 
-/// The names that a fault may use: those of all nodes, and the roles unless a node shadows them.
+/// The names that a fault may use: all node names, plus the roles that no node name shadows.
 fn with_roles(nodes: &[String]) -> Vec<String> {
-    // A single node has no others, and two have no rest.
+    // `another` needs at least two nodes, and `rest` at least three.
     let roles: &[&str] = match nodes.len() {
         0 | 1 => &[PRIMARY, OTHERS],
         2 => &[PRIMARY, OTHERS, ANOTHER],
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_waits_for_a_new_primary_needs_one() {
+    fn a_new_primary_trigger_needs_a_known_primary() {
         let with_until = |until: &str| {
             let fault = r#""fault": {"kind": "pause", "nodes": ["n1"]}"#;
             read(&format!(
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[test]
-    fn groups_and_ends_on_events_are_checked() {
+    fn group_and_until_fields_are_validated() {
         let error = |fields: &str| {
             let fault = r#""fault": {"kind": "pause", "nodes": ["n1"]}"#;
             let text = format!(r#"{{"faults": [{{"end_ms": 9, {fields}, {fault}}}]}}"#);

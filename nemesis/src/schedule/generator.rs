@@ -1,7 +1,7 @@
-//! The faults of each kind: which form, which nodes, how long.
+//! Generates the faults of each kind: their form, nodes and duration.
 //!
-//! When they happen is up to `phases`. The order in which random numbers are drawn is part of the
-//! format: a change gives every seed another schedule.
+//! `phases` decides when they happen. The order in which random numbers are drawn must stay stable: changing
+//! it gives every seed a different schedule.
 
 use super::phases::{self, PhaseKind, SHORTEST_MS};
 use super::{PlannedFault, Request, upgrades};
@@ -15,13 +15,12 @@ use rand::{Rng, RngExt};
 use rand_chacha::ChaCha8Rng;
 use std::ops::RangeInclusive;
 
-/// The range of times for which the links of a flapping partition are cut, and of those for which
-/// they work.
+/// How long the links of a flapping partition stay cut, and how long they stay healed.
 const FLAP_MS: (f64, f64) = (3.0, 100.0);
 
-/// The range of times for which nodes are down in a restart storm.
+/// How long nodes are down in a restart storm.
 pub const DOWN_MS: (f64, f64) = (1.0, 30.0);
-/// The range of times for which they are up.
+/// How long nodes are up in a restart storm.
 const UP_MS: (f64, f64) = (10.0, 200.0);
 
 /// The faults of one package with their times.
@@ -44,7 +43,7 @@ pub fn faults(package: &Package, request: &Request<'_>) -> Result<Vec<PlannedFau
         }
         Package::Upgrade(rollouts) => upgrades::faults(rollouts, request),
         Package::Other(_, forms) => {
-            // Late messages take several faults, which `late` plans.
+            // Late messages combine several faults, so `late` plans them.
             let mut forms = forms.clone();
             forms.retain(|form| form.name != packet::LATE);
             if forms.is_empty() {
@@ -59,8 +58,8 @@ pub fn faults(package: &Package, request: &Request<'_>) -> Result<Vec<PlannedFau
     })
 }
 
-/// The same package without the form `steady`, which the interval expresses. Where it was the only
-/// form, the faults hit one node, and in turn the primary if there is one.
+/// The package without the `steady` form, which the caller expresses through the interval. If `steady` was
+/// the only form, the faults hit one random node or, if there is one, the primary.
 fn without_steady(package: &Package, request: &Request<'_>) -> Package {
     let has_primary = request.failover.is_some();
     let mut package = package.clone();
@@ -84,12 +83,11 @@ fn without_steady(package: &Package, request: &Request<'_>) -> Package {
     package
 }
 
-/// The number of faults with the shape `primary` for each clean split of another shape, where it is
-/// among the usual ones.
+/// The weight of the `primary` shape when it is added to the default shapes. A clean split has weight 1.
 const PRIMARY_WEIGHT: usize = 5;
 
-/// Adds the primary to the usual forms of plain faults, which have no phases for failovers. Other
-/// packages remain as they are.
+/// Adds the primary to the default forms of plain faults, which have no failover phases. Returns other
+/// packages unchanged.
 fn with_primary(package: &Package, request: &Request<'_>) -> Package {
     let mut package = package.clone();
     if request.failover.is_none() || !request.interval.is_distribution() {
@@ -108,8 +106,8 @@ fn with_primary(package: &Package, request: &Request<'_>) -> Package {
     package
 }
 
-// The random streams of further concerns. Each kind of fault has its own one in `KINDS`; `phases` uses
-// 3 and those from 20 on, `rotation` uses 12, `lease` 17, `failovers` 18 and 19, `late` 40.
+// Ids of further random streams. Each fault kind has a stream id in `KINDS`; `phases` uses 3 and 20 to 31,
+// `rotation` 12, `lease` 17, `failovers` 18 and 19, and `late` 40.
 const ISOLATED_PARTITIONS: u64 = 4;
 const ISOLATED_KILLS: u64 = 5;
 const BACKGROUND_NOISE: u64 = 10;
@@ -120,8 +118,7 @@ pub fn stream_of(kind: &str, request: &Request<'_>) -> ChaCha8Rng {
     stream(request.seed, kind.stream)
 }
 
-/// A shuffle bag: every element is drawn once before any is drawn again, so that short runs have
-/// many forms.
+/// A shuffle bag: every element is drawn once before any is drawn again, so that short runs cover many forms.
 pub struct Bag<'a, F> {
     all: &'a [F],
     remaining: Vec<F>,
@@ -144,8 +141,8 @@ impl<'a, F: Copy> Bag<'a, F> {
     }
 }
 
-/// The shapes that cut a link in a cluster of this size. Only the usual shapes are left out
-/// silently.
+/// The shapes that cut a link in a cluster of this size. An impossible default shape is dropped silently; an
+/// impossible shape requested by name is an error.
 pub fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Error> {
     let mut possible = shapes.to_vec();
     possible.retain(|shape| shape.nodes_min() <= nodes);
@@ -160,9 +157,9 @@ pub fn possible_shapes(shapes: &[Shape], nodes: usize) -> Result<Vec<Shape>, Err
     }
 }
 
-/// The number of partial partitions of one shape for each clean split of another. Systems are least
-/// prepared for partial ones (Alfatafta et al., "Toward a Generic Fault Tolerance Technique for
-/// Partial Network Partitioning", OSDI 2020).
+/// The weight of a partial partition; a clean split has weight 1. Systems are least prepared for partial
+/// partitions (Alfatafta et al., "Toward a Generic Fault Tolerance Technique for Partial Network
+/// Partitioning", OSDI 2020).
 const PARTIAL_WEIGHT: usize = 3;
 
 pub fn weighted_shapes(shapes: &[Shape]) -> Vec<Shape> {
@@ -179,7 +176,7 @@ fn partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFault> {
         let shape = bag.draw(rng);
         // Short partitions catch messages in flight, long ones outlast timeouts. The mean is one
         // interval.
-        let lasts_ms = match rng.random_range(0..10) {
+        let duration_ms = match rng.random_range(0..10) {
             0..3 => scaled(rng, interval_ms, 0.1, 0.6),
             3..6 => scaled(rng, interval_ms, 1.2, 2.6),
             _ => scaled(rng, interval_ms, 0.5, 1.5),
@@ -193,7 +190,7 @@ fn partitions(shapes: &[Shape], request: &Request<'_>) -> Vec<PlannedFault> {
         {
             *flap = Some(Flap { cut_ms, whole_ms });
         }
-        (lasts_ms.max(SHORTEST_MS), fault)
+        (duration_ms.max(SHORTEST_MS), fault)
     });
     faults.extend(isolated_partitions(shapes, request));
     faults
@@ -229,22 +226,22 @@ fn kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
     let power = request.kills_are_power_failures();
     let mut faults = phases::mixed(request, "kill", |rng, interval_ms| {
         let form = draw_weighted(forms, rng);
-        let (lasts_ms, flap) = match (rng.random_range(0..10), request.loses_quorum(&form.target)) {
+        let (duration_ms, flap) = match (rng.random_range(0..10), request.loses_quorum(&form.target)) {
             // An immediate restart: recently acknowledged data must still be there.
             (0..3, _) => (scaled(rng, interval_ms, 0.0, 0.1), None),
             // A restart storm: it interrupts the other nodes at many points of their work.
             (3..6, _) if !request.interval.is_distribution() => {
                 let (cut_ms, whole_ms) = (log_uniform(rng, DOWN_MS), log_uniform(rng, UP_MS));
-                // Without other nodes, it interrupts only the recovery of the node itself.
+                // With a single node, a storm interrupts only that node's recovery, so keep it short.
                 let (min, max) = if request.is_single_node() {
                     (0.1, 0.4)
                 } else {
                     (0.8, 2.5)
                 };
-                let lasts_ms = scaled(rng, interval_ms, min, max);
-                (lasts_ms, Some(Flap { cut_ms, whole_ms }))
+                let duration_ms = scaled(rng, interval_ms, min, max);
+                (duration_ms, Some(Flap { cut_ms, whole_ms }))
             }
-            // Nothing happens without a quorum, so this is shorter than any partition.
+            // The system makes no progress without a quorum, so keep the outage short.
             (_, true) => (scaled(rng, interval_ms, 0.05, 0.3), None),
             (_, false) => (scaled(rng, interval_ms, 0.5, 2.5), None),
         };
@@ -256,7 +253,7 @@ fn kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
             flap: flap.filter(|_| slow_start.is_none()),
             slow_start,
         };
-        (lasts_ms, fault)
+        (duration_ms, fault)
     });
     if power {
         let mut rng = stream(request.seed, POWER_TRIGGERS);
@@ -266,7 +263,7 @@ fn kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
             }
         }
     }
-    // Isolated kills wait for nothing: they must not outlast their phase.
+    // Isolated kills get no trigger, because they must not outlast their phase.
     faults.extend(isolated_kills(forms, request));
     faults
 }
@@ -281,10 +278,10 @@ fn isolated_kills(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFa
     })
 }
 
-/// The range of times from the start of a process to SIGSTOP in half of the slow starts: the node
-/// is reading its data, or listens but does not answer. The other half is stopped at once.
+/// The delay from process start to SIGSTOP in half of the slow starts: the node is reading its data, or is
+/// listening but not yet responding. The other slow starts are stopped immediately.
 const STOPPED_AFTER_MS: (f64, f64) = (1.0, 100.0);
-/// The range of times until SIGCONT, from within the timeouts of other nodes to far beyond them.
+/// The time until SIGCONT. It ranges from below the other nodes' timeouts to far beyond them.
 const STOPPED_MS: (f64, f64) = (50.0, 3_000.0);
 
 fn draw_slow_start(rng: &mut impl Rng) -> SlowStart {
@@ -295,13 +292,13 @@ fn draw_slow_start(rng: &mut impl Rng) -> SlowStart {
     }
 }
 
-/// The share of power failures that wait until a file is created, renamed or removed. Programs then
-/// move from one state on disk to the next, which takes too short a time to be hit by chance.
+/// The share of power failures that wait until a file is created, renamed or removed. Programs are then
+/// moving from one on-disk state to the next, a window too short to hit by chance.
 const AT_DIRECTORY_CHANGE: f64 = 0.4;
-/// The longest wait for such a change.
-const DIRECTORY_CHANGE_PATIENCE_MS: u64 = 700;
-/// The number of further disk requests before two in three of these failures, to hit every step of
-/// the change. The others follow at once.
+/// The timeout for such a directory change.
+const DIRECTORY_CHANGE_TIMEOUT_MS: u64 = 700;
+/// The number of further disk requests before the power fails, varied to hit every step of the change. It
+/// applies to two thirds of these failures; the rest happen immediately.
 const FURTHER_REQUESTS: RangeInclusive<u32> = 1..=30;
 
 fn wait_for_directory_change(planned: &mut PlannedFault, rng: &mut impl Rng) {
@@ -309,7 +306,7 @@ fn wait_for_directory_change(planned: &mut PlannedFault, rng: &mut impl Rng) {
         && let Some(node) = nodes.first()
     {
         planned.when = Some(directory_change(node, rng));
-        planned.patience_ms = Some(DIRECTORY_CHANGE_PATIENCE_MS);
+        planned.patience_ms = Some(DIRECTORY_CHANGE_TIMEOUT_MS);
     }
 }
 
@@ -327,25 +324,25 @@ pub fn directory_change(node: &str, rng: &mut impl Rng) -> Trigger {
     }
 }
 
-/// Terminations. As in an upgrade, most nodes start again at once.
+/// Generates terminations. As in an upgrade, most nodes restart immediately.
 fn terminations(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
     phases::mixed(request, "terminate", |rng, interval_ms| {
         let target = &draw_weighted(forms, rng).target;
-        let lasts_ms = match (rng.random_range(0..10), request.loses_quorum(target)) {
+        let duration_ms = match (rng.random_range(0..10), request.loses_quorum(target)) {
             (0..6, _) => scaled(rng, interval_ms, 0.0, 0.2),
             (_, true) => scaled(rng, interval_ms, 0.05, 0.3),
             (_, false) => scaled(rng, interval_ms, 0.5, 2.5),
         };
         let nodes = target.draw(request.nodes, rng);
-        (lasts_ms, Fault::Terminate { nodes })
+        (duration_ms, Fault::Terminate { nodes })
     })
 }
 
 /// The smallest cluster with a minority that can be removed.
 pub const MEMBERS_MIN: usize = 3;
 
-/// Membership changes. They are slower than other faults, as in practice: some nodes are replaced
-/// at once, others stay away until the cluster has moved on.
+/// Generates membership changes. They are slower than other faults, as in practice: some nodes are replaced
+/// immediately, and others stay away until the cluster has moved on.
 fn member_changes(forms: &[ProcessForm], request: &Request<'_>) -> Result<Vec<PlannedFault>, Error> {
     let nodes = request.nodes.len();
     if nodes < MEMBERS_MIN {
@@ -355,34 +352,34 @@ fn member_changes(forms: &[ProcessForm], request: &Request<'_>) -> Result<Vec<Pl
     }
     Ok(phases::mixed(request, "member", |rng, interval_ms| {
         let target = &draw_weighted(forms, rng).target;
-        let lasts_ms = match rng.random_range(0..10) {
+        let duration_ms = match rng.random_range(0..10) {
             0..4 => scaled(rng, interval_ms, 0.2, 1.0),
             4..8 => scaled(rng, interval_ms, 1.0, 4.0),
             _ => scaled(rng, interval_ms, 4.0, 8.0),
         };
         let nodes = target.draw(request.nodes, rng);
-        (lasts_ms.max(SHORTEST_MS), Fault::Member { nodes })
+        (duration_ms.max(SHORTEST_MS), Fault::Member { nodes })
     }))
 }
 
-/// Pauses. Short ones interrupt a node within an action; long ones let the others go on without it.
+/// Generates pauses. A short pause interrupts a node in the middle of an action; a long pause lets the other
+/// nodes continue without it.
 fn pauses(forms: &[ProcessForm], request: &Request<'_>) -> Vec<PlannedFault> {
     phases::mixed(request, "pause", |rng, interval_ms| {
         let target = &draw_weighted(forms, rng).target;
-        let lasts_ms = match (rng.random_range(0..10), request.loses_quorum(target)) {
+        let duration_ms = match (rng.random_range(0..10), request.loses_quorum(target)) {
             (0..6, _) => log_uniform(rng, (5.0, 120.0)),
             (_, true) => scaled(rng, interval_ms, 0.1, 0.5),
             (6..9, false) => scaled(rng, interval_ms, 0.3, 1.5),
             (_, false) => scaled(rng, interval_ms, 1.5, 4.0),
         };
         let nodes = target.draw(request.nodes, rng);
-        (lasts_ms.max(5), Fault::Pause { nodes })
+        (duration_ms.max(5), Fault::Pause { nodes })
     })
 }
 
-/// Faults that make the system slow or unreliable, and faults of clients. Short pauses of clients
-/// interrupt an operation; long ones, and most absences after a kill, outlast what the system grants a
-/// silent client.
+/// Generates packet, disk, clock and client faults. Short client pauses interrupt an operation. Long pauses,
+/// and most outages after a client kill, outlast the system's timeout for a silent client.
 fn from_forms(forms: &[Form], kind: &str, request: &Request<'_>) -> Vec<PlannedFault> {
     let mut bag = Bag::new(forms);
     let is_of_clients = kind.starts_with("client");
@@ -396,13 +393,13 @@ fn from_forms(forms: &[Form], kind: &str, request: &Request<'_>) -> Vec<PlannedF
             (3..7, true) => (0.6, 2.0),
             (_, true) => (2.0, 6.0),
         };
-        let lasts_ms = scaled(rng, interval_ms, min, max);
-        (lasts_ms.max(SHORTEST_MS), (form.draw)(request.nodes, rng))
+        let duration_ms = scaled(rng, interval_ms, min, max);
+        (duration_ms.max(SHORTEST_MS), (form.draw)(request.nodes, rng))
     })
 }
 
-/// Constant, mild packet faults on all links under all other faults. They vary the order in which
-/// nodes receive messages.
+/// Near-constant, mild packet faults on all links, concurrent with the other faults. They vary the delivery
+/// order of messages.
 fn background_noise(request: &Request<'_>, forms: &[Form]) -> Vec<PlannedFault> {
     let weighted = weighted(forms, packet::noise_weight);
     if weighted.is_empty() || request.nodes.len() < 2 || request.interval.is_distribution() {
@@ -411,13 +408,13 @@ fn background_noise(request: &Request<'_>, forms: &[Form]) -> Vec<PlannedFault> 
     let mut rng = stream(request.seed, BACKGROUND_NOISE);
     phases::background(request, &mut rng, |rng, interval_ms| {
         let form = weighted.choose(rng).expect("the list is not empty");
-        let lasts_ms = scaled(rng, interval_ms, 1.0, 4.0);
+        let duration_ms = scaled(rng, interval_ms, 1.0, 4.0);
         let fault = packet::draw_noise(form, request.nodes, rng);
-        (lasts_ms.max(SHORTEST_MS), fault)
+        (duration_ms.max(SHORTEST_MS), fault)
     })
 }
 
-/// Each form as many times as its weight says.
+/// Repeats each form according to its weight.
 fn weighted<F: Copy>(forms: &[F], weight: impl Fn(&F) -> usize) -> Vec<F> {
     let copies = |form: &F| std::iter::repeat_n(*form, weight(form));
     forms.iter().flat_map(copies).collect()

@@ -1,25 +1,25 @@
-//! Late messages: a primary is away while the others elect another one. Then it works again, and only now
-//! receives messages from before, such as answers to questions that it has forgotten.
+//! Late messages: the primary is unreachable while the other nodes elect a successor. When it returns, it
+//! receives messages from before the election, such as responses to requests that it has forgotten.
 //!
 //! ```text
-//! half of the links to it   slow |-- keep their messages -----------------|> one link after another
-//! links from it                    |-- keep their messages ---------------|>
-//! the other links to it     slow     |-- keep their messages -------------|>
-//! clients of the primary     reset |------------------|  read old data?
+//! half of its inbound links slow |-- hold their messages -----------------|> one link after another
+//! its outbound links               |-- hold their messages ---------------|>
+//! its other inbound links   slow     |-- hold their messages -------------|>
+//! clients of the primary     reset |------------------|  read stale data?
 //! the primary                         |-- paused -----|
 //! the others                              elect |- work -------------------
 //! ```
 //!
-//! The links to the primary are slow, so that some answers are on their way whenever messages start to be
-//! kept. From one step to the next, there is time for an answer to arrive. So the primary has settled some
-//! questions of other nodes that these repeat, since they never hear of it.
+//! The primary's inbound links are slow, so that some responses are in flight whenever a link starts holding
+//! messages. The steps are far enough apart for a response to arrive. So the primary completes some requests
+//! from other nodes, which never learn the result and retry.
 //!
-//! The primary has no requests of clients by then, since it would answer those first when it is back. In
-//! some rounds, and in all if the `--nemesis` list has neither pauses nor late messages by name, the primary
-//! and its clients go on meanwhile.
+//! By then the primary has no pending client requests, because it would serve those first when it returns. In
+//! some rounds, the primary is not paused and its clients stay connected. That is the case in all rounds if
+//! the `--nemesis` list names neither pauses nor late messages.
 //!
-//! The faults of a round are a group. They end when the new primary has led for a while, so a round lasts
-//! as long as the election. Read next: `executor/late.rs` for the order of delivery.
+//! The faults of a round form a group. They end when the new primary has led for a while, so the election
+//! determines the length of a round. Read next: `executor/late.rs` for the delivery order.
 
 use super::phases::{self, PhaseKind};
 use super::{PlannedFault, Request, Trigger};
@@ -36,29 +36,29 @@ use std::time::Duration;
 
 const STREAM: u64 = 40;
 
-/// The range of delays of the links to the primary before they keep their messages.
+/// The delay on the primary's inbound links before they start holding messages.
 const DELAY_MS: (f64, f64) = (15.0, 80.0);
-/// The range of times for which they are slow while clients still use the primary.
+/// How long those links are slow while clients still use the primary.
 const SLOW_MS: (f64, f64) = (50.0, 250.0);
-/// The range of times by which a step in which links fall silent is longer than the delay. An answer that
-/// is on its way at one step arrives before the next.
+/// How much longer than the link delay each blocking step lasts, so that a response in flight at one step
+/// arrives before the next.
 const BEYOND_DELAY_MS: (f64, f64) = (5.0, 40.0);
-/// The range of times from the last step until the primary is paused.
+/// The time from the last blocking step until the primary is paused.
 const PAUSED_AFTER_MS: (f64, f64) = (5.0, 30.0);
-/// The range of times for which the new primary works before the old one does.
-const WORKS_MS: (f64, f64) = (200.0, 1_500.0);
-/// The range of times for which clients use the old primary before it receives the messages. It has to
-/// wake up, and they have to notice; but it gives up soon, because nobody answers it.
-const ASKED_MS: (f64, f64) = (120.0, 400.0);
-/// The time that a round needs beside the election, at most.
-const BESIDE_ELECTION_MS: u64 = 1_500;
+/// How long the new primary works before the old primary resumes.
+const NEW_PRIMARY_MS: (f64, f64) = (200.0, 1_500.0);
+/// How long clients use the old primary before it receives the held messages. The primary needs time to wake
+/// up, and the clients need time to notice. But the primary soon steps down, because no peer responds to it.
+const OLD_PRIMARY_MS: (f64, f64) = (120.0, 400.0);
+/// The maximum time that a round needs in addition to the election.
+const ROUND_OVERHEAD_MS: u64 = 1_500;
 
-/// The share of rounds in which the primary is paused, if pauses are requested.
+/// The probability that a round pauses the primary, if pauses are requested.
 const PAUSED: f64 = 0.85;
-/// The length of an election, unless the request has one.
+/// The default length of an election, if the request has no failover time.
 const ELECTION_MS: u64 = 4_000;
 
-/// Whether the request includes late messages: by name, or with the usual packet faults of a system with
+/// Whether the request includes late messages: by name, or through the default packet faults of a system with
 /// a primary.
 pub fn is_possible(request: &Request<'_>) -> bool {
     let usual = packet::FORMS.iter().filter(|form| form.is_usual);
@@ -77,9 +77,9 @@ fn is_named(request: &Request<'_>) -> bool {
     request.packages.iter().any(has_form)
 }
 
-/// The length of a round in which the others need up to `election_ms`.
+/// The length of a round, given the maximum duration of the election.
 pub fn round_ms(election_ms: u64) -> u64 {
-    election_ms * 9 / 10 + BESIDE_ELECTION_MS
+    election_ms * 9 / 10 + ROUND_OVERHEAD_MS
 }
 
 /// The faults of all rounds of a run.
@@ -104,31 +104,31 @@ fn rounds(request: &Request<'_>) -> Vec<(u64, u64)> {
         let times = reserved.iter().map(|phase| (phase.start_ms, phase.end_ms));
         return times.collect();
     }
-    // Without other faults that need phases, one round follows another.
+    // No phases are reserved for late messages, so the rounds simply follow each other.
     let milliseconds = |time: Duration| time.as_millis() as u64;
     let limit_ms = milliseconds(request.time_limit);
     let election_ms = request
         .failover
         .map_or(ELECTION_MS, |failover| milliseconds(failover.time()));
     let interval_ms = milliseconds(request.interval.mean());
-    let lasts_ms = round_ms(election_ms);
+    let duration_ms = round_ms(election_ms);
     let first_ms = interval_ms.min(limit_ms / 4);
-    let starts = (first_ms..limit_ms).step_by((lasts_ms + interval_ms) as usize);
-    let rounds = starts.map(|start_ms| (start_ms, start_ms + lasts_ms));
-    // A short run has a round, too, although its end cuts it short.
+    let starts = (first_ms..limit_ms).step_by((duration_ms + interval_ms) as usize);
+    let rounds = starts.map(|start_ms| (start_ms, start_ms + duration_ms));
+    // Always keep the first round, even if the end of a short run cuts it off.
     rounds
         .take_while(|(start_ms, end_ms)| *start_ms == first_ms || *end_ms <= limit_ms)
         .collect()
 }
 
-/// One round. Its times are the latest ones, for an election that takes too long.
+/// The faults of one round. Their end times are upper bounds, reached only if the election takes too long.
 fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<PlannedFault> {
-    let away_ms = (end_ms - start_ms).saturating_sub(BESIDE_ELECTION_MS);
+    let away_ms = (end_ms - start_ms).saturating_sub(ROUND_OVERHEAD_MS);
     let delay_ms = log_uniform(rng, DELAY_MS);
     let reset_ms = start_ms + log_uniform(rng, SLOW_MS);
-    // Until then, the primary can answer the requests that it has.
+    // Leave the primary time to respond to its pending requests.
     let kept_ms = reset_ms + 2 * delay_ms + 20;
-    let (works_ms, asked_ms) = (log_uniform(rng, WORKS_MS), log_uniform(rng, ASKED_MS));
+    let (new_primary_ms, old_primary_ms) = (log_uniform(rng, NEW_PRIMARY_MS), log_uniform(rng, OLD_PRIMARY_MS));
     let apart_ms = delay_ms + log_uniform(rng, BEYOND_DELAY_MS);
     let silent_ms = kept_ms + 2 * apart_ms;
     let paused_ms = silent_ms + log_uniform(rng, PAUSED_AFTER_MS);
@@ -144,15 +144,15 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
     let mut faults = vec![
         PlannedFault {
             about: "messages to the primary are on their way".to_owned(),
-            // Packets that are delayed when this ends are kept, too.
+            // Packets that are still delayed when this fault ends are held too.
             ..PlannedFault::new(start_ms, paused_ms, on_links(vec![to_primary.clone()], slow))
         },
         PlannedFault {
             about: "they arrive when another node leads".to_owned(),
-            until: until(works_ms + asked_ms),
+            until: until(new_primary_ms + old_primary_ms),
             ..PlannedFault::new(
                 kept_ms,
-                back_ms + asked_ms,
+                back_ms + old_primary_ms,
                 on_links(
                     vec![to_primary, link(PRIMARY, OTHERS)],
                     PacketEffect::Late { apart_ms },
@@ -164,13 +164,13 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
         let reset = PacketEffect::Reset { percent: 100 };
         faults.push(PlannedFault {
             about: "the primary has no requests when it is paused".to_owned(),
-            until: until(works_ms),
+            until: until(new_primary_ms),
             ..PlannedFault::new(reset_ms, back_ms, on_links(vec![link(CLIENT, PRIMARY)], reset))
         });
         let nodes = vec![PRIMARY.to_owned()];
         faults.push(PlannedFault {
             about: "the others elect another primary".to_owned(),
-            until: until(works_ms),
+            until: until(new_primary_ms),
             ..PlannedFault::new(paused_ms, back_ms, Fault::Pause { nodes })
         });
     }
@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[test]
-    fn messages_are_kept_from_before_the_pause_until_after_it() {
+    fn messages_are_held_from_before_the_pause_until_after_it() {
         let faults = late_faults("all", true, USUAL, 600);
         let then_ms = |planned: &PlannedFault| match planned.until {
             Some(Trigger::NewPrimary { then_ms }) => then_ms,

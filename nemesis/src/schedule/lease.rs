@@ -1,18 +1,17 @@
-//! Leases: a client that stands still for less time than its lock is granted for harms nobody.
+//! Stretches client pauses beyond a lock's lease, because a shorter pause cannot cause a violation.
 
 use super::Schedule;
 use crate::random::{scaled, stream};
 use history::Fault;
 use std::time::Duration;
 
-/// The random stream of the lengths of pauses.
+/// The random stream for pause lengths.
 const STREAM: u64 = 17;
-/// One in this number of pauses keeps its length.
+/// One in this many pauses keeps its original length.
 const UNCHANGED_EVERY: usize = 4;
 
 impl Schedule {
-    /// Makes most pauses of clients outlast a lease, and removes those that would then overlap with
-    /// an earlier one.
+    /// Makes most client pauses outlast a lease, and removes pauses that would then overlap an earlier pause.
     pub fn outlast_lease(&mut self, lease: Duration) {
         let lease_ms = u64::try_from(lease.as_millis()).unwrap_or(u64::MAX);
         let mut rng = stream(self.seed, STREAM);
@@ -26,8 +25,8 @@ impl Schedule {
             }
             kept += 1;
             if !kept.is_multiple_of(UNCHANGED_EVERY) {
-                let lasts_ms = scaled(&mut rng, lease_ms, 1.2, 2.0);
-                planned.end_ms = planned.end_ms.max(planned.start_ms.saturating_add(lasts_ms));
+                let duration_ms = scaled(&mut rng, lease_ms, 1.2, 2.0);
+                planned.end_ms = planned.end_ms.max(planned.start_ms.saturating_add(duration_ms));
             }
             free_ms = planned.end_ms.saturating_add(1);
             true

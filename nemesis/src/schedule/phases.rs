@@ -1,11 +1,11 @@
-//! The times of faults: in mixed phases one after another, in reserved phases one alone.
+//! Fault timing: sequences of faults in mixed phases, and dedicated faults in reserved phases.
 //!
-//! A mixed phase consists of windows of a second or two. Each kind of fault is off in about half of
-//! them: all kinds at once would let the system do no work, and a fault that reveals one bug can
-//! hide another (Groce et al., "Swarm Testing", ISSTA 2012).
+//! A mixed phase consists of windows of a second or two. Each fault kind is disabled in about half of the
+//! windows: all kinds at once would prevent any progress, and a fault that reveals one bug can hide another
+//! (Groce et al., "Swarm Testing", ISSTA 2012).
 //!
-//! `generator` decides what the faults are; `rotation` has the faults of quorum rotations, and
-//! `failovers` the phases of systems with a primary.
+//! `generator` draws the faults themselves, `rotation` the faults of quorum rotations, and `failovers` the
+//! phases of systems with a primary.
 
 use super::generator::stream_of;
 use super::{PlannedFault, Request, failovers, rotation};
@@ -17,33 +17,34 @@ use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
 const STREAM_PHASES: u64 = 3;
-/// The random stream of window lengths; the next ten are those of the kinds that are on or off.
+/// The random stream for window lengths. The following streams, one per fault kind, decide in which windows
+/// the kind is disabled.
 const STREAM_WINDOWS: u64 = 20;
 
-/// The part of the main phase that must remain when a fault begins, so that it can take effect.
+/// The minimum time left in the main phase when a fault begins, so that the fault can take effect.
 const REMAINING_MS_MIN: u64 = 500;
 
-/// The range of pauses between two faults of a kind, in intervals.
+/// The gap between two faults of a kind, as a multiple of the interval.
 const GAP: (f64, f64) = (0.4, 1.6);
-/// The same for the kind `pause`, whose faults are mostly short.
+/// The gap between pauses, which are mostly short.
 const GAP_PAUSE: (f64, f64) = (0.1, 0.8);
-/// The same for membership changes, which take long.
+/// The gap between membership changes, which are slow.
 const GAP_MEMBER: (f64, f64) = (0.8, 3.0);
-/// The same for the background noise, which is nearly constant.
+/// The gap in the background noise, which is nearly constant.
 const GAP_BACKGROUND: (f64, f64) = (0.05, 0.4);
 
-/// The range of times for which a single node is up between two kills or terminations, in intervals of
-/// at most [`INTERVAL_MS_MAX`]: it has to start, and then to work.
+/// The uptime of a single-node cluster between two kills or terminations, as a multiple of the interval
+/// (capped at [`INTERVAL_MS_MAX`]). The node needs time to start, and then to do some work.
 const SINGLE_NODE_UP: (f64, f64) = (3.0, 8.0);
 
-/// The smallest number of faults of a kind in runs of half a minute or more. Single faults may have
-/// no effect, for example on nodes that are down already.
+/// The minimum number of faults per kind in runs of half a minute or more. An individual fault may have no
+/// effect, for example on a node that is already down.
 const FAULTS_MIN: u64 = 5;
-/// Shorter runs have at least one fault of a kind for each of these periods.
+/// Shorter runs have at least one fault per kind for every this many seconds.
 const FAULT_EVERY_S: u64 = 6;
 
-/// Places the faults of one kind one after another into the mixed phases. `draw` returns the
-/// duration of a fault in milliseconds, and the fault.
+/// Places the faults of one kind sequentially into the mixed phases. `draw` returns a duration in
+/// milliseconds and a fault.
 pub fn mixed(
     request: &Request<'_>,
     kind: &str,
@@ -75,7 +76,7 @@ pub fn mixed(
     kept
 }
 
-/// Places packet faults one after another, in all windows and with hardly a pause.
+/// Places packet faults back to back, with very short gaps, in all windows.
 pub fn background(
     request: &Request<'_>,
     rng: &mut ChaCha8Rng,
@@ -84,7 +85,7 @@ pub fn background(
     sequence(request, "packet", GAP_BACKGROUND, rng, draw)
 }
 
-/// One fault after another, except in phases that belong to other faults.
+/// Places faults sequentially, avoiding phases that are reserved for other faults.
 fn sequence(
     request: &Request<'_>,
     kind: &str,
@@ -102,9 +103,9 @@ fn sequence(
     let first = first.unwrap_or_else(|| scaled(rng, interval_ms, 0.2, 1.0));
     let mut start_ms = first.min(limit_ms / 4);
     while start_ms + REMAINING_MS_MIN.min(limit_ms / 2) <= limit_ms {
-        let (lasts_ms, fault) = draw(rng, interval_ms);
-        let lasts_ms = request.interval.draw_ms(rng).unwrap_or(lasts_ms);
-        let end_ms = start_ms + lasts_ms;
+        let (duration_ms, fault) = draw(rng, interval_ms);
+        let duration_ms = request.interval.draw_ms(rng).unwrap_or(duration_ms);
+        let end_ms = start_ms + duration_ms;
         let overlapping = reserved
             .iter()
             .find(|phase| phase.start_ms < end_ms && start_ms < phase.end_ms);
@@ -135,10 +136,11 @@ fn sequence(
 }
 
 const WINDOW_MS: (u64, u64) = (500, 1_800);
-/// The share of windows in which a kind is off if there are several kinds.
+/// The probability that a kind is disabled in a window, if the run has several kinds.
 const OFF: f64 = 0.5;
 
-/// The windows of one kind of fault. All kinds have the same ones, but are off in different ones.
+/// The windows of one fault kind. All kinds share the window boundaries, but are disabled in different
+/// windows.
 struct Windows(Vec<Window>);
 
 struct Window {
@@ -154,7 +156,7 @@ impl Windows {
         let mut states = stream(request.seed, STREAM_WINDOWS + 1 + index as u64);
         let mut windows = Vec::new();
         let mut end_ms = 0;
-        // Upgrades go on beside all other faults, and leave them as they are.
+        // Upgrades run alongside all other faults and must not change their schedule.
         let is_other = |package: &&Package| package.kind() != "upgrade";
         let has_several = request.packages.iter().filter(is_other).count() > 1;
         while has_several && end_ms <= limit_ms {
@@ -171,7 +173,7 @@ impl Windows {
     }
 }
 
-/// A phase that is reserved for certain faults. The time between these phases is mixed.
+/// A phase that is reserved for certain faults. The time between reserved phases is a mixed phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Phase {
     pub start_ms: u64,
@@ -189,7 +191,7 @@ impl Phase {
     }
 }
 
-/// The faults that have a phase to themselves.
+/// The purpose of a reserved phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PhaseKind {
     /// A single kill.
@@ -207,8 +209,8 @@ pub enum PhaseKind {
 }
 
 impl PhaseKind {
-    /// Whether faults of another kind continue during the phase. A quorum rotation needs a system
-    /// that makes progress, which bad links and clocks do not prevent.
+    /// Whether faults of `kind` may continue during the phase. A quorum rotation needs the system to make
+    /// progress, which packet and clock faults do not prevent.
     fn allows(self, kind: &str) -> bool {
         self == PhaseKind::QuorumRotation && matches!(kind, "packet" | "clock")
     }
@@ -219,16 +221,15 @@ pub const SHORTEST_MS: u64 = 50;
 /// The length of a phase with an isolated fault.
 const ISOLATED_MS: u64 = 2_700;
 const ROTATION_MS: u64 = 1_800;
-/// The range of lengths of the first two mixed phases. They are shorter, so that short runs have
-/// all phases.
+/// The length of the first two mixed phases. They are shorter, so that short runs have all phases.
 const FIRST_MIXED_MS: (u64, u64) = (800, 2_500);
-/// The range of lengths of the other mixed phases.
+/// The length of the later mixed phases.
 const MIXED_MS: (u64, u64) = (1_500, 4_500);
-/// The longest mean interval with reserved phases. Rarer faults are isolated anyway.
+/// Runs with a longer mean interval have no reserved phases, because their faults are isolated anyway.
 const INTERVAL_MS_MAX: u64 = 1_000;
 
-/// The reserved phases of a run, the same for all kinds of fault: rotation, isolated fault,
-/// rotation, and so on, as far as the requested kinds allow. Systems with a primary have their own.
+/// The reserved phases of a run, which are the same for all fault kinds: rotation, isolated fault, rotation,
+/// and so on, as far as the requested kinds allow. Systems with a primary use the phases from `failovers`.
 fn phases(request: &Request<'_>) -> Vec<Phase> {
     if let Some(phases) = failovers::phases(request) {
         return phases;
@@ -238,7 +239,7 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
     let has = |kind: &str| request.phased_packages().any(|package| package.kind() == kind);
     let (kills, partitions) = (has("kill"), has("partition"));
     let is_dense = request.interval.mean().as_millis() as u64 <= INTERVAL_MS_MAX;
-    // An isolated fault shows how the other nodes work.
+    // An isolated fault tests the remaining nodes, so it needs more than one node.
     if request.is_single_node() || !is_dense || request.interval.is_distribution() || !(kills || partitions) {
         return Vec::new();
     }
@@ -255,11 +256,11 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
             _ if kills => PhaseKind::IsolatedKill,
             _ => PhaseKind::IsolatedPartition,
         };
-        let lasts_ms = match kind == PhaseKind::QuorumRotation {
+        let duration_ms = match kind == PhaseKind::QuorumRotation {
             true => ROTATION_MS,
             false => ISOLATED_MS,
         };
-        let end_ms = start_ms + lasts_ms;
+        let end_ms = start_ms + duration_ms;
         if end_ms > limit_ms {
             return phases;
         }
@@ -278,7 +279,7 @@ pub fn reserved(request: &Request<'_>, kind: PhaseKind) -> Vec<Phase> {
     phases
 }
 
-/// The first time from `start_ms` on that is in no reserved phase.
+/// The earliest time at or after `start_ms` that is outside all reserved phases.
 pub fn in_mixed_phase(request: &Request<'_>, start_ms: u64) -> u64 {
     let phases = phases(request);
     phases.iter().fold(start_ms, |start_ms, phase| {

@@ -1,4 +1,4 @@
-//! Schedules that repeat: a few handwritten faults for a run of any length.
+//! Repeating schedules, which extend a few handwritten faults to a run of any length.
 
 use super::PlannedFault;
 use crate::{Error, invalid};
@@ -22,8 +22,7 @@ pub fn count(time_limit: Duration, every_ms: u64, faults: &[PlannedFault]) -> Re
     Ok(usize::try_from(more).unwrap_or(usize::MAX).saturating_add(1))
 }
 
-/// The faults of all repetitions, each `every_ms` after the one before. Faults and groups are
-/// numbered from 1.
+/// The faults of all repetitions, which are `every_ms` apart. Faults and groups are renumbered from 1.
 pub fn repeat(count: usize, every_ms: u64, faults: &[PlannedFault]) -> Vec<PlannedFault> {
     let mut groups: BTreeMap<u32, u32> = faults
         .iter()

@@ -1,4 +1,4 @@
-//! Finds the roles in a planned fault, and replaces them by nodes.
+//! Finds the roles in a planned fault, and replaces them with node names.
 
 use super::{PlannedFault, Trigger};
 use crate::role::{OTHERS, PRIMARY, REST, is_role};
@@ -9,26 +9,26 @@ impl PlannedFault {
     /// Whether the fault or one of its triggers depends on the primary.
     pub fn names_primary(&self, nodes: &[String]) -> bool {
         let has_role = self.fault.nodes().iter().any(|name| is_role(name, nodes));
-        has_role || self.triggers().any(|trigger| watches_role(trigger, nodes))
+        has_role || self.triggers().any(|trigger| trigger_names_role(trigger, nodes))
     }
 
-    /// Whether the harness has to know the primary to carry out the fault.
+    /// Whether the harness must know the primary to inject the fault.
     pub fn needs_primary(&self, nodes: &[String]) -> bool {
         let waits_for_new = |trigger: &Trigger| matches!(trigger, Trigger::NewPrimary { .. });
         self.names_primary(nodes) || self.triggers().any(waits_for_new)
     }
 
-    /// Whether the primary must be known before the wait for the trigger: because the trigger depends on
-    /// it, or because the fault has to begin at once after that.
+    /// Whether the primary must be known before waiting for the trigger: either the trigger names a role, or
+    /// the fault must begin immediately after the trigger fires.
     pub(crate) fn waits_for_primary(&self, nodes: &[String]) -> bool {
         match &self.when {
             Some(Trigger::Acknowledged) => self.names_primary(nodes),
-            Some(trigger) => watches_role(trigger, nodes),
+            Some(trigger) => trigger_names_role(trigger, nodes),
             None => false,
         }
     }
 
-    /// The same fault with names in place of roles.
+    /// The same fault with node names in place of roles.
     pub(crate) fn with_primary(&self, primary: &str, nodes: &[String]) -> PlannedFault {
         let resolve = |name: &str| {
             if !is_role(name, nodes) {
@@ -55,8 +55,8 @@ impl PlannedFault {
         }
     }
 
-    /// The same fault for a run in which another node is the primary: it takes the place of the one
-    /// that the schedule recorded, and that one takes its place.
+    /// The same fault for a run with a different primary: `primary` and the node recorded in `was_primary`
+    /// swap places.
     pub(crate) fn for_primary(&self, primary: &str) -> PlannedFault {
         let Some(was_primary) = &self.was_primary else {
             return self.clone();
@@ -72,9 +72,10 @@ impl PlannedFault {
         }
     }
 
-    /// The same fault and triggers with other names. `resolve` returns the nodes behind a name.
+    /// The same fault and triggers with all names mapped through `resolve`, which returns the nodes that a
+    /// name stands for.
     fn renamed(&self, resolve: &dyn Fn(&str) -> Vec<String>) -> PlannedFault {
-        // A trigger has single nodes, and never the role `others`.
+        // A trigger names single nodes, never the role `others`.
         let rename = |name: &mut String| {
             if let [node] = resolve(name).as_slice() {
                 node.clone_into(name);
@@ -109,7 +110,7 @@ impl PlannedFault {
     }
 }
 
-fn watches_role(trigger: &Trigger, nodes: &[String]) -> bool {
+fn trigger_names_role(trigger: &Trigger, nodes: &[String]) -> bool {
     match trigger {
         Trigger::Log { node, .. } | Trigger::DirectoryChange { node, .. } => is_role(node, nodes),
         Trigger::Packet { from, to, .. } => is_role(from, nodes) || is_role(to, nodes),
@@ -127,7 +128,7 @@ fn renamed_nodes(names: &[String], resolve: &dyn Fn(&str) -> Vec<String>) -> Vec
     nodes
 }
 
-/// The links between the nodes behind the names, without those from a node to itself.
+/// Expands the links through `resolve`, and drops links from a node to itself.
 fn renamed_links(links: &[Link], resolve: &dyn Fn(&str) -> Vec<String>) -> Vec<Link> {
     let mut renamed = Vec::new();
     for (from, to) in links {
@@ -213,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_must_follow_an_acknowledgement_at_once_knows_the_primary_before() {
+    fn the_primary_is_resolved_before_an_acknowledged_trigger() {
         let nodes = names(&["n1", "n2"]);
         let pause = |node: &str| {
             planned(&format!(
@@ -270,7 +271,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replay_exchanges_the_primary_of_then_with_that_of_now() {
+    fn a_replay_swaps_the_recorded_and_the_current_primary() {
         let before = planned(
             r#"{"end_ms": 9, "was_primary": "n1", "when": {"log": {"node": "n1", "line": "x"}},
                 "until": {"packet": {"from": "n3", "to": "n1"}},
@@ -288,7 +289,7 @@ mod tests {
             r#"{"kind":"partition","shape":"halves","sides":[["n3","n2"],["n1"]],"cut":[["n3","n1"],["n2","n1"]]}"#
         );
         assert_eq!(now.was_primary.as_deref(), Some("n3"));
-        // A schedule of an earlier version means the nodes that it names.
+        // Without `was_primary`, as in schedules from older versions, node names are taken literally.
         let by_name = PlannedFault {
             was_primary: None,
             ..before

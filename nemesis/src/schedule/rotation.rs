@@ -1,8 +1,9 @@
-//! Quorum rotations: one majority works, then another, while the nodes that belong to both restart.
+//! Quorum rotations: one majority works, then another, while the nodes that belong to both (the *middle*
+//! nodes) restart.
 //!
-//! The second majority learns of the first one's decisions from those nodes alone. If they forget
-//! something, or lose data that they took for durable, the system violates its guarantees. In
-//! larger intersections another node nearly always remembers.
+//! The second majority learns the first majority's decisions only from the middle nodes. If those nodes fail
+//! to persist state, or lose data that they assumed was durable, the system violates its guarantees. With a
+//! larger intersection, some other node would nearly always still have the data.
 
 use super::generator::{DOWN_MS, directory_change};
 use super::phases::{self, Phase, PhaseKind};
@@ -19,11 +20,11 @@ const STREAM: u64 = 12;
 /// How the two majorities form.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Pattern {
-    /// Both at once: the two sides cannot reach each other, but both reach the nodes in the middle.
+    /// Both at once: the two sides cannot reach each other, but both reach the middle nodes.
     Bridge,
     /// In turn: a partition cuts off one side, then the other.
     CutInTurn,
-    /// In turn: the nodes of one side are down, then those of the other.
+    /// In turn: one side is killed, then the other.
     DownInTurn,
 }
 
@@ -38,7 +39,7 @@ fn patterns(request: &Request<'_>) -> Vec<Pattern> {
         packages()
             .any(|package| matches!(package, Package::Process("kill", forms) if forms.contains(&wanted)))
     };
-    // Two nodes have no two majorities that differ, and without kills no node forgets anything.
+    // Two nodes have only one majority, and without kills no node loses state.
     if request.nodes.len() < 3 || !kills(Target::One) {
         return Vec::new();
     }
@@ -82,7 +83,7 @@ fn rotation(
 ) -> Vec<PlannedFault> {
     let mut nodes = request.nodes.to_vec();
     nodes.shuffle(rng);
-    // The largest sides that leave a majority when either is away.
+    // The largest side size that leaves a majority when either side is unavailable.
     let side = (nodes.len() - 1) / 2;
     let (left, rest) = nodes.split_at(side);
     let (right, middle) = rest.split_at(side);
@@ -106,20 +107,20 @@ fn rotation(
     }
 }
 
-/// The longest time from the second majority's turn to the last restart in the middle.
-const AT_THE_TURN_MS: u64 = 20;
-/// The time for which the system works before the first restart.
+/// The maximum time from the handover to the second majority until the last restart of the middle nodes.
+const HANDOVER_MS: u64 = 20;
+/// How long the system works before the first restart.
 const BEFORE_RESTARTS_MS: u64 = 300;
-/// The range of times for which nodes are up between two restarts.
+/// How long nodes are up between two restarts.
 const UP_MS: (f64, f64) = (80.0, 400.0);
-/// The time between two power failures, each of which waits for a directory change.
+/// The time between two power failures. Each failure waits for a directory change.
 const POWER_EVERY_MS: u64 = 400;
-/// The longest wait for a directory change.
-const PATIENCE_MS: u64 = 250;
+/// The timeout for a directory change.
+const TRIGGER_TIMEOUT_MS: u64 = 250;
 /// The length of a turn that begins with a power failure.
 const TURN_MS: u64 = 450;
-/// The time for which both sides are away when the turn changes, because the triggers of two faults
-/// do not fire at the same time.
+/// How long both sides are unavailable during a handover. The overlap is needed because the triggers of two
+/// faults do not fire simultaneously.
 const TURNS_OVERLAP_MS: u64 = 50;
 
 /// The roles of the nodes in one quorum rotation.
@@ -143,7 +144,7 @@ impl Rotation<'_> {
         partition("handover", vec![away.to_vec(), working], cut)
     }
 
-    /// One side is away, then the other, while the nodes in the middle restart.
+    /// Makes one side unavailable, then the other, while the middle nodes restart.
     fn in_turn(&self, phase: &Phase, away: [Fault; 2], rng: &mut ChaCha8Rng) -> Vec<PlannedFault> {
         if self.request.kills_are_power_failures() {
             return self.in_turn_with_power_failures(phase, &away, rng);
@@ -154,12 +155,12 @@ impl Rotation<'_> {
             PlannedFault::new(phase.start_ms, half_ms, first),
             PlannedFault::new(half_ms, phase.end_ms, second),
         ];
-        faults.extend(self.restarts(phase.start_ms, half_ms + AT_THE_TURN_MS, rng));
+        faults.extend(self.restarts(phase.start_ms, half_ms + HANDOVER_MS, rng));
         faults
     }
 
-    /// Several turns. Each begins when power fails in the middle, so that no node is left that
-    /// could restore the lost data.
+    /// Several turns. Each begins with a power failure of the middle nodes, so that no reachable node can
+    /// restore the lost data.
     fn in_turn_with_power_failures(
         &self,
         phase: &Phase,
@@ -171,7 +172,7 @@ impl Rotation<'_> {
         let mut faults = vec![first];
         let turns = (phase.start_ms + TURN_MS..=phase.end_ms - TURN_MS).step_by(TURN_MS as usize);
         for (latest_ms, away) in turns.zip(away.iter().cycle().skip(1)) {
-            let at_ms = latest_ms - PATIENCE_MS;
+            let at_ms = latest_ms - TRIGGER_TIMEOUT_MS;
             let failure = self.power_failure(at_ms, rng);
             faults.push(PlannedFault {
                 when: failure.when.clone().map(Trigger::without_hold),
@@ -183,7 +184,7 @@ impl Rotation<'_> {
         faults
     }
 
-    /// Restarts of the nodes in the middle, at different points of their work.
+    /// Restarts the middle nodes at different points of their work.
     fn restarts(&self, start_ms: u64, end_ms: u64, rng: &mut ChaCha8Rng) -> Vec<PlannedFault> {
         let first_ms = start_ms + BEFORE_RESTARTS_MS;
         if !self.request.kills_are_power_failures() {
@@ -191,17 +192,17 @@ impl Rotation<'_> {
             let fault = self.kill(self.middle, Some(Flap { cut_ms, whole_ms }));
             return vec![PlannedFault::new(first_ms, end_ms, fault)];
         }
-        let times = (first_ms..end_ms.saturating_sub(PATIENCE_MS)).step_by(POWER_EVERY_MS as usize);
+        let times = (first_ms..end_ms.saturating_sub(TRIGGER_TIMEOUT_MS)).step_by(POWER_EVERY_MS as usize);
         times.map(|at_ms| self.power_failure(at_ms, rng)).collect()
     }
 
-    /// A power failure in the middle during a directory change.
+    /// A power failure of the middle nodes during a directory change.
     fn power_failure(&self, at_ms: u64, rng: &mut ChaCha8Rng) -> PlannedFault {
         let when = directory_change(&self.middle[0], rng);
         let end_ms = at_ms + log_uniform(rng, DOWN_MS);
         PlannedFault {
             when: Some(when),
-            patience_ms: Some(PATIENCE_MS),
+            patience_ms: Some(TRIGGER_TIMEOUT_MS),
             ..PlannedFault::new(at_ms, end_ms, self.kill(self.middle, None))
         }
     }
@@ -227,12 +228,12 @@ mod tests {
         })
     }
 
-    /// The nodes that work together with `node` at a time, if those in the middle are up.
+    /// The nodes that `node` can reach at `at_ms`, assuming that the middle nodes are up.
     fn reachable(node: &str, at_ms: u64, faults: &[PlannedFault], request: &Request<'_>) -> BTreeSet<String> {
-        let is_in_force = |fault: &&PlannedFault| fault.start_ms <= at_ms && at_ms < fault.end_ms;
+        let is_active = |fault: &&PlannedFault| fault.start_ms <= at_ms && at_ms < fault.end_ms;
         let is_reached = |other: &&String| {
-            let mut in_force = faults.iter().filter(is_in_force);
-            in_force.all(|planned| match &planned.fault {
+            let mut active = faults.iter().filter(is_active);
+            active.all(|planned| match &planned.fault {
                 Fault::Partition { cut, .. } => !cut.contains(&(node.to_owned(), (*other).clone())),
                 Fault::Kill { nodes, .. } => !nodes.contains(other) || middle(faults) == *nodes,
                 _ => true,
@@ -241,7 +242,7 @@ mod tests {
         request.nodes.iter().filter(is_reached).cloned().collect()
     }
 
-    /// The nodes that are killed again and again, or when a directory changes.
+    /// The middle nodes, which are killed repeatedly or on a directory change.
     fn middle(faults: &[PlannedFault]) -> Vec<String> {
         let mut restarts = faults.iter().filter_map(|planned| match &planned.fault {
             Fault::Kill {
@@ -282,7 +283,7 @@ mod tests {
                         let middle = middle(&faults);
                         let middle: BTreeSet<&String> = middle.iter().collect();
                         let mut majorities: BTreeSet<BTreeSet<String>> = BTreeSet::new();
-                        for at_ms in (phase.start_ms..phase.end_ms - PATIENCE_MS).step_by(50) {
+                        for at_ms in (phase.start_ms..phase.end_ms - TRIGGER_TIMEOUT_MS).step_by(50) {
                             for node in request.nodes.iter().filter(|node| !middle.contains(node)) {
                                 let working = reachable(node, at_ms, &faults, request);
                                 if working.len() * 2 > count {
@@ -341,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn power_fails_in_the_middle_during_directory_changes() {
+    fn middle_nodes_lose_power_during_directory_changes() {
         with_request("partition,kill,disk", 5, 3, |request| {
             let all = faults(request);
             let kills: Vec<&PlannedFault> = all

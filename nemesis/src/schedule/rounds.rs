@@ -1,9 +1,9 @@
-//! Schedules for runs of rounds, in which every decree has a new cluster.
+//! Schedules for round-based runs, in which every decree (one consensus instance) gets a new cluster.
 //!
-//! A round has [`WAVES`] waves of competing proposals, each with its own faults. The schedule has the usual format,
-//! but its clock runs only during waves: wave `n` is the time from `n * WAVE_MS` on, however long it really takes. A
-//! fault belongs to the wave in which it begins, and ends with that wave at the latest. Faults at the very start of a
-//! wave are in force before its first proposal.
+//! A round has [`WAVES`] waves of competing proposals, each with separate faults. The schedule has the usual
+//! format, but its clock runs only during waves: wave `n` starts at `n * WAVE_MS`, however long the waves
+//! really take. A fault belongs to the wave in which it begins, and ends with that wave at the latest. Faults
+//! at the very start of a wave are active before its first proposal.
 
 use super::generator::{check_names, draw_weighted, possible_shapes, stream_of, weighted_shapes};
 use super::{PlannedFault, Request, Schedule};
@@ -22,31 +22,32 @@ pub const WAVES: u64 = 2;
 /// The length of a wave in the schedule.
 pub const WAVE_MS: u64 = 50;
 
-/// The largest number of rounds in a run. Reports get slow with more faults.
+/// The maximum number of rounds in a run. More faults would make reports slow.
 const ROUNDS_MAX: u64 = 2_000;
 
-/// The share of waves with a partition, and with a packet fault.
+/// The share of waves with a partition, and the share with a packet fault.
 const NETWORK_SHARE: f64 = 0.6;
 
 /// The share of waves with a fault of each other kind.
 const OTHER_SHARE: f64 = 0.25;
 
-/// The share of later waves before which nodes restart, to show what they forget.
+/// The share of later waves that begin with a node restart, to reveal state that was not persisted.
 const RESTART_SHARE: f64 = 0.3;
 
-/// The range of times after the first proposal at which a fault interrupts the race.
+/// The delay from the first proposal until a fault interrupts the race.
 const DURING_RACE_MS: (f64, f64) = (1.0, 20.0);
 
 /// The end of a fault that lasts as long as its wave.
 const UNTIL_STOPPED_MS: u64 = 24 * 3_600_000;
 
-/// The largest number of rounds in a run of this length. A round takes at least its time in the schedule.
+/// The maximum number of rounds in a run of this length. A round takes at least its scheduled time.
 pub fn count(time_limit: Duration) -> u64 {
     let limit_ms = u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX);
     limit_ms.div_ceil(WAVES * WAVE_MS).clamp(1, ROUNDS_MAX)
 }
 
-/// Whether faults of a package fit into a round. The others take longer, or need a cluster with a past.
+/// Whether a package's faults fit into a round. Other faults take too long, or need a cluster that has been
+/// running for a while.
 pub fn supports(package: &Package) -> bool {
     let kinds = [
         "partition",
@@ -61,10 +62,10 @@ pub fn supports(package: &Package) -> bool {
 }
 
 impl Schedule {
-    /// Generates the faults of a run of rounds. The first round has none.
+    /// Generates the faults of a round-based run. The first round has no faults.
     ///
     /// # Errors
-    /// If a fault was requested that is impossible with these nodes, or in rounds.
+    /// If a requested fault is impossible with these nodes, or does not fit into a round.
     pub fn generate_rounds(request: &Request<'_>) -> Result<Schedule, Error> {
         let mut faults = Vec::new();
         for package in request.packages {
@@ -87,7 +88,8 @@ impl Schedule {
         Ok(Schedule::numbered(request.seed, faults))
     }
 
-    /// The faults of a wave, with times from its start. Those that reach its end last until they are stopped.
+    /// The faults of one wave, with times relative to its start. Faults that reach the end of the wave last
+    /// until they are stopped.
     pub fn wave(&self, number: u64) -> Schedule {
         let (start_ms, end_ms) = (number * WAVE_MS, (number + 1) * WAVE_MS);
         let faults = self
@@ -171,7 +173,7 @@ fn process_fault(
     }
 }
 
-/// Mostly a mild fault on all links, which varies the order of messages without stopping them.
+/// Draws a packet fault, usually a mild one on all links that reorders messages without blocking them.
 fn packet_fault(forms: &[Form], nodes: &[String], rng: &mut ChaCha8Rng) -> Fault {
     let mild = forms.choose_weighted(rng, packet::noise_weight).ok();
     match mild.filter(|_| nodes.len() > 1 && rng.random_bool(0.75)) {

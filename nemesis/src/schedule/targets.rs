@@ -1,20 +1,21 @@
-//! Kinds of fault that hit only some nodes: `--nemesis kill@acceptor`.
+//! Fault kinds that are restricted to some nodes: `--nemesis kill@acceptor`.
 
 use super::{Request, Schedule};
 use crate::{Error, Package};
 
 impl Schedule {
-    /// Generates a schedule in which each kind in `targets` hits only its nodes, as if they were the whole cluster.
+    /// Generates a schedule in which each kind in `targets` hits only the nodes listed for it, as if they
+    /// were the whole cluster.
     ///
     /// # Errors
-    /// Those of `generate`.
+    /// Any error from `generate`.
     pub fn generate_for(
         request: &Request<'_>,
         targets: &[(&str, Vec<String>)],
         generate: fn(&Request<'_>) -> Result<Schedule, Error>,
     ) -> Result<Schedule, Error> {
         let part = |request: &Request<'_>, has_kind: &dyn Fn(&str) -> bool| {
-            // `disk` makes kills power failures, wherever it applies.
+            // Always keep `disk`, because it turns kills into power failures on any node.
             let is_needed = |package: &&Package| has_kind(package.kind()) || package.kind() == "disk";
             let packages: Vec<Package> = request.packages.iter().filter(is_needed).cloned().collect();
             let mut faults = generate(&Request {

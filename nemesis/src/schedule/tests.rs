@@ -1,6 +1,6 @@
 //! Properties of generated schedules that hold for every seed.
 //!
-//! This file has those of the whole schedule, and the functions that generate schedules for all topics.
+//! This file tests whole schedules, and has the schedule generators that the submodules share.
 
 mod forms;
 mod primary;
@@ -58,7 +58,7 @@ fn the_seed_determines_the_faults() {
 }
 
 #[test]
-fn another_kind_removes_faults_but_changes_none() {
+fn adding_a_kind_may_remove_faults_but_never_changes_them() {
     let of_kind = |faults: Vec<PlannedFault>, kind: &str| -> Vec<(u64, u64, Fault)> {
         let faults = faults.into_iter().filter(|planned| planned.fault.kind() == kind);
         faults

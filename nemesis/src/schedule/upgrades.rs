@@ -1,7 +1,7 @@
-//! Upgrades: the cluster changes to one version after another, spread over the run.
+//! Upgrades: the cluster moves through a sequence of versions, spread over the run.
 //!
-//! Each change has a part of the run to itself, with time before it and after it in which all nodes have the
-//! same version. Other faults go on meanwhile; only the phases that are reserved for them are avoided.
+//! Each version change gets a separate part of the run, which starts and ends with all nodes on the same
+//! version. Other faults continue meanwhile; upgrades avoid only the reserved phases.
 
 use super::generator::{Bag, stream_of};
 use super::{PlannedFault, Request, phases};
@@ -12,26 +12,26 @@ use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
-/// The range of times until the first node changes, as shares of the part of the run.
+/// The time until the first node changes, as a fraction of the version change's part of the run.
 const FIRST: (f64, f64) = (0.1, 0.25);
-/// The range of times from the first node to the last, as shares of the part of the run.
+/// The time from the first node to the last, as a fraction of that part.
 const ROLLOUT: (f64, f64) = (0.3, 0.6);
-/// The range of pauses between two nodes, relative to each other.
+/// The relative length of the pause between two nodes.
 const PAUSE: (f64, f64) = (0.5, 1.5);
-/// The share of nodes that start again at once.
+/// The share of nodes that restart immediately.
 const AT_ONCE: f64 = 0.7;
-/// The range of times after which nodes are killed during their start, in milliseconds.
+/// The delay from a node's start until it is killed, in milliseconds.
 const KILLED_AFTER_MS: std::ops::RangeInclusive<u64> = 5..=300;
-/// The groups of upgrades begin after those of late messages.
+/// Upgrade groups are numbered after the groups of late messages.
 const FIRST_GROUP: u32 = 50_000;
 
-/// A step of a rollout: nodes that change at the same time, and the version that they get.
+/// A step of a rollout: nodes that change at the same time, and their new version.
 struct Step<'a> {
     nodes: Vec<String>,
     to: &'a String,
 }
 
-/// The upgrades of a run. None if the cluster has only one version.
+/// The upgrades of a run. Empty if the cluster has only one version.
 pub fn faults(rollouts: &[Rollout], request: &Request<'_>) -> Vec<PlannedFault> {
     let mut rollouts = rollouts.to_vec();
     if rollouts == [Rollout::Rolling] && request.failover.is_some() {
@@ -52,7 +52,7 @@ pub fn faults(rollouts: &[Rollout], request: &Request<'_>) -> Vec<PlannedFault> 
             steps.len(),
             &mut rng,
         );
-        // The executor gives this node's place to the primary.
+        // The executor swaps this node with the actual primary.
         let primary = match rollout {
             Rollout::PrimaryFirst => steps.first(),
             Rollout::PrimaryLast => steps.last(),
@@ -107,7 +107,7 @@ fn steps<'a>(
     }
 }
 
-/// The begin and the end of each step, in milliseconds.
+/// The start and end of each step, in milliseconds.
 fn times(
     request: &Request<'_>,
     part_begin_ms: u64,
@@ -138,7 +138,7 @@ fn times(
             true => free_ms,
             false => start_ms,
         };
-        // Never before the previous node, which a reserved phase may have delayed.
+        // Never start before the previous step, which a reserved phase may have delayed.
         let start_ms = start_ms.max(times.last().map_or(0, |(_, end_ms)| end_ms + 1));
         times.push((start_ms, start_ms + down_ms));
     }
@@ -195,7 +195,7 @@ mod tests {
                 }
                 assert_eq!(seen.len(), 5, "{rollouts}, seed {seed}");
                 for (node, mut versions) in seen {
-                    // A retreat has further steps.
+                    // A retreat adds extra steps.
                     assert_eq!(versions.last().unwrap(), "1", "{node}");
                     versions.dedup();
                     let mut expected = ["2", "3", "1"].iter();
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn upgrades_need_a_second_version_and_leave_other_faults_as_they_are() {
+    fn upgrades_need_two_versions_and_do_not_change_other_faults() {
         assert_eq!(generate("upgrade", &["1"], 7), []);
         let without_id = |faults: Vec<PlannedFault>| -> Vec<(u64, Fault)> {
             let others = faults

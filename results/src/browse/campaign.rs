@@ -1,7 +1,7 @@
-//! The page of a campaign: its distinct violations with their rates and smallest runs, the tested
-//! combinations, and runs without a verdict. It is also a file that needs no server.
+//! The campaign page: distinct violations with their rates and smallest runs, the tested combinations, and
+//! runs without a verdict. The page can also be rendered as a standalone file.
 //!
-//! Read next: [`list`] for all campaigns, [`changes`] for the comparison of two.
+//! Read next: [`list`] for the list of campaigns, [`changes`] for comparing two campaigns.
 
 pub mod changes;
 pub mod list;
@@ -12,16 +12,16 @@ use crate::document::Outcome;
 use crate::text::{count, rate, visible};
 use askama::Template;
 
-/// A campaign, with texts for readers.
+/// A campaign, with its text formatted for display.
 #[derive(Clone, Debug)]
 pub struct Campaign {
-    /// Name of its directory in the store.
+    /// Name of the campaign's directory in the store.
     pub id: String,
     /// Start time in UTC.
     pub started_at: String,
     /// The worst verdict of its runs; `None` without runs.
     pub verdict: Option<Outcome>,
-    /// Whether it is in progress.
+    /// Whether the campaign is in progress.
     pub is_in_progress: bool,
     /// Number of findings and runs.
     pub headline: String,
@@ -42,25 +42,25 @@ pub struct Campaign {
 pub struct Finding {
     /// Stable code, such as `register.stale-read`.
     pub code: String,
-    /// What crashes of this kind have in common.
+    /// For a crash, the signature that identifies crashes with the same cause.
     pub signature: Option<String>,
     /// The system.
     pub system: String,
     /// The workload.
     pub workload: String,
-    /// The problem in the smallest run.
+    /// A description of the problem in the smallest run.
     pub sentence: String,
     /// Number of runs with this problem.
     pub found: usize,
     /// Number of runs of this system and workload that have a verdict.
     pub runs: usize,
-    /// Rates by faults.
+    /// The rate of the problem for each set of faults.
     pub by_faults: String,
     /// Size and seed of the smallest run.
     pub smallest: String,
-    /// URL of its report, relative to the campaign.
+    /// URL of the smallest run's report, relative to the campaign.
     pub report: Option<String>,
-    /// Command that repeats it.
+    /// Command that repeats the smallest run.
     pub command: String,
 }
 
@@ -86,7 +86,7 @@ pub struct UndecidedRun {
     pub title: String,
     /// The reason.
     pub sentence: String,
-    /// URL of its report, relative to the campaign.
+    /// URL of the run's report, relative to the campaign.
     pub report: Option<String>,
 }
 
@@ -146,13 +146,13 @@ struct File<'a> {
     campaign: &'a Campaign,
 }
 
-/// Renders the page on the server. `earlier` is the campaign before, for a comparison.
+/// Renders the page for the server. `earlier` is the previous campaign, for the comparison link.
 pub fn page(campaign: &Campaign, earlier: Option<&Campaign>) -> Result<String, askama::Error> {
     let earlier = earlier.map(|earlier| changes::address(earlier, campaign));
     Page { campaign, earlier }.render()
 }
 
-/// Renders the page as a file beside the runs of the campaign.
+/// Renders the page as a standalone file, stored beside the campaign's runs.
 pub fn file(campaign: &Campaign) -> Result<String, askama::Error> {
     File { campaign }.render()
 }

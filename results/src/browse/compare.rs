@@ -1,5 +1,5 @@
-//! The comparison of two runs: verdict, options, operations, faults and evidence. Differences are
-//! marked, and different options come first.
+//! Compares two runs: verdict, options, operations, faults and evidence. Differences are marked, and options
+//! that differ come first.
 
 use super::runs::RunEntry;
 use crate::document::Results;
@@ -66,7 +66,7 @@ fn line(name: &str, one: String, other: String) -> Line {
     }
 }
 
-/// Compares a value of the results. A run without results shows `–`.
+/// Compares one field of the results. A run without results shows `–`.
 fn results_line(name: &str, one: &Side<'_>, other: &Side<'_>, value: &dyn Fn(&Results) -> String) -> Line {
     let shown = |side: &Side<'_>| side.results.as_ref().map_or_else(|| "–".to_owned(), value);
     line(name, shown(one), shown(other))

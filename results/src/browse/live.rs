@@ -1,8 +1,8 @@
-//! The page of a run in progress, from its history as it grows: operations per second, faults in
-//! force and the state of nodes.
+//! The page for a run in progress, built from its growing history: operations per second, active faults and
+//! node states.
 //!
-//! [`Live`] takes the bytes that were added to the file and has a [`Snapshot`] at any time. It
-//! accepts any input: invalid lines are skipped, endless ones dropped, and all lists are bounded.
+//! [`Live`] consumes the bytes appended to the file and can produce a [`Snapshot`] at any time. It accepts
+//! any input: it skips invalid lines, drops overlong lines, and bounds all lists.
 
 use crate::text::{self, seconds, visible};
 use askama::Template;
@@ -14,28 +14,28 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// Length of the throughput chart, in seconds.
 const SECONDS_MAX: usize = 120;
-/// Largest number of events that are listed.
+/// Maximum number of listed events.
 const EVENTS_MAX: usize = 14;
-/// Longest line that is parsed.
+/// Maximum length of a parsed line.
 const LINE_BYTES_MAX: usize = 1 << 20;
-/// Largest number of nodes, and of faults, that are shown.
+/// Maximum number of nodes, and of faults, on the page.
 const SHOWN_MAX: usize = 99;
 
 /// State of a run in progress.
 #[derive(Debug, Default)]
 pub struct Live {
-    /// Start of a line that is not complete yet.
+    /// The start of a line that is not complete yet.
     partial_line: Vec<u8>,
-    /// Whether that line is too long, and the rest of it is dropped.
+    /// Whether the current line is too long, so that the rest of it is dropped.
     is_too_long: bool,
     header: Option<Header>,
     phase: Option<Phase>,
     now_ns: u64,
     counts: Counts,
-    /// Operations that began in each second, starting with `first_second`.
+    /// Operations invoked per second, starting at `first_second`.
     per_second: VecDeque<u32>,
     first_second: u64,
-    /// Faults in force, and when they began.
+    /// Active faults and their start times.
     faults: BTreeMap<u32, (history::Fault, u64)>,
     events: VecDeque<LiveEvent>,
     exited: BTreeSet<String>,
@@ -57,7 +57,7 @@ pub struct Counts {
 /// An event of the run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct LiveEvent {
-    /// Time of the event: `31.418 s`. For a fault in force, its duration.
+    /// Time of the event: `31.418 s`. For an active fault, its duration so far.
     pub at: String,
     /// Description.
     pub what: String,
@@ -74,7 +74,7 @@ pub struct NodeState {
     pub state: &'static str,
 }
 
-/// Content of the page at some time.
+/// The content of the page at one moment.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Snapshot {
     /// Name of the current phase.
@@ -87,7 +87,7 @@ pub struct Snapshot {
     pub per_second: Vec<u32>,
     /// Operations that began in the last complete second.
     pub rate: u32,
-    /// Faults in force, and for how long.
+    /// Active faults and their durations.
     pub faults: Vec<LiveEvent>,
     /// Nodes of the system.
     pub nodes: Vec<NodeState>,
@@ -113,7 +113,7 @@ struct Exit {
 }
 
 impl Live {
-    /// Processes bytes that were added to the history. They may end within a line.
+    /// Processes bytes appended to the history. The bytes may end in the middle of a line.
     pub fn feed(&mut self, mut bytes: &[u8]) {
         while let Some(end) = bytes.iter().position(|byte| *byte == b'\n') {
             let (line, after) = bytes.split_at(end);
@@ -190,7 +190,7 @@ impl Live {
         let Some(index) = second.checked_sub(self.first_second) else {
             return;
         };
-        // Times in other tools' histories may jump far ahead. Then the chart starts again.
+        // Times in other tools' histories may jump far ahead. In that case, restart the chart.
         if index >= (self.per_second.len() + SECONDS_MAX) as u64 {
             self.per_second.clear();
             self.first_second = second;
@@ -290,7 +290,7 @@ struct Page<'a> {
     span: usize,
 }
 
-/// Renders the page of a run in progress. `events` is the URL from which its script gets updates.
+/// Renders the page for a run in progress. The page's script gets its updates from the URL `events`.
 pub fn page(title: &str, events: &str, snapshot: &Snapshot) -> Result<String, askama::Error> {
     let most = snapshot.per_second.iter().copied().max().unwrap_or(0);
     let height = |count: &u32| (u64::from(*count) * 100 / u64::from(most.max(1))) as u32;
@@ -335,7 +335,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_is_down_while_its_fault_is_in_force() {
+    fn a_node_is_down_while_its_fault_is_active() {
         let mut live = Live::default();
         live.feed(format!("{HEADER}\n{}", kill("installed")).as_bytes());
         let states = |live: &Live| {

@@ -1,4 +1,4 @@
-//! The page of a run: its main facts and its files.
+//! The page for one run: its main facts and its files.
 
 use super::Badge;
 use super::runs::{RunEntry, encoded_path};
@@ -9,7 +9,7 @@ use askama::Template;
 /// A file of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct RunFile {
-    /// Path relative to the folder of the run, separated by `/`.
+    /// Path relative to the run's directory, separated by `/`.
     pub path: String,
     /// Size of the file.
     pub bytes: u64,
@@ -29,10 +29,10 @@ struct Page {
     left_out: usize,
 }
 
-/// Renders the page of a run that is not in progress.
+/// Renders the page for a run that is not in progress.
 ///
-/// `argv` has the arguments that repeat the run, and `left_out` is the number of files that are
-/// missing in `files`.
+/// `argv` is the command line that repeats the run, and `left_out` is the number of files omitted from
+/// `files`.
 pub fn page(
     entry: &RunEntry,
     argv: &[String],

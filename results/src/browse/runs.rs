@@ -1,4 +1,4 @@
-//! The list of runs, newest first, in pages and with filters. Both are part of the URL.
+//! The paginated, filterable list of runs, newest first. The page number and the filters are part of the URL.
 
 use super::Badge;
 use super::campaign::Campaign;
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 /// Number of runs on a page.
 pub const RUNS_PER_PAGE: usize = 100;
 
-/// A run of the store.
+/// A run in the store.
 #[derive(Clone, Debug)]
 pub struct RunEntry {
     /// Description of the run.
@@ -30,7 +30,7 @@ impl RunEntry {
         format!("/runs/{}/{}/", encoded(&self.row.name), encoded(&self.row.id))
     }
 
-    /// The requested kinds of fault, or `none`.
+    /// The requested fault kinds, or `none`.
     pub(super) fn faults(&self, chars_max: usize) -> String {
         match self.row.nemesis.as_slice() {
             [] => "none".to_owned(),
@@ -79,8 +79,8 @@ struct Choice {
     is_chosen: bool,
 }
 
-/// Renders page `number` of the runs that match the filter, below some campaigns. `remark` is shown above them and tells
-/// which parts of the URL were ignored.
+/// Renders page `number` of the runs that match the filter, below `campaigns`. `remark` is shown above the
+/// runs, and says which parts of the URL were ignored.
 pub fn page(
     store: &str,
     campaigns: &[Campaign],
@@ -151,13 +151,14 @@ fn row(entry: &RunEntry) -> Row {
     Row {
         report: match has_report {
             true => Some(format!("{address}report.html")),
-            // A failed run may have no report. Its own page links to the one that exists.
+            // A run that ended in an error may have no report. Link to the run's page, which links to the
+            // report if there is one.
             false => (row.verdict == Some(Outcome::Error)).then(|| address.clone()),
         },
         address,
         value: format!("{}/{}", row.name, row.id),
         id: visible(&row.id, 60),
-        // Without a start time, the name of the folder has to do.
+        // Without a start time, fall back to the directory name.
         started: match row.started_at.replace('T', " ").trim_end_matches('Z') {
             "" => visible(&row.id, 60),
             started => started.to_owned(),

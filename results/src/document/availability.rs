@@ -1,15 +1,16 @@
-//! The rule of `--availability`: a minimum share of operations has to succeed.
+//! The `--availability` rule: a minimum share of operations must succeed.
 //!
-//! Unlike the rules of evidence, a run that fails it is invalid, since the user required it.
+//! Failing an evidence rule makes a run unknown, but failing this rule makes it invalid, because the user
+//! required it.
 
 use crate::run_info::RunInfo;
 use evidence::Rule;
 use evidence::coverage::Coverage;
 
-/// Name of the rule, and code of the violation.
+/// The rule's name, which is also the violation code.
 pub const NAME: &str = "availability";
 
-/// Checks the rule. `None` if the run does not require a share.
+/// Checks the rule. Returns `None` if the run has no `--availability`.
 pub fn rule(info: Option<&RunInfo>, coverage: &Coverage) -> Option<Rule> {
     let required = info?.number(NAME)?;
     let (ok, total) = (coverage.operations.ok, coverage.operations.total());

@@ -15,7 +15,7 @@ use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
 
 impl Results {
-    /// Builds the results of a finished run, which has to pass all rules of evidence.
+    /// Builds the results of a finished run that must pass all evidence rules.
     pub fn new(
         info: Option<&RunInfo>,
         history: &History,
@@ -32,10 +32,9 @@ impl Results {
         )
     }
 
-    /// Builds the results of a run that has to pass the rules of evidence of this strictness.
+    /// Builds the results of a run that must pass the evidence rules selected by `strictness`.
     ///
-    /// A remark lists failed rules that were ignored. `writer` tells whether the run is still in
-    /// progress.
+    /// A remark lists failed rules that were ignored. `writer` says whether the run is still in progress.
     pub fn with_evidence(
         info: Option<&RunInfo>,
         history: &History,
@@ -49,7 +48,7 @@ impl Results {
         rules.extend(availability::rule(info, coverage));
         let crashes = evidence::crashes(history, &coverage.faults);
         let (verdict, reason) = decide(history, analysis, coverage, &rules, &crashes, strictness);
-        // The verdict is derived from the original values, and everything below from redacted ones.
+        // The verdict is derived from the original values; everything below uses redacted values.
         let redaction = RunInfo::redaction_of(info);
         let (history, analysis) = (&*redaction.history(history), &*redaction.analysis(analysis));
         let main_s = text::seconds(coverage.main_ns.1.saturating_sub(coverage.main_ns.0));
@@ -161,7 +160,7 @@ impl Results {
     }
 }
 
-/// The run without its program, which is part of `system`.
+/// The run info without the program file, which is reported under `system`.
 fn run_row(info: &RunInfo) -> RunInfo {
     RunInfo {
         program_file: None,
@@ -180,8 +179,9 @@ fn truncation_remark(history: &History) -> Option<String> {
 
 fn extra_answers_remark(history: &History) -> Option<String> {
     let is_extra = |(_, note): &(u64, Note)| matches!(note, Note::ExtraAnswer { .. });
-    let remark = "At least one connection had more answers than requests, so answers may belong to earlier requests. \
-                  Outcomes are unknown there, and on connections that ended before an extra answer could show.";
+    let remark = "At least one connection had more responses than requests, so responses may belong to earlier requests. \
+                  Outcomes count as unknown on such connections, and on connections that closed before an extra \
+                  response could be detected.";
     history.notes.iter().any(is_extra).then(|| remark.to_owned())
 }
 
@@ -192,7 +192,8 @@ fn invalid_output_remarks(history: &History) -> impl Iterator<Item = String> {
     })
 }
 
-/// Reason why the main phase ended early. Requests to stop that came later changed nothing.
+/// The reason why the main phase ended early. Stop requests after the main phase are ignored, because they
+/// had no effect.
 fn stop_reason(history: &History, main_ns: (u64, u64)) -> Option<StopReason> {
     history.notes.iter().find_map(|(at_ns, note)| match note {
         Note::Stop(reason) if (main_ns.0..=main_ns.1).contains(at_ns) => Some(*reason),
@@ -268,7 +269,7 @@ fn coverage_row(coverage: &Coverage) -> CoverageRow {
     }
 }
 
-/// The check against the model, and a check for each rule of evidence.
+/// The check against the model, followed by one check per evidence rule.
 fn checks(analysis: &Analysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> {
     let rule_check = |rule: &Rule| Check {
         name: rule.name(),
@@ -284,7 +285,7 @@ fn checks(analysis: &Analysis, rules: &[Rule], crashes: &[Crash]) -> Vec<Check> 
         stats: None,
         limits: None,
     };
-    // The first rule is that the check against the model finished. That check itself tells it.
+    // Skip the first rule, that the checker finished, because the model check already reports that.
     let rules = rules.iter().skip(1).map(rule_check);
     std::iter::once(model_check(analysis)).chain(rules).collect()
 }
@@ -334,7 +335,8 @@ fn model_check(analysis: &Analysis) -> Check {
     }
 }
 
-/// Converts a value of the system under test. A huge one becomes a string with its start and size.
+/// Converts a value from the system under test to JSON. A huge value is replaced by a string with its prefix
+/// and size.
 pub(super) fn bounded(history: &History, value: Value) -> serde_json::Value {
     const BYTES_MAX: usize = 4096;
     const CHARS_SHOWN: usize = 200;
@@ -345,7 +347,7 @@ pub(super) fn bounded(history: &History, value: Value) -> serde_json::Value {
     }
     let text = value.as_str().unwrap_or(json);
     let start: String = text.chars().take(CHARS_SHOWN).collect();
-    format!("{start}… ({} bytes, whole in history.jsonl)", count(json.len())).into()
+    format!("{start}… ({} bytes, full value in history.jsonl)", count(json.len())).into()
 }
 
 const WITNESS_FILE: &str = "witness.jsonl";

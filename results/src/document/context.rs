@@ -1,6 +1,7 @@
-//! Context of a violation: the faults that were in force during it, and all results for its object.
+//! The context of a violation: the faults that were active during it, and all results returned for its
+//! object.
 //!
-//! Neither is part of the proof, which rests on the operations of the counterexample alone.
+//! Neither is part of the proof, which depends only on the operations of the counterexample.
 
 use super::build::bounded;
 use super::{FaultRow, Results, ViolationRow};
@@ -11,22 +12,21 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Largest number of distinct results that are listed for a node.
+/// Maximum number of distinct results listed per node.
 const ANSWERS_MAX: usize = 24;
 
-/// Largest number of changes that are shown to readers. `results.json` has all.
+/// Maximum number of fault transitions shown in reports. `results.json` has all of them.
 const SHOWN_MAX: usize = 8;
 
-/// The beginning or the end of a fault that was in force during a counterexample.
+/// The start or end of a fault that was active during a counterexample.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ChangeRow {
     /// Number of the fault in the schedule, as in `faults`.
     pub fault: u32,
-    /// `begin` or `end`. A fault without `end` was in force until the last operation had ended, or
-    /// longer.
+    /// `begin` or `end`. A fault without an `end` was active at least until the last operation ended.
     pub event: String,
-    /// Time since the start of the first operation. It is negative for the `begin` of a fault that was
-    /// in force already.
+    /// Time since the start of the first operation. Negative for the `begin` of a fault that was already
+    /// active.
     pub after_ms: f64,
     /// Description, such as `kill n3`.
     pub what: String,
@@ -35,33 +35,33 @@ pub struct ChangeRow {
 /// A result that a node returned, and how often.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct AnswerRow {
-    /// The result. One of more than 4,096 bytes is a string with its start and size.
+    /// The result. A result over 4,096 bytes is replaced by a string with its prefix and size.
     pub value: serde_json::Value,
     /// Number of operations that returned it.
     pub count: usize,
 }
 
 impl ChangeRow {
-    /// Whether the fault was in force when the first operation started.
+    /// Whether the fault was already active when the first operation started.
     pub fn is_earlier(&self) -> bool {
         self.after_ms < 0.0
     }
 
-    /// `+56 ms`, or `−694 ms` for a fault that was in force already.
+    /// `+56 ms`, or `−694 ms` for a fault that was already active.
     pub fn after(&self) -> String {
         let sign = if self.is_earlier() { '−' } else { '+' };
         format!("{sign}{:.0} ms", self.after_ms.abs())
     }
 }
 
-/// Finds the faults that were in force within a window, and when they began and ended, in order.
+/// The starts and ends of the faults that were active within a time window, in order.
 pub fn changes(faults: &[FaultRow], [from_s, to_s]: [f64; 2]) -> Vec<ChangeRow> {
     let mut changes = Vec::new();
     for fault in faults {
-        let is_in_force = fault.ended_s.is_none_or(|ended_s| ended_s >= from_s);
+        let is_active = fault.ended_s.is_none_or(|ended_s| ended_s >= from_s);
         let started_s = fault.started_s.filter(|started_s| {
-            let was_in_force = *started_s < from_s && is_in_force;
-            was_in_force || (from_s..to_s).contains(started_s)
+            let was_active = *started_s < from_s && is_active;
+            was_active || (from_s..to_s).contains(started_s)
         });
         let ended_s = fault.ended_s.filter(|ended_s| (from_s..to_s).contains(ended_s));
         let ends = [
@@ -81,12 +81,11 @@ pub fn changes(faults: &[FaultRow], [from_s, to_s]: [f64; 2]) -> Vec<ChangeRow> 
     changes
 }
 
-/// The beginnings and ends of faults to show readers of a violation, in order, and the number of
-/// others.
+/// The fault starts and ends to show for a violation, in order, and the number omitted.
 ///
-/// Of many, those closest to the cause are shown. Lost data was lost after it had been acknowledged,
-/// and the read that misses it may come much later. For any other violation, the faults right before
-/// its end matter most.
+/// If there are too many, this keeps those closest to the likely cause. Data is lost after it was
+/// acknowledged, and the read that misses it may come much later, so for lost data the focus is the
+/// acknowledgement. For any other violation, the focus is its end.
 pub fn shown_changes(results: &Results, violation: &ViolationRow) -> (Vec<ChangeRow>, usize) {
     let [from_s, to_s] = violation.window_s;
     let mut shown = changes(&results.faults, violation.window_s);
@@ -115,8 +114,8 @@ pub fn shown_changes(results: &Results, violation: &ViolationRow) -> (Vec<Change
     (shown, others)
 }
 
-/// End of the last update that had completed before the last operation of a counterexample started,
-/// in milliseconds since the start of the first one; 0 if there is none.
+/// The end of the last update that completed before the counterexample's last operation started, in
+/// milliseconds since its first operation started; 0 if there is no such update.
 fn last_update_ms(violation: &ViolationRow) -> f64 {
     let (Some(first), Some(last)) = (violation.core.first(), violation.core.last()) else {
         return 0.0;
@@ -154,7 +153,7 @@ pub fn answers_by_node(history: &History, key: u32) -> BTreeMap<String, Vec<Answ
         .collect()
 }
 
-/// The most frequent results, in the order of their texts where the count is the same.
+/// The most frequent results. Ties are ordered by their JSON text.
 fn most_frequent(history: &History, counts: FxHashMap<Value, usize>) -> Vec<(Value, usize)> {
     let text = |value: Value| history.values.json(value);
     let order = |one: &(Value, usize), other: &(Value, usize)| {
@@ -197,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_that_was_in_force_the_whole_time_has_only_a_beginning() {
+    fn a_fault_that_spans_the_window_has_only_a_start() {
         let mut results = first_results();
         let fault = &mut results.faults[0];
         (fault.started_s, fault.ended_s) = (Some(2.0), Some(5.0));
@@ -216,8 +215,8 @@ mod tests {
         );
     }
 
-    /// The times in seconds of the changes that are shown for a violation of this kind, and the number
-    /// of others. A writes from 0 to 1 s, and B reads from 99 to 100 s. Each fault lasts half a second.
+    /// The times in seconds of the fault transitions shown for a violation with this code, and the number
+    /// omitted. A writes from 0 to 1 s, and B reads from 99 to 100 s. Each fault lasts half a second.
     fn shown(code: &str, starts_s: &[f64]) -> (Vec<f64>, usize) {
         let mut results = first_results();
         let fault = results.faults[0].clone();

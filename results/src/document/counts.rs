@@ -17,7 +17,7 @@ impl Operations {
 /// Counts the operations of a history. `main_s` is the length of its main phase.
 pub fn operations(history: &History, coverage: &Coverage, main_s: f64) -> Operations {
     let phases = history::timeline::phases(history);
-    // Phases follow each other, so an operation belongs to the last one that had begun.
+    // Phases are consecutive, so an operation belongs to the last phase that began before it.
     let phase_of = |operation: &Operation| {
         let begun = phases.partition_point(|(_, start_ns, _)| *start_ns <= operation.start_ns);
         begun.checked_sub(1)
@@ -59,7 +59,7 @@ struct Group<'a> {
 
 /// Counts operations by group. `group_of` returns the index of an operation's group in `names`.
 ///
-/// Groups without operations are left out, and so are operations without a group.
+/// Omits empty groups and operations without a group.
 fn by_group<'a>(
     history: &History,
     names: impl Iterator<Item = &'a str>,

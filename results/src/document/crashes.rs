@@ -1,6 +1,6 @@
-//! The nodes that exited by themselves, with the last lines of their logs.
+//! Nodes that exited unexpectedly, with the last lines of their logs.
 //!
-//! The verdict depends on the history alone. The logs explain a crash, and tell which crashes of several
+//! The verdict depends only on the history. The logs explain a crash, and show which crashes in different
 //! runs have the same cause.
 
 use super::{ReasonGiven, Results};
@@ -23,7 +23,7 @@ const LINES_MAX: usize = 8;
 /// Maximum number of lines from the beginning of a long trace.
 const FIRST_LINES_MAX: usize = 5;
 
-/// Parts of lines with which programs announce that they cannot go on.
+/// Substrings that mark a log line as a fatal error.
 const PANICS: [&str; 9] = [
     "panicked at",
     "panic:",
@@ -46,10 +46,11 @@ static VARYING: LazyLock<Regex> = LazyLock::new(|| {
 pub struct CrashRow {
     /// Name of the node.
     pub node: String,
-    /// Program beside the node that ended first, from `[[node.also]]`. Absent for the node's own program.
+    /// The companion program from `[[node.also]]` that exited first. Absent if the node's main program
+    /// exited.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub program: Option<String>,
-    /// Time of the exit, or of the first one.
+    /// Time of the exit, or of the first exit if there were several.
     pub at_s: f64,
     /// Number of times that the node exited in this way.
     pub times: usize,
@@ -57,15 +58,15 @@ pub struct CrashRow {
     pub status: Option<i32>,
     /// Name of the signal that killed the program, such as `SIGSEGV`; null if it exited.
     pub signal: Option<String>,
-    /// `crash` if only a bug of the program explains it, which makes the run invalid. Otherwise
-    /// `no-unexpected-exit`, the rule of evidence.
+    /// `crash` if only a bug in the program explains the exit, which makes the run invalid. Otherwise
+    /// `no-unexpected-exit`, the name of the evidence rule.
     pub code: String,
     /// The crash in one sentence.
     pub sentence: String,
-    /// Last lines that the program had written to its log. Empty if there are none.
+    /// Last lines that the program had written to its log. May be empty.
     pub log: Vec<String>,
-    /// Text that crashes with the same cause have in common: how the program ended and the line that tells
-    /// why, without numbers.
+    /// A signature shared by crashes with the same cause: how the program ended and the log line that says
+    /// why, with numbers removed.
     pub signature: String,
 }
 
@@ -100,19 +101,19 @@ impl CrashRow {
         self.code == CODE
     }
 
-    /// Whether the reason of a verdict begins with this crash. It may name others, too.
-    pub fn is_told_by(&self, reason: &ReasonGiven) -> bool {
+    /// Whether the verdict's reason starts by describing this crash. The reason may also name other crashes.
+    pub fn is_described_by(&self, reason: &ReasonGiven) -> bool {
         reason.sentence.starts_with(self.sentence.trim_end_matches('.'))
     }
 
-    /// Adds what the program wrote before it ended.
+    /// Fills in the log excerpt and extends the signature from the program's last output.
     fn add_output(&mut self, output: &[String]) {
         let reason = output.iter().rposition(|line| is_panic(line));
         self.log = excerpt(output, reason);
-        // A program that a signal killed did not know it. Its last line is about something else.
+        // A program that a signal killed had no warning, so its last line is unrelated to the crash.
         let stopped_on_purpose = self.status.is_some() || self.signal.as_deref() == Some("SIGABRT");
         let reason = match reason {
-            // Rust has the place on one line, and the message on the next.
+            // A Rust panic prints the location on one line and the message on the next.
             Some(line) if output[line].ends_with(':') => output[line..].iter().take(2).collect(),
             Some(line) => vec![&output[line]],
             None => output.last().filter(|_| stopped_on_purpose).into_iter().collect(),
@@ -144,7 +145,7 @@ fn excerpt(output: &[String], reason: Option<usize>) -> Vec<String> {
     }
 }
 
-/// Names the crashed nodes that had no final reads. `None` if there are none.
+/// Names the crashed nodes that had no final reads. `None` if no such node exists.
 pub fn final_reads_remark(history: &History, crashes: &[Crash]) -> Option<String> {
     let final_ns = phase_start_ns(history, Phase::Final)?;
     let is_left_out = |node: &&String| {
@@ -162,7 +163,7 @@ pub fn final_reads_remark(history: &History, crashes: &[Crash]) -> Option<String
 }
 
 impl Results {
-    /// Adds the last lines of the logs of crashed nodes. `directory` is the folder of the run.
+    /// Adds the last log lines of crashed nodes. `directory` is the run's directory.
     pub fn add_crash_logs(&mut self, directory: &Path) {
         let run = self.run.as_ref();
         let logs_to_stdout = run.is_none_or(|run| run.environment.network != "messages");

@@ -1,5 +1,5 @@
-//! Network use of Maelstrom nodes, as Maelstrom reports it: messages per operation, and how long an
-//! element of a broadcast takes to reach every node.
+//! Network efficiency of Maelstrom nodes, with Maelstrom's metrics: messages per operation, and how long a
+//! broadcast element takes to reach every node.
 
 use crate::run_info::RunInfo;
 use crate::text::{count, seconds};

@@ -1,4 +1,4 @@
-//! What became of the elements of queues, sets and lists: numbers, and the elements themselves.
+//! The fate of the elements of queues, sets and lists: counts, and the elements themselves.
 
 use super::build::bounded;
 use checker::elements::{ElementSummary, Named};
@@ -6,7 +6,7 @@ use history::History;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Elements that operations added, by what became of them.
+/// Elements that operations added, grouped by fate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ElementsRow {
     /// Operations that tried to add an element.
@@ -15,20 +15,21 @@ pub struct ElementsRow {
     pub acknowledged: usize,
     /// Additions with an unknown outcome.
     pub unknown: usize,
-    /// Removals with an unknown outcome, on queues with missing elements. Each may have taken one.
+    /// Removals with an unknown outcome, on queues with missing elements. Each may have removed one of those
+    /// elements.
     pub unknown_removals: usize,
-    /// Deliveries of messages that had come out before, where the broker may repeat them.
+    /// Repeated deliveries of a message, where the broker is allowed to redeliver.
     #[serde(default)]
     pub redelivered: usize,
-    /// Acknowledged additions to counters that may be lost without showing, because additions of
-    /// unknown outcome may stand in for them.
+    /// Acknowledged counter additions whose loss would be undetectable, because additions with an unknown
+    /// outcome could make up for them.
     #[serde(default)]
     pub hidden: usize,
     /// Elements that were known and disappeared.
     pub lost: ElementList,
-    /// Acknowledged elements that are gone, and that a removal of unknown outcome may have taken.
+    /// Acknowledged elements that are gone, but may have been taken by a removal with an unknown outcome.
     pub unaccounted: ElementList,
-    /// Acknowledged elements about which no later operation tells anything.
+    /// Acknowledged elements that no later operation showed to be present or missing.
     pub never_read: ElementList,
     /// Elements that were missing for a while after they were known.
     pub stale: ElementList,
@@ -41,20 +42,20 @@ pub struct ElementsRow {
 /// Elements with the same fate.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ElementList {
-    /// Their number.
+    /// Number of elements.
     pub count: usize,
-    /// The first hundred of them.
+    /// The first hundred elements.
     pub elements: Vec<ElementRow>,
 }
 
 /// An element.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ElementRow {
-    /// Key of its object.
+    /// Key of the element's object.
     pub key: serde_json::Value,
     /// The element as JSON, shortened if it is long.
     pub element: String,
-    /// Event in the history at which an operation first tried to add it; null if none did.
+    /// Event number of the first operation that tried to add the element; null if none did.
     pub index: Option<u32>,
 }
 

@@ -1,5 +1,4 @@
-//! What went wrong with operations: the most frequent errors, and what became of updates whose outcome
-//! no client learned.
+//! Operation errors: the most frequent errors, and how many updates with an unknown outcome took effect.
 
 use crate::text::{count, visible};
 use checker::{Analysis, Model};
@@ -11,12 +10,12 @@ use serde::{Deserialize, Serialize};
 /// Number of errors that the document lists.
 const ERRORS_MAX: usize = 5;
 const ERROR_CHARS_MAX: usize = 200;
-/// Stands for a number that varies among the errors of a row.
+/// Placeholder for a number that varies among the errors in a row.
 const ANY_NUMBER: &str = "*";
 /// Words that precede an error code. Errors with different codes are counted separately.
 const CODE_NAMES: [&str; 6] = ["status", "code", "error", "errno", "sqlstate", "http"];
 
-/// An error that operations had, by its frequency.
+/// An operation error and its frequency.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ErrorRow {
     /// The text that the clients reported, with `*` for each number that varies.
@@ -28,7 +27,7 @@ pub struct ErrorRow {
 }
 
 impl ErrorRow {
-    /// The most frequent errors, the first one first.
+    /// The most frequent errors, in descending order of frequency.
     pub(super) fn most_frequent(history: &History) -> Vec<ErrorRow> {
         let mut groups: FxHashMap<(Vec<&str>, &str), Group<'_>> = FxHashMap::default();
         for (number, error) in &history.errors {
@@ -66,10 +65,10 @@ impl ErrorRow {
 
 /// Errors that differ only in numbers such as addresses, keys and durations.
 struct Group<'a> {
-    /// The [`parts`] of their text, with [`ANY_NUMBER`] where they differ.
+    /// The [`parts`] of the error text, with [`ANY_NUMBER`] where the errors differ.
     parts: Vec<&'a str>,
     count: usize,
-    /// Number of the first operation.
+    /// Index of the first operation with such an error.
     first: u32,
 }
 
@@ -90,13 +89,13 @@ fn is_number(part: &str) -> bool {
     part.starts_with(|c: char| c.is_ascii_digit())
 }
 
-/// The parts that all errors of a group share: everything except numbers that are no error code.
+/// The grouping key of an error: its parts, with all numbers blanked except error codes.
 fn pattern<'a>(parts: &[&'a str]) -> Vec<&'a str> {
     let is_code = |index: usize| {
         let before = index.checked_sub(1).map_or("", |before| parts[before]);
         let mut words = before.rsplit(|c: char| !c.is_ascii_alphabetic());
         let word = words.find(|word| !word.is_empty()).unwrap_or_default();
-        // Errors of SQL and replies of RESP begin with their code. An address goes on with a dot.
+        // SQL errors and RESP replies begin with their code. A number followed by a dot is an IP address.
         let is_address = parts.get(index + 1).is_some_and(|after| *after == ".");
         let is_named = CODE_NAMES.iter().any(|name| word.eq_ignore_ascii_case(name));
         let is_first = index <= 1 && word.is_empty() || index == 2 && before.len() == 1 && word == before;
@@ -109,18 +108,19 @@ fn pattern<'a>(parts: &[&'a str]) -> Vec<&'a str> {
     parts.iter().enumerate().map(shared).collect()
 }
 
-/// Updates whose outcome no client learned.
+/// Updates with an unknown outcome.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct UnknownUpdatesRow {
     /// Number of these updates.
     pub count: usize,
-    /// Number of those that took effect, because another operation returned their value. Others may
-    /// have been overwritten before.
+    /// Number of these updates that are known to have taken effect, because another operation returned their
+    /// value. Others may have taken effect and been overwritten unseen.
     pub took_effect: usize,
 }
 
 impl UnknownUpdatesRow {
-    /// `None` if there are none, or if results do not tell which of them took effect.
+    /// Returns `None` if there are no such updates, or if the model's results cannot show which of them took
+    /// effect.
     pub(super) fn new(history: &History, analysis: &Analysis) -> Option<UnknownUpdatesRow> {
         let row = match &analysis.census {
             Some(summary) => UnknownUpdatesRow {
@@ -148,8 +148,8 @@ impl UnknownUpdatesRow {
     }
 }
 
-/// Compares the values of unknown updates with all that were returned for their object. The first value
-/// of an object, and one that another update may have written too, show nothing.
+/// Counts the unknown updates whose value was returned for their object. An object's initial value proves
+/// nothing, and neither does a value that another update may also have written.
 fn in_registers(history: &History) -> UnknownUpdatesRow {
     let is_read = |operation: &&Operation| history.function_name(operation) == "read";
     let unknown: Vec<(u32, Option<Value>)> = history
@@ -177,7 +177,7 @@ fn in_registers(history: &History) -> UnknownUpdatesRow {
     let is_returned = |(key, value): &&(u32, Option<Value>)| {
         value.is_some_and(|value| value != first && returned.contains(&(*key, value)))
             && writers[&(*key, *value)] == 1
-            // The value of a compare-and-set between texts is not known here.
+            // The value written by a compare-and-set of strings is not known here.
             && !writers.contains_key(&(*key, None))
     };
     UnknownUpdatesRow {
@@ -186,7 +186,7 @@ fn in_registers(history: &History) -> UnknownUpdatesRow {
     }
 }
 
-/// The value that an update writes: the second one of `[old, new]` for a compare-and-set.
+/// The value that an update writes. For a compare-and-set, this is `new` in `[old, new]`.
 fn written(history: &History, operation: &Operation) -> Option<Value> {
     if history.function_name(operation) != "cas" {
         return Some(operation.input);
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_that_two_updates_may_have_written_shows_the_effect_of_neither() {
+    fn a_value_with_two_possible_writers_confirms_neither() {
         let operations = [
             ("write", 3, "info"),
             ("write", 4, "info"),

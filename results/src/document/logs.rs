@@ -1,4 +1,4 @@
-//! Positions of the node logs around a violation: the lines that the report shows.
+//! The line ranges of the node log excerpts that the report shows for a violation.
 
 use super::Results;
 use crate::redaction::Redaction;
@@ -10,7 +10,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 
-/// Largest number of violations with excerpts, since each reads the logs of all nodes.
+/// Maximum number of violations that get excerpts, because each one reads the logs of all nodes.
 const VIOLATIONS_MAX: usize = 5;
 
 /// An excerpt of a node log.
@@ -18,16 +18,16 @@ const VIOLATIONS_MAX: usize = 5;
 pub struct LogRow {
     /// Name of the node.
     pub node: String,
-    /// Path of the log, relative to the folder of the run.
+    /// Path of the log, relative to the run's directory.
     pub file: String,
     /// First line that the report shows, counted from 1.
     pub from_line: usize,
-    /// Last line that the report shows. It may leave out lines in between.
+    /// Last line that the report shows. The report may omit lines in between.
     pub to_line: usize,
 }
 
 impl Results {
-    /// Adds the log excerpts around the first violations. `directory` is the folder of the run.
+    /// Adds the log excerpts around the first violations. `directory` is the run's directory.
     pub fn add_log_excerpts(
         &mut self,
         history: &History,

@@ -12,27 +12,27 @@ use serde::{Deserialize, Serialize};
 pub struct PrimaryRow {
     /// Number of times that the role passed to another node.
     pub changes: usize,
-    /// Claims, in the order in which they began. Two overlap while a former primary has not noticed
-    /// its successor.
+    /// Claims, ordered by start time. Two claims overlap while a former primary has not noticed its
+    /// successor.
     pub claims: Vec<ClaimRow>,
-    /// Whether the descriptor says that the primary is never replaced. Absent if not.
+    /// True if the descriptor says that the primary is never replaced; otherwise absent.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub fixed: bool,
 }
 
-/// A time in which a node claimed to be the primary.
+/// One node's claim to be the primary, with its start and end.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ClaimRow {
     /// Name of the node.
     pub node: String,
-    /// Time of the first answer with the claim.
+    /// Time of the first probe response that made the claim.
     pub start_s: f64,
-    /// Time of the first answer without it, or the end of the history.
+    /// Time of the first probe response without the claim, or the end of the history.
     pub end_s: f64,
 }
 
 impl PrimaryRow {
-    /// `None` if the nodes were not asked.
+    /// Returns `None` if the nodes were never probed for the primary.
     pub(super) fn new(history: &History) -> Option<PrimaryRow> {
         let claims = primary_claims(history).into_iter();
         Some(PrimaryRow {
@@ -48,8 +48,9 @@ impl PrimaryRow {
         })
     }
 
-    /// `The primary changed 7 times.` `None` if it never did, and nothing was there to change it.
-    pub fn sentence(&self, had_reason: bool, run: Option<&RunInfo>) -> Option<String> {
+    /// `The primary changed 7 times.` Returns `None` if the primary never changed and no failover was
+    /// expected (`failover_expected` is false).
+    pub fn sentence(&self, failover_expected: bool, run: Option<&RunInfo>) -> Option<String> {
         match self.changes {
             _ if self.claims.is_empty() => Some(
                 match run.and_then(|run| run.observations.primary_probe.as_ref()) {
@@ -58,7 +59,7 @@ impl PrimaryRow {
                         .to_owned(),
                 },
             ),
-            0 => had_reason.then(|| {
+            0 => failover_expected.then(|| {
                 let advice = match !self.fixed && run.is_some_and(may_add_partition_of_primary) {
                     true => " To force one, use --nemesis partition:primary.",
                     false => "",
@@ -70,7 +71,7 @@ impl PrimaryRow {
     }
 }
 
-/// Whether the faults of a run came from `--nemesis`, and lack `partition:primary`.
+/// Whether the run's faults came from `--nemesis` and do not include `partition:primary`.
 fn may_add_partition_of_primary(run: &RunInfo) -> bool {
     let nemesis = run.options.get("nemesis").and_then(|list| list.as_str());
     let is_it = |package: &str| package.trim().starts_with("partition:") && package.contains("primary");

@@ -1,12 +1,12 @@
-//! A hint for runs whose partitions ended before the system had to react to them.
+//! A hint for runs with partitions that were too short to force a failover.
 
 use crate::text::{seconds, visible};
 use evidence::coverage::Coverage;
 use history::History;
 use history::timeline::primary_changes;
 
-/// Compares the longest partition with the time that the system may take to fail over. `None` if one
-/// lasted longer, or the primary changed anyway.
+/// Compares the longest partition with the system's failover time. Returns `None` if a partition lasted at
+/// least that long, or if the primary changed anyway.
 pub fn remark(history: &History, coverage: &Coverage) -> Option<String> {
     let failover = coverage.progress.failover.as_ref()?;
     if primary_changes(history).is_some_and(|changes| changes > 0) {
@@ -63,7 +63,7 @@ mod tests {
     }
 
     #[test]
-    fn partitions_that_end_before_a_failover_are_named_with_a_longer_interval() {
+    fn short_partitions_get_a_hint_to_use_a_longer_interval() {
         let sentence = "The longest partition lasted 2.0 s, but mydb may take 5 s to fail over. For longer ones, use \
                         --nemesis-interval fixed:8s.";
         assert_eq!(remark_on(2_000).as_deref(), Some(sentence));

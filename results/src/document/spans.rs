@@ -1,11 +1,11 @@
-//! Parts of a sentence, so that programs need not parse it.
+//! Sentences split into typed spans, so that programs need not parse them.
 
 use crate::text::visible;
 use checker::{Span, SpanKind};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// A part of a sentence. The joined texts of all parts are the sentence.
+/// A part of a sentence. Concatenating the text of all parts gives the sentence.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SpanRow {
     /// Text of the part.
@@ -16,9 +16,10 @@ pub struct SpanRow {
     pub kind: SpanKind,
 }
 
-/// Makes the parts of a sentence printable.
+/// Sanitises the parts of a sentence for display.
 ///
-/// Returns none if they no longer add up to `sentence`, because it was cut or redacted.
+/// Returns an empty list if the parts no longer add up to `sentence`, because the sentence was truncated or
+/// redacted.
 pub fn spans(parts: &[Span], sentence: &str) -> Vec<SpanRow> {
     let rows: Vec<SpanRow> = parts
         .iter()

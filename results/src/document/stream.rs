@@ -1,4 +1,4 @@
-//! What a subscription received around a violation, beside the changes that it was about.
+//! The events that a subscription received around a violation, alongside the changes that it covers.
 
 use crate::text::{self, count, visible};
 use checker::Stream;
@@ -11,30 +11,30 @@ use serde::{Deserialize, Serialize};
 pub struct StreamRow {
     /// The subscription in words: `client 7 watched x through n2 from revision 41`.
     pub about: String,
-    /// The changes that it covers, in the order of their revisions.
+    /// The changes that the subscription covers, in revision order.
     pub changes: Vec<StreamChangeRow>,
 }
 
-/// A change, and when its event came.
+/// A change, and when its event arrived.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct StreamChangeRow {
-    /// The revision; 0 if it has none.
+    /// The revision of the change; 0 if it has none.
     pub revision: u64,
     /// The change in words: `x = 9`.
     pub change: String,
-    /// Number of the client that made it; null if that is not known.
+    /// Number of the client that made the change; null if unknown.
     pub client: Option<u64>,
-    /// Times at which its events came; empty if none did.
+    /// Arrival times of the change's events; empty if none arrived.
     pub received_s: Vec<f64>,
     /// Whether the violation is about this change.
     pub is_problem: bool,
 }
 
-/// Titles of the [`cells`](StreamChangeRow::cells).
+/// Column titles for the [`cells`](StreamChangeRow::cells).
 pub const TITLES: [&str; 4] = ["revision", "change", "made by", "received"];
 
 impl StreamChangeRow {
-    /// The row in words, for tables.
+    /// The row as table cells.
     pub fn cells(&self) -> [String; 4] {
         let times = self.received_s.iter().map(|time_s| format!("{time_s:.3} s"));
         let times: Vec<String> = times.collect();
@@ -43,7 +43,7 @@ impl StreamChangeRow {
             visible(&self.change, 60),
             self.client
                 .map_or("?".to_owned(), |client| format!("client {client}")),
-            // Without events, and in a history without times, only the number of events is known.
+            // If there are no events, or the history has no times, show only the number of events.
             match self.received_s.iter().all(|time_s| *time_s == 0.0) {
                 true => text::times(times.len()),
                 false => times.join(" and "),

@@ -1,5 +1,5 @@
-//! Sentences about a check that a time limit cut short. Nothing else makes results depend on the speed of the
-//! machine.
+//! Messages about a check that hit a time limit. Time limits are the only way in which a check's results
+//! depend on the speed of the machine.
 
 use checker::{Analysis, ShrinkEnd, Verdict};
 use evidence::Rule;
@@ -28,7 +28,8 @@ pub(super) fn remark(analysis: &Analysis) -> Option<String> {
     Some(remark.to_owned())
 }
 
-/// The reason for an unknown verdict if the time limit ended a check that has no searches to report on.
+/// The reason for an unknown verdict when the time limit ended a check that has no undecided searches to
+/// describe.
 pub(super) fn unknown_sentence(analysis: &Analysis, failed: &Rule) -> Option<String> {
     let is_cause =
         failed.rule == "checker-finished" && analysis.reached_time_limit() && analysis.undecided.is_empty();

@@ -1,5 +1,5 @@
-//! Objects that the checker could not decide: how far the search got, which operations made it
-//! hard, and what would help.
+//! Objects that the checker could not decide: how far the search got, which operations made it hard, and
+//! suggested remedies.
 
 use super::RunInfo;
 use super::build::bounded;
@@ -9,13 +9,13 @@ use history::{History, Operation};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// Largest number of objects that are described. The verdict has the number of all.
+/// Maximum number of objects described. The verdict counts all of them.
 const OBJECTS_MAX: usize = 5;
-/// Largest number of operations that are listed for an object.
+/// Maximum number of operations listed per object.
 const SUSPECTS_MAX: usize = 12;
-/// Longest key that can be typed in a command.
+/// Maximum length of a key in a suggested command.
 const KEY_CHARS_MAX: usize = 60;
-/// Smaller objects are suggested for those with more operations than this.
+/// Suggest smaller objects if an undecided object has more operations than this.
 const LARGE: usize = 30;
 
 /// Objects that the checker could not decide within its limits.
@@ -46,16 +46,15 @@ pub struct UndecidedRow {
     /// Number of operations that the search had placed in an order. Only operations that must have
     /// taken effect count.
     pub placed: usize,
-    /// Number of operations that it had to place.
+    /// Number of operations that the search had to place.
     pub of: usize,
-    /// Time of the event in the history that the search had reached; null before the first one.
+    /// Time of the history event that the search had reached; null if it had not reached the first event.
     pub widened_at_s: Option<f64>,
     /// Number of configurations that were possible at that event.
     pub width: usize,
-    /// Operations that were open at that event, those with an unknown outcome first; at most
-    /// twelve.
+    /// Operations that were pending at that event, with unknown outcomes first; at most twelve.
     pub suspects: Vec<SuspectRow>,
-    /// Progress of the search: at most 200 samples, the last one at the limit.
+    /// Progress of the search: at most 200 samples, the last of them taken at the limit.
     #[serde(default)]
     pub course: Vec<SampleRow>,
 }
@@ -69,11 +68,11 @@ pub struct SampleRow {
     pub placed: usize,
     /// Number of configurations visited so far.
     pub states: usize,
-    /// Memory of the search.
+    /// Memory used by the search.
     pub held_bytes: usize,
 }
 
-/// An open operation that made a search hard.
+/// A pending operation that made a search hard.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SuspectRow {
     /// Event number of its invocation in the history.
@@ -144,7 +143,7 @@ impl UndecidedRow {
         }
     }
 
-    /// Describes a standstill that took more than half of the search.
+    /// Describes a stall that lasted for more than half of the search.
     ///
     /// `It made no progress in the last 9.30 s of 12.00 s, and visited 1,204,551 states.`
     pub fn standstill(&self) -> Option<String> {
@@ -272,7 +271,7 @@ fn suggestions(
     let mut suggestions = Vec::new();
     suggestions.extend(memory.iter().map(|flag| format!("More memory: {check}{flag}")));
     suggestions.extend(time.iter().map(|flag| format!("More time: {check}{flag}")));
-    // Faster than a check of all objects, which is needed for the verdict of the run.
+    // Checking one object is faster, but only a check of all objects gives the run a verdict.
     if let ([object], 2..) = (undecided, history.keys.len()) {
         let key = visible(&history.key_name(object.key), KEY_CHARS_MAX);
         let flags: Vec<String> = memory.into_iter().chain(time).collect();

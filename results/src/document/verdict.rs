@@ -1,7 +1,7 @@
-//! The verdict of a run, and the sentence that gives its reason.
+//! Decides the verdict of a run, and words its reason.
 //!
-//! A violation always decides, and so does a crash that only a bug explains. Without them, the first
-//! failed rule of evidence makes a run unknown.
+//! A violation always makes a run invalid, and so does a crash that only a bug explains. Otherwise, the first
+//! failed evidence rule makes the run unknown.
 
 pub mod isolation;
 mod remedy;
@@ -47,8 +47,8 @@ pub fn decide(
         .iter()
         .filter(|rule| !rule.ok && strictness.counts(&rule.rule))
         .collect();
-    // The cause comes first: a crashed node, a run that was cut off or a stalled system may be why the
-    // other rules failed.
+    // List the root cause first: a crashed node, an interrupted run or a stalled system may be why the other
+    // rules failed.
     failed.sort_by_key(|rule| match rule.rule.as_str() {
         crashes::RULE => 0,
         "upgrades-succeeded" => 1,
@@ -84,7 +84,8 @@ pub fn is_violated(rule: &Rule, crashes: &[Crash]) -> bool {
     }
 }
 
-/// Names the first crash below the violation, or above it if the violation may be its consequence.
+/// Mentions the first crash after the violation. If a crash may have caused the violation, that crash becomes
+/// the headline instead.
 fn with_crash(
     mut reason: ReasonGiven,
     history: &History,
@@ -104,8 +105,8 @@ fn with_crash(
     reason
 }
 
-/// Whether all operations of a violation began after a crash, and the node was back by then. It may have
-/// lost what it knew.
+/// Whether all operations of a violation began after a crash, and the node was serving again by the last of
+/// them. The node may then have lost state.
 fn may_cause(history: &History, violation: &Violation, crash: &Crash) -> bool {
     let starts = || core_operations(history, violation).map(|operation| operation.start_ns);
     let (Some(first_ns), Some(last_ns)) = (starts().min(), starts().max()) else {
@@ -132,7 +133,7 @@ pub(super) fn reason(kind: &str, code: &str, sentence: String, detail: Vec<Strin
 }
 
 fn violation_reason(history: &History, analysis: &Analysis, violation: &Violation) -> ReasonGiven {
-    let (keys, noun, praise) = (&analysis.keys, analysis.model.noun(), analysis.model.property());
+    let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.model.property());
     let headline = match evidence::counts_jobs(history) {
         true => Some("Two jobs held the same lock at once, and an addition was lost.".to_owned()),
         false => findings_sentence(analysis),
@@ -144,10 +145,10 @@ fn violation_reason(history: &History, analysis: &Analysis, violation: &Violatio
     detail.extend(still(history, violation));
     detail.extend(match (keys.invalid, keys.valid) {
         (1, 0) => None,
-        (1, 1) => Some(format!("The other {noun} is {praise}.")),
-        (1, valid) => Some(format!("The other {} are {praise}.", counted(valid, noun))),
+        (1, 1) => Some(format!("The other {noun} is {property}.")),
+        (1, valid) => Some(format!("The other {} are {property}.", counted(valid, noun))),
         (invalid, _) => Some(format!(
-            "{} of {} are not {praise}; this is the worst one.",
+            "{} of {} are not {property}; this is the worst one.",
             count(invalid),
             counted(keys.total, noun)
         )),
@@ -162,10 +163,11 @@ fn violation_reason(history: &History, analysis: &Analysis, violation: &Violatio
     }
 }
 
-/// Counts the objects by kind of violation, the worst first:
-/// `13 keys lost acknowledged writes; 28 more had stale reads.`
+/// Counts the objects by kind of violation, worst first: `13 keys lost acknowledged writes; 28 more had stale
+/// reads.`
 ///
-/// `None` for a single object, and for decrees: one that was decided twice says it all.
+/// Returns `None` for a single object, for transactions, and for decrees, where one decree that was decided
+/// twice is the clearest headline.
 fn findings_sentence(analysis: &Analysis) -> Option<String> {
     const KINDS_MAX: usize = 3;
     let (findings, invalid) = (analysis.findings(), analysis.keys.invalid);
@@ -186,17 +188,17 @@ fn findings_sentence(analysis: &Analysis) -> Option<String> {
         clauses.push(format!("{objects} {}", finding.description));
         counted_objects += finding.objects;
     }
-    // Not all objects are explained.
+    // Some invalid objects have no explanation.
     let others = invalid.saturating_sub(counted_objects);
     if others > 0 {
-        let praise = analysis.model.property();
+        let property = analysis.model.property();
         let verb = if others == 1 { "is" } else { "are" };
-        clauses.push(format!("{} more {verb} not {praise}", count(others)));
+        clauses.push(format!("{} more {verb} not {property}", count(others)));
     }
     Some(format!("{}.", clauses.join("; ")))
 }
 
-/// Kind and sentence of an unknown verdict, by the first failed rule.
+/// The reason kind and sentence for an unknown verdict, given the first failed rule.
 fn unknown_reason(analysis: &Analysis, failed: &Rule) -> (&'static str, String) {
     match failed.rule.as_str() {
         "checker-finished" => (
@@ -226,7 +228,7 @@ fn unknown_reason(analysis: &Analysis, failed: &Rule) -> (&'static str, String) 
     }
 }
 
-/// The end of a verdict's sentence if the run had no faults.
+/// The suffix for a verdict's sentence if the run had no faults.
 fn without_faults(history: &History) -> &'static str {
     let header = history.header.as_ref();
     match header.is_none_or(|header| header.nemesis.is_empty()) {
@@ -237,7 +239,7 @@ fn without_faults(history: &History) -> &'static str {
 
 /// `All 21,372 operations on 342 decrees are linearizable, without faults.`
 fn valid_sentence(history: &History, analysis: &Analysis, coverage: &Coverage) -> String {
-    let praise = analysis.model.property();
+    let property = analysis.model.property();
     let without_faults = without_faults(history);
     if analysis.model == Model::Watch {
         let events = history.watch_events.iter().filter(|event| event.kind.is_change());
@@ -249,9 +251,9 @@ fn valid_sentence(history: &History, analysis: &Analysis, coverage: &Coverage) -
         );
     }
     match coverage.operations.total() {
-        1 => format!("The only operation is {praise}{without_faults}."),
+        1 => format!("The only operation is {property}{without_faults}."),
         operations => format!(
-            "All {} on {} are {praise}{without_faults}.",
+            "All {} on {} are {property}{without_faults}.",
             counted(operations, "operation"),
             counted(analysis.keys.total, analysis.model.noun())
         ),
@@ -265,7 +267,7 @@ pub(crate) fn as_sentence(rule: &Rule) -> String {
 
 fn capitalized_value(rule: &Rule) -> String {
     match rule.rule.as_str() {
-        // The name of a node at the beginning keeps its case.
+        // Do not capitalise a node name at the start of the sentence.
         crashes::RULE | "recovered" if !rule.value.starts_with("no ") => rule.value.clone(),
         "upgrades-succeeded" if !rule.ok => rule.value.clone(),
         _ => text::capitalized(&rule.value),

@@ -1,4 +1,4 @@
-//! The versions of the nodes in the course of a run with upgrades, and how the system served with each mix.
+//! Node versions over a run with upgrades, and how many operations succeeded under each mix of versions.
 
 use crate::text::{names, seconds, visible};
 use history::timeline::FaultSpan;
@@ -8,28 +8,28 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Length limit of the name of a version, in characters.
+/// Maximum length of a version name, in characters.
 const NAME_CHARS_MAX: usize = 60;
 
 /// The versions of the nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct VersionsRow {
-    /// Version with which the nodes began.
+    /// The nodes' initial version.
     pub first: String,
-    /// Changes, in order.
+    /// Version changes, in order.
     pub changes: Vec<VersionChangeRow>,
-    /// Operations for each combination of versions, in the order in which they occurred first.
+    /// Operations for each combination of versions, in order of first occurrence.
     pub mixes: Vec<VersionMixRow>,
 }
 
 /// A node that changed its version.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct VersionChangeRow {
-    /// Time of the start with the new version.
+    /// Time when the node started with the new version.
     pub at_s: f64,
     /// Name of the node.
     pub node: String,
-    /// Its version from then on.
+    /// The node's new version.
     pub to: String,
 }
 
@@ -38,7 +38,7 @@ pub struct VersionChangeRow {
 pub struct VersionMixRow {
     /// Number of nodes by version.
     pub nodes: BTreeMap<String, usize>,
-    /// Length of that time.
+    /// Total time with this combination of versions.
     pub duration_s: f64,
     /// Operations by function.
     pub operations: BTreeMap<String, ServedRow>,
@@ -49,25 +49,25 @@ pub struct VersionMixRow {
 pub struct ServedRow {
     /// All operations.
     pub total: usize,
-    /// Those that succeeded.
+    /// Operations that succeeded.
     pub ok: usize,
 }
 
-/// A time in which a node had one version, in nanoseconds.
+/// A version that a node ran, with its start and end in nanoseconds.
 pub(crate) struct VersionSpan {
     pub version: String,
     pub start_ns: u64,
     pub end_ns: u64,
 }
 
-/// A change of one node, with its time in nanoseconds.
+/// A version change of one node.
 struct Change<'a> {
     at_ns: u64,
     node: &'a str,
     to: &'a str,
 }
 
-/// The changes in order, and the version of all nodes before them. `None` without upgrades.
+/// The initial version of all nodes, and the changes in order. `None` without upgrades.
 fn changes(faults: &[FaultSpan]) -> Option<(&str, Vec<Change<'_>>)> {
     let mut first = None;
     let mut changes = Vec::new();
@@ -76,7 +76,7 @@ fn changes(faults: &[FaultSpan]) -> Option<(&str, Vec<Change<'_>>)> {
             continue;
         };
         first = first.or(from.as_deref().filter(|_| span.installed_ns.is_some()));
-        // After a failure, the node returned to the old version.
+        // A failed upgrade rolled the node back to the old version.
         let Some(at_ns) = span.healing_ns.filter(|_| span.trouble.is_none()) else {
             continue;
         };
@@ -190,7 +190,8 @@ impl VersionsRow {
         format!("At the violation, {}.", parts.join(", and "))
     }
 
-    /// The versions that nodes had, in the order of their first use: `The nodes ran 2.10, then 2.12, and 2.10 again.`
+    /// The versions that the nodes ran, in order of first use: `The nodes ran 2.10, then 2.12, and 2.10
+    /// again.`
     pub fn sentence(&self) -> String {
         let mut versions = vec![self.first.as_str()];
         for change in &self.changes {

@@ -1,7 +1,7 @@
-//! Violations in the document: the counterexample of an object, its argument, and how it was found.
+//! Violations in the document: an object's counterexample, its proof, and how it was found.
 //!
-//! Read next: `context` for the faults and answers beside it, `logs` for the excerpts of node logs,
-//! `weaker` for what still holds.
+//! Read next: `context` for the faults and results around a violation, `logs` for node log excerpts, `weaker`
+//! for the consistency models that still hold.
 
 use super::build::bounded;
 use super::context::answers_by_node;
@@ -19,11 +19,11 @@ use std::collections::BTreeMap;
 /// A violation on one object, with a counterexample.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ViolationRow {
-    /// Meaning of a null result of this object, such as `undecided` or `empty`.
+    /// Meaning of a null result for this object, such as `undecided` or `empty`.
     #[serde(default)]
     pub nothing: String,
-    /// Weaker consistency models that the object satisfies or violates, as sentences. Undecided
-    /// ones are left out. If data was lost, there is a sentence only if none of them holds.
+    /// Sentences on the weaker consistency models that the object satisfies or violates. Undecided models are
+    /// omitted. If data was lost, there is a sentence only if no weaker model holds.
     #[serde(default)]
     pub still: Vec<String>,
     /// Key of the object.
@@ -35,32 +35,32 @@ pub struct ViolationRow {
     /// Parts of `sentence`, with values and operations marked. Absent if they are not known.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub spans: Vec<SpanRow>,
-    /// Sentences that name clients, nodes and times. The one that begins with `Expected:` states the
-    /// broken rule.
+    /// Sentences that name clients, nodes and times. The sentence that begins with `Expected:` states the
+    /// violated rule.
     pub detail: Vec<String>,
-    /// Start of the first operation of the counterexample, and end of the last one.
+    /// Start of the counterexample's first operation, and end of its last operation.
     pub window_s: [f64; 2],
-    /// Operations of the counterexample, in the order of their starts.
+    /// Operations of the counterexample, ordered by start time.
     pub core: Vec<CoreRow>,
     /// Reasons why one operation must come before another. Together they form a cycle.
     pub edges: Vec<EdgeRow>,
-    /// Every order of the operations, and where it breaks; empty if there are too many.
+    /// Every order of the operations, and where it becomes illegal; empty if there are too many orders.
     pub orders: Vec<OrderRow>,
     /// Longest legal prefix of an order, if there are too many orders to list; else null.
     #[serde(default)]
     pub frontier: Option<FrontierRow>,
-    /// States of the object that the operations before the counterexample allow, none of which
-    /// allows its results. Absent if the counterexample is impossible in any state.
+    /// The states that the object can be in, given the operations before the counterexample. None of them
+    /// allows the counterexample's results. Absent if the counterexample is impossible in every state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub possible_states: Option<PossibleStatesRow>,
-    /// For broken promises about events: what the subscription received.
+    /// For violations of subscription guarantees: the events that the subscription received.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stream: Option<StreamRow>,
-    /// Treatment of all other operations on the object.
+    /// How the proof treats all other operations on the object.
     pub weakened: WeakenedRow,
     /// How the counterexample was found.
     pub shrink: ShrinkRow,
-    /// Beginnings and ends of the faults that were in force during `window_s`, in order.
+    /// Starts and ends of the faults that were active during `window_s`, in order.
     #[serde(default)]
     pub between: Vec<ChangeRow>,
     /// Results that each node returned for the object, most frequent first; at most 24 per node.
@@ -72,12 +72,12 @@ pub struct ViolationRow {
     pub logs: Vec<LogRow>,
 }
 
-/// Largest number of operations that is listed for readers. Of more, the last ones are, since the
-/// search failed at them.
+/// Maximum number of operations listed in reports. A larger counterexample shows its last operations, because
+/// the search failed there.
 const SHOWN_MAX: usize = 26;
 
 impl ViolationRow {
-    /// Operations to list for readers: all, or the last ones of a large counterexample.
+    /// The operations to list in reports: all of them, or the last ones of a large counterexample.
     pub fn shown(&self) -> &[CoreRow] {
         &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
     }
@@ -92,12 +92,13 @@ impl ViolationRow {
         self.code.starts_with("transactions.")
     }
 
-    /// Whether a subscription broke a promise.
+    /// Whether a subscription violated one of its guarantees.
     pub fn is_about_events(&self) -> bool {
         self.code.starts_with("watch.")
     }
 
-    /// Whether data was lost, or nodes differ for good, in an object that may return old states before.
+    /// Whether data was lost, or nodes diverged permanently, in an object that is otherwise allowed to return
+    /// stale state.
     pub fn is_about_lasting_state(&self) -> bool {
         let is_weak = ["store.", "bank.", "eventual-"]
             .iter()
@@ -106,19 +107,19 @@ impl ViolationRow {
         is_weak && names.iter().any(|name| self.code.ends_with(name))
     }
 
-    /// Whether the operations have times. Some histories of other tools only have their order.
+    /// Whether the operations have times. Some histories from other tools record only the order.
     pub fn has_times(&self) -> bool {
         let mut core = self.core.iter();
         core.any(|member| member.start_ns > 0 || member.end_ns.is_some_and(|end_ns| end_ns > 0))
     }
 
-    /// The broken rule: `Expected: a decree is decided once.` `None` if no single rule is broken.
+    /// The violated rule: `Expected: a decree is decided once.` `None` if no single rule is violated.
     pub fn expectation(&self) -> Option<&str> {
         let mut detail = self.detail.iter().map(String::as_str);
         detail.find(|sentence| sentence.starts_with(checker::EXPECTED))
     }
 
-    /// Mentions the operations that [`ViolationRow::shown`] leaves out. `None` if there are none.
+    /// A sentence that counts the operations that [`ViolationRow::shown`] omits. `None` if all are shown.
     pub fn hidden(&self) -> Option<String> {
         match self.core.len() - self.shown().len() {
             0 => None,
@@ -130,8 +131,8 @@ impl ViolationRow {
         }
     }
 
-    /// Warns that there may be a smaller counterexample, with the reason. `None` for a minimal one,
-    /// and for one that begins with possible states.
+    /// Warns that a smaller counterexample may exist, and says why. Returns `None` if the counterexample is
+    /// minimal or starts from a set of possible states.
     pub fn caveat(&self) -> Option<String> {
         if self.shrink.minimal || self.possible_states.is_some() {
             return None;
@@ -146,8 +147,8 @@ impl ViolationRow {
         Some(format!("It may not be the smallest counterexample.{reason}"))
     }
 
-    /// Number of decimals at which times in seconds show which operation completed before another
-    /// began. With them, a reader can verify the argument.
+    /// The number of decimals that times in seconds need to show which operation completed before another
+    /// began, so that a reader can verify the proof.
     pub fn digits(&self) -> usize {
         let format = |time_ns: u64, digits: usize| format!("{:.digits$}", time_ns as f64 / 1e9);
         let shows_order = |digits: &usize| {
@@ -162,10 +163,10 @@ impl ViolationRow {
     }
 }
 
-/// The states that an object can have had at one moment.
+/// The states that an object may have had at one moment.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PossibleStatesRow {
-    /// Event number of the moment. The states are those right before this event.
+    /// Event number of the moment. The states apply immediately before this event.
     pub index: u32,
     /// Time of the event; null if the history has no times.
     pub at_s: Option<f64>,
@@ -175,8 +176,8 @@ pub struct PossibleStatesRow {
     pub count: usize,
     /// Event numbers of the other updates that may have taken effect since then.
     pub updates: Vec<u32>,
-    /// Event number from which on the operations determine the states, whatever happened before; 0
-    /// if all operations do.
+    /// Event number from which the operations determine the states regardless of earlier events; 0 if all
+    /// operations are needed.
     pub since: u32,
     /// Justification as a sentence.
     pub sentence: String,
@@ -197,7 +198,7 @@ pub struct CoreRow {
     pub node: Option<String>,
     /// Name of the function.
     pub f: String,
-    /// Argument. One of more than 4,096 bytes is a string with its start and size.
+    /// Argument. A value over 4,096 bytes is replaced by a string with its prefix and size.
     pub input: serde_json::Value,
     /// Result, abbreviated like the argument.
     pub output: serde_json::Value,
@@ -222,7 +223,7 @@ impl CoreRow {
         }
     }
 
-    /// Start and end in nanoseconds. Without an answer, the operation ends where it began.
+    /// Start and end in nanoseconds. An operation that never completed ends where it began.
     pub(crate) fn span_ns(&self) -> (u64, u64) {
         (self.start_ns, self.end_ns.unwrap_or(self.start_ns))
     }
@@ -235,8 +236,8 @@ pub struct EdgeRow {
     pub from: String,
     /// Letter of the operation that must come later.
     pub to: String,
-    /// `real-time` if the first one completed before the other began, or `value` if returned values
-    /// require the order.
+    /// `real-time` if the first operation completed before the second began, or `value` if the returned
+    /// values require the order.
     pub kind: String,
     /// Time between the two operations; null unless the kind is `real-time` and the history has times.
     pub gap_ms: Option<f64>,
@@ -247,22 +248,22 @@ pub struct EdgeRow {
     pub spans: Vec<SpanRow>,
 }
 
-/// An order of the operations, and where it breaks.
+/// An order of the operations, and where it becomes illegal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct OrderRow {
     /// Letters of the operations, first to last.
     pub order: Vec<String>,
-    /// Letter of the operation at which the order breaks.
+    /// Letter of the first operation that makes the order illegal.
     pub fails_at: String,
-    /// Result that the operation would have had to return there, or its description if it is not a
-    /// single value. Absent if there are several, or if the order does not break at a result.
+    /// Result that the operation would have had to return there, or a description if that is not a single
+    /// value. Absent if several results are possible, or if the order does not fail because of a result.
     #[serde(
         default,
         deserialize_with = "present",
         skip_serializing_if = "Option::is_none"
     )]
     pub must: Option<serde_json::Value>,
-    /// Result that it returned. Absent if the order does not break at a result.
+    /// Result that the operation actually returned. Absent if the order does not fail because of a result.
     #[serde(
         default,
         deserialize_with = "present",
@@ -281,11 +282,11 @@ pub struct OrderRow {
 pub struct FrontierRow {
     /// Letters of the operations in the prefix, first to last.
     pub order: Vec<String>,
-    /// State of the object after each of them, such as `1`, or `1 or 2` if other updates may have
-    /// taken effect in between; null if it cannot be described.
+    /// State of the object after each operation, such as `1`, or `1 or 2` if other updates may have taken
+    /// effect in between; null if it cannot be described.
     #[serde(default)]
     pub states: Vec<Option<String>>,
-    /// For each remaining operation, the prefix followed by it, and why that order breaks.
+    /// For each remaining operation, the prefix extended by that operation, and why that order is illegal.
     pub next: Vec<OrderRow>,
 }
 
@@ -294,7 +295,8 @@ fn present<'de, D: Deserializer<'de>>(field: D) -> Result<Option<serde_json::Val
     serde_json::Value::deserialize(field).map(Some)
 }
 
-/// Treatment of the operations outside the counterexample. It can only make a history more legal.
+/// How the proof treats the operations outside the counterexample. This weakening can only make a history
+/// more legal.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct WeakenedRow {
     /// Reads that were ignored.
@@ -310,19 +312,18 @@ pub struct ShrinkRow {
     pub from: usize,
     /// Number of operations in the counterexample.
     pub to: usize,
-    /// Number of operations that were left after each pass of the reduction.
+    /// Number of operations left after each shrinking pass.
     #[serde(default)]
     pub steps: Vec<usize>,
     /// Number of candidates that were checked.
     pub checks: usize,
-    /// Duration of the reduction, including the verification.
+    /// Duration of shrinking, including verification.
     #[serde(default)]
     pub took_s: f64,
     /// Whether every operation of the counterexample is needed.
     pub minimal: bool,
-    /// Reason why the reduction stopped before that was known: `not-wanted` (`--no-shrink`), `time`
-    /// (`--shrink-budget` or the time limit of the check), `memory` or `steps`. Absent if it
-    /// finished.
+    /// Reason why shrinking stopped before minimality was established: `not-wanted` (`--no-shrink`), `time`
+    /// (`--shrink-budget` or the time limit of the check), `memory` or `steps`. Absent if shrinking finished.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_early: Option<String>,
     /// Whether a second checker confirmed the counterexample.
@@ -463,7 +464,7 @@ fn shrink_row(shrink: &checker::Shrink) -> ShrinkRow {
     }
 }
 
-/// Parses a result from an explanation. One that is no JSON value stays text.
+/// Parses a result from an explanation. Text that is not valid JSON becomes a string.
 fn value_or_text(result: &str) -> serde_json::Value {
     match serde_json::from_str::<serde::de::IgnoredAny>(result) {
         Ok(_) => history::value::exact_json(result),

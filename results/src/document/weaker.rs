@@ -1,4 +1,4 @@
-//! What still holds for an object with a violation: the weaker consistency models, in sentences.
+//! Sentences on the weaker consistency models that still hold for an object with a violation.
 
 use crate::text;
 use checker::weaker::{Answer, Bound, Guarantee, RemainingGuarantees};
@@ -8,20 +8,20 @@ use history::History;
 /// Describes the weaker consistency models that the object of a violation satisfies or violates.
 pub(super) fn still(history: &History, violation: &Violation) -> Vec<String> {
     match evidence::counts_jobs(history) {
-        // They would describe the numbers, not the lock.
+        // The weaker models would describe the counter that the jobs share, not the lock under test.
         true => Vec::new(),
         false => remaining(&violation.still, violation.code),
     }
 }
 
-/// Whether an update is gone for good. To the weaker consistency models that looks like reads that
-/// are stale for ever, so a model that holds would tell readers that nothing was lost.
-fn is_gone(code: &str) -> bool {
+/// Whether an update was lost permanently. Weaker consistency models see a lost update as reads that stay
+/// stale forever, so reporting that such a model holds would wrongly suggest that nothing was lost.
+fn is_data_lost(code: &str) -> bool {
     Severity::new(code) == Severity::DataLost || code.ends_with(".dirty-read")
 }
 
-/// Describes the weaker consistency models that are known to hold or not, in one sentence if none
-/// does.
+/// Describes the weaker consistency models that are known to hold or to be violated. If all are violated,
+/// returns a single sentence.
 fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
     let decided: Vec<&Guarantee> = still
         .promises
@@ -30,10 +30,10 @@ fn remaining(still: &RemainingGuarantees, code: &str) -> Vec<String> {
         .collect();
     let is_none_kept = decided.iter().all(|model| is_broken(model));
     if decided.len() > 1 && is_none_kept {
-        // What a part of the history violates, the whole violates too.
+        // No scope is needed: a model that a part of the history violates is also violated by the whole.
         return vec!["No weaker consistency model holds either.".to_owned()];
     }
-    if is_gone(code) {
+    if is_data_lost(code) {
         return Vec::new();
     }
     let scope = still.of.filter(|_| !is_none_kept).map(|operations| {
@@ -74,7 +74,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_number_that_jobs_share_tells_nothing_about_weaker_models() {
+    fn job_workloads_report_no_weaker_models() {
         let violation = |workload: &str| {
             let header = format!(
                 r#"{{"schema":"harness.history/v1","run":"r","system":"s","workload":"{workload}","model":"counter","seed":1,"nodes":["n1"],"clients":1,"nemesis":[],"client_timeout_ns":1,"started_at":"t"}}"#
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn reads_are_not_called_stale_where_an_update_is_gone() {
+    fn weaker_models_are_not_reported_to_hold_after_data_loss() {
         let sentences = |code: &str, regular: Answer| {
             let promises = vec![
                 Guarantee::OrderedSequential(regular),

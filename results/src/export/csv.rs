@@ -1,10 +1,9 @@
-//! CSV for spreadsheets and notebooks, with a row for each operation, then one for each subscription and
-//! each of its events.
+//! CSV for spreadsheets and notebooks: one row per operation, then one per subscription and one per
+//! subscription event.
 //!
-//! Values are JSON. Faults are left out, and phases are only named as those in which an operation
-//! began.
+//! Values are JSON. Faults are omitted, and phases appear only as the phase in which each operation began.
 //!
-//! Read next: `cells` for how values are kept from becoming formulas.
+//! Read next: `cells` for the protection against formula injection.
 
 mod cells;
 

@@ -1,19 +1,18 @@
-//! EDN in the format of Jepsen's `history.edn`, for Jepsen's checkers, Knossos and Elle: a map for
-//! each event, one per line.
+//! EDN in the format of Jepsen's `history.edn`, for Jepsen's checkers, Knossos and Elle: one map per event,
+//! one per line.
 //!
 //! `{:type :invoke, :f :propose, :value [147 17], :time 31362000000, :process 0, :index 0, :node "n1"}`
 //!
-//! * An operation on a key has the value `[key value]`, as in `jepsen.independent`. If that could
-//!   be mistaken for a plain value, or a plain value for it, the first operation has
-//!   `:independent?`.
-//! * Reads of the final phase have `:final? true`, as in Maelstrom.
+//! * An operation on a key has the value `[key value]`, as in `jepsen.independent`. If a reader could confuse
+//!   such a pair with a plain value, the first operation has `:independent?`.
+//! * Reads in the final phase have `:final? true`, as in Maelstrom.
 //! * Steps of a transaction begin with keywords, as Elle expects: `[:append 3 1]`.
 //! * A `:fail` or `:info` has the value of its invocation, as in Jepsen.
-//! * Indices are dense from 0, as `jepsen.history` expects. It also pairs consecutive `:info`s of
-//!   the nemesis, so each fault has two pairs: one for its start, and one for its end.
+//! * Indices are dense from 0, as `jepsen.history` expects. That library also pairs consecutive nemesis
+//!   `:info` events, so each fault has two pairs: one for its start, and one for its end.
 //!
-//! Left out are phases, exits of nodes, changes of the primary, the requests of faults, and subscriptions,
-//! which Jepsen's tools do not know.
+//! The export omits phases, node exits, primary changes, fault requests and subscriptions, which Jepsen's
+//! tools do not support.
 
 use super::events::{HistoryEvent, events};
 use super::utf16_escapes;
@@ -49,7 +48,8 @@ pub fn write_edn(history: &History, out: &mut impl Write) -> io::Result<()> {
 struct Layout {
     /// Whether values are `[key value]`.
     has_keys: bool,
-    /// Whether the first operation has to state that, since its value looks otherwise.
+    /// Whether the first operation needs an explicit `:independent?`, because its value would be detected
+    /// wrongly.
     is_ambiguous: bool,
     /// Start of the final phase.
     final_ns: Option<u64>,
@@ -118,8 +118,8 @@ fn operation(history: &History, layout: &Layout, number: usize, kind: EventType,
     line + "}"
 }
 
-/// Formats the start or end of a fault as two operations of the nemesis: the action, and what was
-/// observed. `None` for other steps.
+/// Formats the start or end of a fault as two nemesis operations: the action, and the observed evidence.
+/// Returns `None` for other steps.
 fn nemesis_pair(note: &FaultNote, time_ns: u64, index: u64) -> Option<[String; 2]> {
     let [start, end] = functions(&note.fault);
     let is_end = match note.fault.lasts_until_healed() {
@@ -148,7 +148,7 @@ fn nemesis_pair(note: &FaultNote, time_ns: u64, index: u64) -> Option<[String; 2
     Some([line(index, &action, ""), line(index + 1, &evidence, error)])
 }
 
-/// Names of the functions with which Jepsen's nemeses start and end such a fault.
+/// The function names that Jepsen's nemeses use to start and end such a fault.
 fn functions(fault: &Fault) -> [String; 2] {
     let names = match fault.kind() {
         "kill" => ["kill", "start"],
@@ -163,7 +163,7 @@ fn functions(fault: &Fault) -> [String; 2] {
     names.map(str::to_owned)
 }
 
-/// Writes a transaction: a list of steps, each of which begins with the name of a function.
+/// Writes a transaction: a list of steps, each starting with a function name.
 fn transaction(json: &str) -> String {
     let step = |step: &RawValue| {
         let parts: Vec<&RawValue> = serde_json::from_str(step.get()).ok()?;
@@ -206,7 +206,7 @@ fn edn(json: &str) -> String {
             format!("{{{}}}", fields.join(", "))
         }
         Some(b'n') => "nil".to_owned(),
-        // `N` marks an integer that does not fit into 64 bits with a sign.
+        // `N` marks an integer that does not fit into an `i64`.
         Some(b'-' | b'0'..=b'9') if !json.contains(['.', 'e', 'E']) && json.parse::<i64>().is_err() => {
             format!("{json}N")
         }
@@ -214,8 +214,7 @@ fn edn(json: &str) -> String {
     }
 }
 
-/// Whether a string is how a history stores an integer of more than 64 bits:
-/// `18446744073709551616N`.
+/// Whether a string is the history's encoding of an integer wider than 64 bits: `18446744073709551616N`.
 fn is_long_integer(text: &str) -> bool {
     let digits = text
         .strip_suffix('N')
@@ -225,7 +224,7 @@ fn is_long_integer(text: &str) -> bool {
     })
 }
 
-/// Writes an integer, with the mark `N` if it does not fit into 64 bits with a sign.
+/// Writes an integer, with the suffix `N` if it does not fit into an `i64`.
 fn integer(number: u64) -> String {
     match i64::try_from(number) {
         Ok(number) => number.to_string(),
@@ -233,7 +232,7 @@ fn integer(number: u64) -> String {
     }
 }
 
-/// Writes a name as a keyword, or as a string if it cannot be one.
+/// Writes a name as a keyword, or as a string if it is not a valid keyword.
 fn keyword(text: &str) -> String {
     let is_start = |c: char| c.is_ascii_alphabetic() || "*!_?$&=<>".contains(c);
     let is_part = |c: char| is_start(c) || c.is_ascii_digit() || "+-.".contains(c);

@@ -1,8 +1,8 @@
-//! The events of a history in their original order, restored from its operations and notes.
+//! Restores the original event order of a history from its operations and notes.
 //!
-//! Operations store the event numbers of their invocation and completion, except for completions
-//! with an unknown outcome, which checkers ignore. These and the notes get the remaining numbers,
-//! in the order of their times. Subscriptions and their events keep their numbers, and are left out.
+//! Operations store the event numbers of their invocation and completion, except for completions with an
+//! unknown outcome, which checkers ignore. Those completions and the notes get the unused numbers, in time
+//! order. Subscriptions and their events keep their numbers, but are omitted from the output.
 
 use history::{EventType, History, NEVER, Note, Outcome};
 
@@ -17,7 +17,7 @@ pub enum HistoryEvent<'a> {
 /// An event and its position in the history.
 struct Numbered<'a> {
     number: u32,
-    /// Whether it comes right after the event with the same number.
+    /// Whether the event sorts directly after the other event with the same number.
     is_after: bool,
     event: HistoryEvent<'a>,
 }
@@ -64,7 +64,7 @@ pub fn events(history: &History) -> Vec<HistoryEvent<'_>> {
     numbered.into_iter().map(|numbered| numbered.event).collect()
 }
 
-/// Returns the numbers without an event, in order and without an end.
+/// An ascending, effectively endless iterator over the unused event numbers.
 fn free_numbers(history: &History, numbered: &[Numbered<'_>]) -> impl Iterator<Item = u32> + use<> {
     let mut taken: Vec<u32> = numbered.iter().map(|event| event.number).collect();
     taken.extend(history.watch_events.iter().map(|event| event.event));

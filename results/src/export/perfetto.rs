@@ -27,11 +27,11 @@ use serde_json::json;
 use std::io::{self, Write};
 use write::{Event, Trace};
 
-/// Process numbers in the trace. Nodes have `NODES` and above.
+/// Process ids in the trace. Nodes use `NODES` and above.
 const RUN: u32 = 1;
 const FAULTS: u32 = 2;
 const NODES: u32 = 3;
-/// Longest text in the trace.
+/// Maximum length of any text in the trace.
 const CHARS_MAX: usize = 200;
 
 /// Writes a run as a trace.
@@ -65,13 +65,13 @@ pub fn write_perfetto(run: &Run<'_>, out: &mut impl Write) -> io::Result<()> {
     trace.end(run.history.header.as_ref())
 }
 
-/// Process of the node that handled an operation.
+/// The trace process of the node that handled an operation.
 fn node_pid(run: &Run<'_>, operation: &Operation) -> Option<u32> {
     let node = usize::from(operation.node);
     (node < run.history.nodes.len()).then(|| NODES + u32::from(operation.node))
 }
 
-/// Process for operations without a known node.
+/// The trace process for operations without a known node.
 fn unknown_node_pid(run: &Run<'_>) -> u32 {
     NODES + run.history.nodes.len() as u32
 }
@@ -120,7 +120,7 @@ fn violation<'a>(run: &Run<'a>) -> Option<&'a Violation> {
     run.analysis.and_then(|analysis| analysis.violations.first())
 }
 
-/// Writes all operations, and returns the flows for the reasons of the first violation.
+/// Writes all operations, and returns the flows (arrows) for the ordering constraints of the first violation.
 fn operations<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<Vec<Flow>> {
     let history = run.history;
     let end_ns = history.end_ns();
@@ -185,8 +185,8 @@ struct Anchor {
     at_ns: u64,
 }
 
-/// An arrow for a reason of the violation. Flows cannot go back in time, so it starts at the
-/// operation that began first.
+/// An arrow for one ordering constraint of the violation. Flows cannot go back in time, so the arrow starts
+/// at the operation that began first.
 struct Flow {
     id: u32,
     ends: [Anchor; 2],

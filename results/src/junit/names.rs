@@ -1,20 +1,19 @@
-//! Names of suites and cases: the same test has the same name in every pipeline, and no two tests
-//! share one.
+//! Names of suites and cases: a test has the same name in every pipeline, and no two tests share a name.
 //!
-//! CI servers identify a test by its names alone. GitLab drops a case whose suite, class and name
-//! it has seen before, so a violation under a repeated name would disappear. Jenkins and GitLab
-//! compare pipelines by name, so a seed or date in a name would make every run a new test.
+//! CI servers identify a test only by its names. GitLab drops a case whose suite, class and name it has seen
+//! before, so a violation under a repeated name would disappear. Jenkins and GitLab compare pipelines by
+//! name, so a seed or date in a name would make every run a new test.
 
 use crate::document::Results;
 use crate::run_info::RunInfo;
 use crate::text::visible;
 use std::path::Path;
 
-/// Longest list of options in a name.
+/// Maximum length of the option list in a name.
 const CHARS_MAX: usize = 400;
 
-/// Flags that do not change the tested behaviour, or that are part of the class name already. Every
-/// other flag distinguishes a test.
+/// Flags that do not change the tested behaviour, or that are already part of the class name. Every other
+/// flag distinguishes a test.
 const NOT_IN_NAMES: [&str; 12] = [
     "seed",
     "workload",
@@ -34,8 +33,8 @@ const NOT_IN_NAMES: [&str; 12] = [
 pub struct Names {
     /// `system.workload.nemesis`.
     pub class: String,
-    /// Options that distinguish this test from others of its class, or nothing:
-    /// `[rate=100, time-limit=20s]`.
+    /// Options that distinguish this test from others in its class, such as `[rate=100, time-limit=20s]`. May
+    /// be empty.
     options: String,
     /// Position in a series, from 1.
     number: usize,
@@ -44,7 +43,7 @@ pub struct Names {
 impl Names {
     /// Derives the names of a run. `number` is its position in a series, from 1.
     ///
-    /// A run that failed before it stored its options takes the names of another one in its series.
+    /// A run that failed before it stored its options takes its names from another run in the series.
     pub fn new(results: &Results, series: &[(&Results, Option<&str>)], number: usize) -> Names {
         let any_run = || series.iter().find_map(|(results, _)| results.run.as_ref());
         let run = results.run.as_ref().or_else(any_run);
@@ -63,8 +62,8 @@ impl Names {
         self.complete(&visible(check, 80))
     }
 
-    /// Adds the options and the position. The first run of a series has the names of a single run,
-    /// so that series of different lengths can be compared.
+    /// Appends the options and the position. The first run of a series is named like a single run, so that
+    /// series of different lengths can be compared.
     fn complete(&self, name: &str) -> String {
         match self.number {
             0 | 1 => format!("{name}{}", self.options),
@@ -73,7 +72,7 @@ impl Names {
     }
 }
 
-/// `system.workload.nemesis`, as CI servers group cases.
+/// `system.workload.nemesis`, the class name that CI servers use to group cases.
 fn class(run: &RunInfo) -> String {
     let nemesis = match run.nemesis.as_slice() {
         [] => "none".to_owned(),
@@ -85,10 +84,10 @@ fn class(run: &RunInfo) -> String {
         .join(".")
 }
 
-/// Formats the options like those of a parameterised test.
+/// Formats the options like the parameters of a parameterised test.
 ///
-/// They come from the command that repeats the run. It has every option that was given or differs
-/// from its default.
+/// They come from the command that repeats the run, which has every option that was given or differs from its
+/// default.
 fn options(run: &RunInfo) -> String {
     let separator = run.argv.iter().position(|word| word == "--");
     let (flags, node_args) = run.argv.split_at(separator.unwrap_or(run.argv.len()));
@@ -105,7 +104,7 @@ fn options(run: &RunInfo) -> String {
             origins.is_some_and(|origins| origins.get(name).is_some())
         };
         match value {
-            // Without this flag, the machine decides. It is the same test on all machines.
+            // Without an explicit `--network`, the backend depends on the machine, but the name must not.
             Some(value) if name == "network" && is_given(name) => shown.push(format!("{name}={value}")),
             _ if NOT_IN_NAMES.contains(&name) => {}
             Some(value) if name == "maelstrom" && (!value.contains('/') || names_system(value, run)) => {}
@@ -128,7 +127,7 @@ fn names_system(word: &str, run: &RunInfo) -> bool {
     path.file_stem() == Some(run.system.as_ref()) && path.components().count() == 1
 }
 
-/// Makes a path below the working directory relative, since CI servers build in changing folders.
+/// Makes a path below the working directory relative, because CI servers build in varying directories.
 fn relative_path(word: &str) -> String {
     let directory = std::env::current_dir().unwrap_or_default();
     let below = Path::new(word).strip_prefix(directory).ok();

@@ -1,14 +1,14 @@
-//! Finds the passwords of URLs in a text. They are hidden without `--redact`, too.
+//! Finds passwords in URLs. They are redacted even without `--redact`.
 
-use super::BLACK;
+use super::REDACTED;
 use regex::Regex;
 use std::ops::Range;
 use std::sync::LazyLock;
 
-/// A shorter password would match unrelated text, so it is hidden in URLs only.
+/// A shorter password would match unrelated text, so it is redacted only inside URLs.
 const LITERAL_BYTES_MIN: usize = 6;
 
-/// The first group of each expression is the password.
+/// The first capture group of each expression is the password.
 static URLS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     [
         r#"[\w+.-]*://[^\s"/?#:]*:([^\s"/?#]+)@"#,
@@ -18,7 +18,7 @@ static URLS: LazyLock<[Regex; 3]> = LazyLock::new(|| {
     ]
     .map(compile)
 });
-/// A variable of a descriptor or a shell, such as `{settings.password}`.
+/// A descriptor placeholder or shell variable, such as `{settings.password}`.
 static VARIABLE: LazyLock<Regex> = LazyLock::new(|| compile(r"^\$?\{[\w.]+\}$"));
 static PERCENT_ENCODED_ASCII: LazyLock<Regex> = LazyLock::new(|| compile("%([0-7][0-9a-fA-F])"));
 
@@ -28,12 +28,12 @@ fn compile(expression: &str) -> Regex {
 
 /// Each password with its position, and the part of its URL before it.
 fn find(text: &str) -> impl Iterator<Item = (regex::Match<'_>, &str)> {
-    // Most texts have no URL, and a history has millions of them.
+    // Fast path: most strings have no URL, and a history has millions of strings.
     let expressions: &[Regex] = if text.contains("://") { &*URLS } else { &[] };
     let urls = expressions.iter().flat_map(move |url| url.captures_iter(text));
     urls.filter_map(move |url| {
         let password = url.get(1)?;
-        let is_secret = password.as_str() != BLACK && !VARIABLE.is_match(password.as_str());
+        let is_secret = password.as_str() != REDACTED && !VARIABLE.is_match(password.as_str());
         is_secret.then_some((password, &text[url.get(0)?.start()..password.start()]))
     })
 }
@@ -43,15 +43,15 @@ pub fn ranges(text: &str) -> impl Iterator<Item = Range<usize>> {
     find(text).map(|(password, _)| password.range())
 }
 
-/// Expressions that match the passwords anywhere, with or without percent-encoding. A password that repeats
-/// the scheme or the user, as in `postgres://postgres:postgres@db`, has none.
+/// Expressions that match the passwords anywhere, with or without percent-encoding. Skips passwords that
+/// repeat the scheme or the user, as in `postgres://postgres:postgres@db`.
 pub fn literals(text: &str) -> impl Iterator<Item = Regex> {
     let distinctive = find(text).filter(|(password, before)| {
         password.len() >= LITERAL_BYTES_MIN && !before.contains(password.as_str())
     });
     distinctive.filter_map(|(password, _)| {
         let literal = regex::escape(password.as_str());
-        // This fails only for a password of megabytes, which is still hidden in its URL.
+        // This fails only for a password that is megabytes long, which is still redacted inside its URL.
         Regex::new(&PERCENT_ENCODED_ASCII.replace_all(&literal, r"(?:${0}|\x${1})")).ok()
     })
 }

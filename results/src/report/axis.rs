@@ -1,24 +1,23 @@
-//! A time axis with breaks: drawn to scale, except for long gaps in which nothing relevant
-//! happened.
+//! A time axis with breaks: linear, except for long gaps without relevant events.
 //!
-//! A break has a scale of its own. It is narrow when it is empty, and wider when faults began or
-//! ended in it. The caller draws its edges and its duration.
+//! Each break has a separate scale. A break is narrow if it is empty, and wider if faults began or ended in
+//! it. The caller draws its edges and its duration.
 
-/// A gap becomes a break when it is this many times as long as the median gap,
+/// To become a break, a gap must be more than this many times as long as the median gap.
 const BREAK_FACTOR: u64 = 20;
-/// and longer than the whole divided by this.
+/// To become a break, a gap must also be longer than the whole time range divided by this.
 const BREAK_SHARE: u64 = 3;
 /// Width of an empty break, in pixels.
 const BREAK_WIDTH: f64 = 58.0;
 /// Total width of all breaks that contain faults.
 const FAULT_BREAKS_WIDTH: f64 = 330.0;
-/// Maximum width of one of them.
+/// Maximum width of a single break that contains faults.
 const FAULT_BREAK_WIDTH_MAX: f64 = 190.0;
 
 /// A mapping from nanoseconds to pixels.
 #[derive(Clone, Debug)]
 pub struct Axis {
-    /// The parts on the common scale, in order. Between them are breaks.
+    /// The linear parts, in order. They share one scale and are separated by breaks.
     segments: Vec<Segment>,
 }
 
@@ -32,8 +31,8 @@ struct Segment {
 }
 
 impl Axis {
-    /// An axis over some moments from `left` to `right`. Breaks that contain one of `changes` are
-    /// wider.
+    /// An axis that covers `moments`, from pixel `left` to pixel `right`. Breaks that contain one of
+    /// `changes` are wider.
     pub fn new(mut moments: Vec<u64>, changes: &[u64], left: f64, right: f64) -> Axis {
         if moments.is_empty() {
             moments = vec![0, 1];
@@ -76,7 +75,7 @@ impl Axis {
         Axis { segments }
     }
 
-    /// The pixel of a moment. Moments outside of the axis are at its edges.
+    /// The x coordinate of a time. Times outside the axis are clamped to its edges.
     pub fn x(&self, time_ns: u64) -> f64 {
         let mut before: Option<&Segment> = None;
         for segment in &self.segments {
@@ -115,7 +114,7 @@ impl Axis {
         (self.segments[0].start_ns, last.end_ns)
     }
 
-    /// Round moments to label, about `spacing` pixels apart and clear of the labels of breaks.
+    /// Round times to label, about `spacing` pixels apart and clear of the break labels.
     pub fn ticks(&self, spacing: f64) -> Vec<u64> {
         let mut ticks = Vec::new();
         let breaks = self.breaks();
@@ -136,7 +135,7 @@ impl Axis {
     }
 }
 
-/// The smallest of 1, 2, 5, 10, 20, 50, … that is not less than a number; also for fractions.
+/// The smallest of 1, 2, 5, 10, 20, 50, … that is at least `about`. Also works for fractions.
 pub fn round_step(about: f64) -> f64 {
     let magnitude = 10f64.powf(about.max(1e-9).log10().floor());
     let steps = [1.0, 2.0, 5.0, 10.0].map(|factor| factor * magnitude);

@@ -1,4 +1,5 @@
-//! The cycle of reasons as a small diagram: core operations as boxes, reasons as arrows.
+//! A small diagram of the cycle of ordering constraints: the counterexample's operations are boxes, and the
+//! constraints are arrows.
 
 use super::palette::Palette;
 use super::svg::Svg;
@@ -9,8 +10,8 @@ use checker::{ReasonKind, Violation};
 const WIDTH: f64 = 360.0;
 const GAP: f64 = 24.0;
 
-/// Draws the cycle. Returns an empty text if there is none, if it has too many members to be readable, or
-/// if an operation contradicts itself.
+/// Draws the cycle. Returns an empty string if there is no cycle, if it has too many operations to be
+/// readable, or if an operation contradicts itself.
 pub fn draw(violation: &Violation, row: &ViolationRow) -> String {
     let boxes = row.core.len();
     let reasons = &violation.reasons;

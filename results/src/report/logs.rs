@@ -1,10 +1,10 @@
-//! Excerpts of the nodes' logs around a violation, together with the clients' requests, the partitions
-//! and the primaries of that time.
+//! Node log excerpts around a violation, interleaved with the client requests, partitions and primary changes
+//! of that period.
 //!
-//! Shown are lines of stderr and stdout that mention the object, the first lines after a restart, and their
-//! neighbours. In a run of rounds, all lines of the round are relevant.
-//! Omitted lines are counted in place. Read next: `read`, which turns a log file into printable
-//! lines, `select`, `companions` for the programs beside the nodes, and `last_output` for crashes.
+//! An excerpt has the stderr and stdout lines that mention the object, the first lines after a restart, and
+//! their neighbours. In a round-based run, all lines of the round are relevant. Omitted lines are replaced by
+//! a count. Read next: `read`, which turns a log file into printable lines; `select`; `companions` for
+//! programs that run beside the nodes; and `last_output` for crashes.
 
 mod companions;
 mod last_output;
@@ -31,23 +31,23 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// Time before and after each core operation that is included.
+/// The time included before and after each operation of the counterexample.
 const MARGIN_NS: u64 = 50_000_000;
-/// Maximum number of lines of a node that received a core operation or was stopped.
+/// Maximum number of lines for a node that received an operation of the counterexample or was stopped.
 const LINES_MAX: usize = 40;
-/// Maximum number of lines of other nodes.
+/// Maximum number of lines for any other node.
 const LINES_OF_OTHERS_MAX: usize = 24;
-/// The class of the object's key in a line.
+/// The CSS class that highlights the object's key in a line.
 const KEY_CLASS: &str = "key";
 const NODES_MAX: usize = 9;
-/// Number of nodes that are shown at once. The others are folded.
+/// Number of nodes shown side by side. The others are collapsed.
 const COLUMNS: usize = 3;
 
 /// The logs around a violation.
 #[derive(Default)]
 pub struct Logs {
-    /// The most relevant nodes: those that received core operations, were stopped, or mention the
-    /// object most often.
+    /// The most relevant nodes: those that received operations of the counterexample, were stopped, or
+    /// mention the object most often.
     pub shown: Vec<NodeLog>,
     /// Further nodes with relevant lines.
     pub more: Vec<NodeLog>,
@@ -58,20 +58,20 @@ pub struct Logs {
 /// A log of one node.
 pub struct NodeLog {
     pub node: String,
-    /// The program that runs beside it and wrote the log; empty for the node's own.
+    /// The companion program that wrote the log; empty for the node's main program.
     pub program: String,
-    /// Why it is shown.
+    /// Why the log is shown.
     pub why: String,
     /// The file, relative to the run's directory.
     pub file: String,
-    /// The file with its stdout, if some of the lines are from there.
+    /// The stdout file, if some of the lines come from it.
     pub stdout_file: Option<String>,
-    /// Its lines, in the order of time.
+    /// The lines, in time order.
     pub lines: Vec<LogLine>,
 }
 
 impl NodeLog {
-    /// Sorts lines by their time in nanoseconds. Of those at the same time, rules come first.
+    /// Sorts lines by their time in nanoseconds. At equal times, separator lines (class `rule`) come first.
     fn new(node: &str, program: &str, file: &str, why: String, mut lines: Vec<(u64, LogLine)>) -> NodeLog {
         lines.sort_by_key(|(at_ns, line)| (*at_ns, !line.class.starts_with("rule")));
         NodeLog {
@@ -92,12 +92,12 @@ impl NodeLog {
 pub struct LogLine {
     /// The time on the run's clock: `31.406`.
     pub at: String,
-    /// The number in the file, from 1. `None` for lines that are not from the file.
+    /// The line number in the file, from 1. `None` for lines that are not from the file.
     pub number: Option<usize>,
-    /// Whether it is from `stdout_file`.
+    /// Whether the line comes from `stdout_file`.
     pub is_stdout: bool,
     pub text: Vec<StyledSpan>,
-    /// The class: empty, `marked`, `rule`, `rule cut`, `client` or `gap`.
+    /// The CSS class: empty, `marked`, `rule`, `rule cut`, `client` or `gap`.
     pub class: &'static str,
 }
 
@@ -124,11 +124,11 @@ impl LogLine {
     }
 }
 
-/// The time that is searched, in nanoseconds.
+/// The time ranges to search, in nanoseconds.
 struct Window {
-    /// Around each core operation. All lines are candidates there.
+    /// A range around each operation of the counterexample. All lines in these ranges are candidates.
     around: Vec<(u64, u64)>,
-    /// From the first to the last of these ranges. Elsewhere in it only relevant lines are kept.
+    /// The start of the span that covers all these ranges. Between the ranges, only relevant lines are kept.
     from: u64,
     to: u64,
 }
@@ -264,7 +264,7 @@ pub fn around(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Logs 
     Logs { shown, more, note }
 }
 
-/// Names the nodes without relevant lines, and those that exceed the maximum.
+/// Names the nodes that have no relevant lines, and the nodes omitted because of the node limit.
 fn note(object: ObjectName<'_>, silent: &[Candidate], omitted: &[Candidate]) -> String {
     let object_name = format!("{} {}", object.noun, object.key);
     let source = |candidates: &[Candidate]| {
@@ -296,7 +296,7 @@ pub fn of_node(directory: &Path, node: &str, redaction: &Redaction) -> Vec<(u64,
         .collect()
 }
 
-/// The nodes that received core operations or were stopped between them, and how they were
+/// The nodes that received operations of the counterexample or were stopped between them, and how each was
 /// involved.
 fn involved_nodes(history: &History, coverage: &Coverage, violation: &Violation) -> Vec<(String, String)> {
     let mut nodes: Vec<(String, String)> = Vec::new();
@@ -330,7 +330,7 @@ fn involved_nodes(history: &History, coverage: &Coverage, violation: &Violation)
     nodes
 }
 
-/// The core operations that clients sent to this node.
+/// Lines for the counterexample operations that clients sent to this node.
 fn client_lines(history: &History, violation: &Violation, node: &str) -> Vec<(u64, LogLine)> {
     let mut lines = Vec::new();
     let mut add = |at_ns: u64, text: String| lines.push((at_ns, LogLine::inserted(at_ns, text, "client")));
@@ -358,7 +358,7 @@ fn client_lines(history: &History, violation: &Violation, node: &str) -> Vec<(u6
     lines
 }
 
-/// When this node was cut off, and from which others.
+/// Lines that show when this node was cut off, and from which peers.
 fn partition_lines(coverage: &Coverage, node: &str, window: &Window) -> Vec<(u64, LogLine)> {
     let mut lines = Vec::new();
     for span in &coverage.faults {
@@ -390,8 +390,8 @@ fn partition_lines(coverage: &Coverage, node: &str, window: &Window) -> Vec<(u64
     lines
 }
 
-/// The log lines of this node about a change of the primary, which are never omitted. Those among the
-/// `entries` are marked there, the others returned: the log was full.
+/// Keeps this node's log lines about primary changes, which are never omitted. Marks the lines that are among
+/// `entries`, and returns the others, which are missing because the log was full.
 fn log_lines_about_primary(
     history: &History,
     node: &str,
@@ -416,7 +416,7 @@ fn log_lines_about_primary(
     others
 }
 
-/// When this node began to claim that it is the primary, and when it ceased to.
+/// Lines that show when this node started and stopped claiming to be the primary.
 fn primary_lines(history: &History, node: &str, window: &Window) -> Vec<(u64, LogLine)> {
     let end_ns = history.end_ns();
     let claims = primary_claims(history).into_iter();

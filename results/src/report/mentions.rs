@@ -1,8 +1,8 @@
-//! Finds an object and values in free text: lines of a node's log, payloads of messages.
+//! Finds an object and values in free text, such as node log lines and message payloads.
 //!
-//! Nothing is known about the format of such text, so matches are whole words, and a noun in front
-//! of a word tells what it names: in `decree=5 value=5` the first 5 is the decree. Sentences of the
-//! checker are not searched; see [`super::span`].
+//! The format of such text is unknown, so only whole words match, and a preceding noun says what a word
+//! names: in `decree=5 value=5` the first 5 is the decree. The checker's sentences are not searched; see
+//! [`super::span`].
 
 use super::span::StyledSpan;
 
@@ -11,7 +11,7 @@ use super::span::StyledSpan;
 pub struct ObjectName<'a> {
     /// The key without quotes.
     pub key: &'a str,
-    /// What the model calls its objects.
+    /// The model's noun for its objects, such as `decree`.
     pub noun: &'a str,
 }
 
@@ -31,11 +31,11 @@ fn is_word_char(c: char) -> bool {
     c.is_alphanumeric() || c == '_'
 }
 
-/// The indices at which a word occurs on its own. A dot continues a word: ballot `17.n1` does not
+/// The indices of all whole-word occurrences of `word`. A dot continues a word: ballot `17.n1` does not
 /// contain 17. Neither do the date `2026-12-17` and the time `12:17:01`.
 pub fn find_words<'a>(text: &'a str, word: &'a str) -> impl Iterator<Item = usize> + 'a {
     let is_number = word.chars().all(|c| c.is_ascii_digit());
-    // Whether another number is joined to this one.
+    // Whether a separator joins this number to another number, as in a date or time.
     let is_joined = move |separator: Option<char>, beyond: Option<char>| {
         is_number && matches!(separator, Some(':' | '-')) && beyond.is_some_and(|c| c.is_ascii_digit())
     };
@@ -68,8 +68,8 @@ pub fn has_label(text: &str, index: usize, noun: &str) -> bool {
     rest.is_some_and(|rest| !rest.chars().next_back().is_some_and(is_word_char))
 }
 
-/// Highlights words in a line. Each word comes with its class; `is_match` decides by text, index
-/// and class whether an occurrence counts.
+/// Highlights words in a line. Each word comes with its CSS class. `is_match(text, index, class)` decides
+/// whether an occurrence counts.
 pub fn highlighted(
     line: &str,
     words: &[(String, String)],
@@ -122,7 +122,7 @@ mod tests {
     }
 
     #[test]
-    fn a_noun_in_front_labels_a_word() {
+    fn a_preceding_noun_labels_a_word() {
         let is_labelled = |line: &str| {
             let index = find_words(line, "1").next().unwrap();
             has_label(line, index, "decree")

@@ -1,12 +1,12 @@
-//! The messages around a violation, if the run was captured: a space-time diagram with a lane per
-//! host and an arrow per message, and the same as a table.
+//! The messages around a violation, if the run has a packet capture: a space-time diagram with one lane per
+//! endpoint and one arrow per message, and the same data as a table.
 //!
-//! The system's protocol is not decoded: a message is a TCP segment or UDP datagram with a payload.
-//! Shown are messages that mention the object and the responses to them on the same connection; if
-//! there are none, those nearest to the violation. Payloads are untrusted text.
+//! The system's protocol is not decoded: a message is a TCP segment or UDP datagram with a payload. The
+//! report shows the messages that mention the object and their responses on the same connection or, if there
+//! are none, the messages nearest to the violation. Payloads are untrusted text.
 //!
-//! `capture.json` has the start of the run's clock as a time of day. The two clocks were compared
-//! once, when the capture started, so setting the time of day during the run shifts the arrows.
+//! `capture.json` has the start of the run's clock as wall-clock time. The two clocks are compared only once,
+//! when the capture starts, so setting the wall clock during the run shifts the arrows.
 //!
 //! Read next: `read` for the file, `select` for the choice of messages, `draw` for the diagram.
 
@@ -26,17 +26,17 @@ use serde::Deserialize;
 use std::fs::File;
 use std::io::Read;
 
-/// Time before and after the core operations that is included, in nanoseconds.
+/// The time included before and after the counterexample's operations, in nanoseconds.
 const MARGIN_NS: u64 = 20_000_000;
 /// Maximum length of a shown payload.
 const EXCERPT_CHARS: usize = 160;
 
-/// The section of the page.
+/// The messages section of the page.
 pub struct MessagesView {
     /// The time range, and how many of its messages are shown.
     pub note: String,
     pub diagram: String,
-    /// The same messages, in the order of their arrival.
+    /// The same messages as table rows, in arrival order.
     pub rows: Vec<MessageRow>,
 }
 
@@ -44,7 +44,7 @@ pub struct MessageRow {
     pub at: String,
     pub route: String,
     pub bytes: String,
-    /// What faults did to it. Empty for nothing.
+    /// How faults affected the message. Empty if they did not.
     pub faults: String,
     pub excerpt: String,
 }
@@ -95,7 +95,7 @@ pub fn messages(run: &Run<'_>, violation: &Violation, row: &ViolationRow) -> Opt
     })
 }
 
-/// The time range of the core operations with a margin, in nanoseconds.
+/// The time range of the counterexample's operations plus a margin, in nanoseconds.
 fn window(row: &ViolationRow) -> (u64, u64) {
     let (starts, ends): (Vec<u64>, Vec<u64>) = row.core.iter().map(CoreRow::span_ns).unzip();
     let from = starts.into_iter().min().unwrap_or(0);

@@ -1,9 +1,9 @@
-//! Embeds the operations of the run into the page, for the interactive view in the browser.
+//! Embeds the run's operations in the page, for the interactive view.
 //!
-//! The data is one block of bytes: the length of a JSON text (four bytes, little-endian), the text,
-//! and the columns that it lists, each a sequence of numbers in LEB128. The block is compressed
-//! with raw DEFLATE (RFC 1951), which browsers decode natively, and encoded as base64, which cannot
-//! contain markup. Times are whole microseconds on the run's clock.
+//! The data is one block of bytes: the length of a JSON header (four bytes, little-endian), the header, and
+//! the columns that it lists, each a sequence of LEB128 numbers. The block is compressed with raw DEFLATE
+//! (RFC 1951), which browsers decode natively, and encoded as base64, which cannot contain markup. Times are
+//! whole microseconds on the run's clock.
 //!
 //! `templates/run/decode.js` reads the block; the drawing that works without JavaScript is
 //! [`super::overview`]. Read next: `columns` for the numbers, `scene` for the JSON.
@@ -23,15 +23,15 @@ use flate2::write::DeflateEncoder;
 use history::History;
 use std::io::Write;
 
-/// What the interactive view shows beside the operations.
-pub struct Surroundings<'a> {
+/// The context that the interactive view shows alongside the operations.
+pub struct ViewContext<'a> {
     /// The faults on each node, in the order of [`History::nodes`].
     pub lanes: &'a [Vec<LaneSpan>],
-    /// Time without a connected majority of running nodes, in nanoseconds.
+    /// Periods without a connected majority of running nodes, in nanoseconds.
     pub no_quorum: &'a [(u64, u64)],
-    /// Time with such a majority on and off.
+    /// Periods with an intermittent quorum.
     pub on_and_off: &'a [(u64, u64)],
-    /// The explained violations, in the order of the page.
+    /// The explained violations, in page order.
     pub violations: &'a [EmbeddedViolation],
 }
 
@@ -39,28 +39,28 @@ pub struct Surroundings<'a> {
 pub struct EmbeddedViolation {
     /// The object, as an index of [`History::keys`].
     pub key: u32,
-    /// Its time range, in nanoseconds.
+    /// The violation's time range, in nanoseconds.
     pub span: (u64, u64),
-    /// The letter and the number of each core operation.
+    /// The letter and the index of each operation of the counterexample.
     pub core: Vec<(String, u32)>,
 }
 
 pub struct EmbeddedOps {
     /// The block, in base64.
     pub base64: String,
-    /// Describes the operations that are left out. Empty if there are none.
+    /// A sentence about the omitted operations. Empty if nothing was omitted.
     pub left_out: String,
 }
 
-/// Embeds the operations of a history. If there are more than `ops_max` (one million by default),
-/// only those around the violations are kept.
-pub fn embed(history: &History, surroundings: &Surroundings<'_>, ops_max: Option<usize>) -> EmbeddedOps {
+/// Embeds the operations of a history. If there are more than `ops_max` (one million by default), keeps only
+/// the operations around the violations.
+pub fn embed(history: &History, view_context: &ViewContext<'_>, ops_max: Option<usize>) -> EmbeddedOps {
     let ops_max = ops_max.unwrap_or(selection::OPERATIONS_MAX);
-    let selection = selection::select(history, surroundings, ops_max);
+    let selection = selection::select(history, view_context, ops_max);
     let lines = lines::lines(history, &selection.numbers);
     let mut strings = strings::StringTable::default();
     let columns = columns::columns(history, &selection.numbers, &lines.line_of, &mut strings);
-    let scene = scene::scene(history, &selection, &lines, surroundings, strings, &columns);
+    let scene = scene::scene(history, &selection, &lines, view_context, strings, &columns);
     let json = scene.to_string();
     let mut block = Vec::new();
     // The JSON is far smaller than 4 GiB, since every list in it is bounded.
@@ -75,7 +75,7 @@ pub fn embed(history: &History, surroundings: &Surroundings<'_>, ops_max: Option
     }
 }
 
-/// The search for the operations on an object. Empty if its key cannot be written in a search.
+/// The search query for the operations on an object. Empty if the query syntax cannot express the key.
 pub fn search_for_key(history: &History, key: u32) -> String {
     let name = visible(&history.key_name(key), 80);
     let bare = name.trim_matches('"');
@@ -96,7 +96,7 @@ pub fn link_to_key(history: &History, key: u32) -> String {
     }
 }
 
-/// A link to a violation, by its index among those of the page.
+/// A link to a violation, given its index on the page.
 pub fn link_to_violation(history: &History, index: usize, key: u32) -> String {
     link(&format!("violation={}", index + 1), history, key)
 }

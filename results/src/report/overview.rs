@@ -1,10 +1,10 @@
 //! The overview of the whole run: faults by node, throughput and latency on one time axis, with the
 //! violations as bands.
 //!
-//! This drawing needs no JavaScript. In the browser, `templates/run/overview.js` marks on it what
-//! the interactive view below shows; single operations are not drawn here ([`super::operations`]).
+//! This drawing needs no JavaScript. In the browser, `templates/run/overview.js` marks on it the range that
+//! the interactive view shows. Individual operations are not drawn here ([`super::operations`]).
 //!
-//! Read next: [`lanes`] for the faults, `versions` for upgrades, `legend` for the explanation of both.
+//! Read next: [`lanes`] for the faults, `versions` for upgrades, `legend` for the legend of both.
 
 pub mod lanes;
 mod legend;
@@ -24,18 +24,18 @@ const LANE: f64 = 15.0;
 const THROUGHPUT: f64 = 96.0;
 const LATENCY: f64 = 132.0;
 const GAP: f64 = 34.0;
-/// Minimum distance between the tags of operations. Closer ones are replaced by one word.
+/// Minimum distance between operation tags. Tags that would be closer are replaced by a single word.
 const TAG_SPACING: f64 = 26.0;
-/// Height of the tags of violations. `templates/run/layout.js` has the same number.
+/// The y coordinate of the violation tags. `templates/run/layout.js` has the same number.
 const TAGS: f64 = 33.0;
 /// Maximum number of operations that are drawn as points. Lines and bars use all operations.
 const POINTS_MAX: usize = 4000;
-/// Minimum distance between the names of the two percentile lines.
+/// Minimum distance between the labels of the two percentile lines.
 const LINE_NAMES_SPACING: f64 = 13.0;
 
 pub struct Overview {
     pub svg: String,
-    /// What it omits or clips.
+    /// Says what the drawing omits or clips.
     pub caption: String,
 }
 
@@ -53,13 +53,13 @@ impl TimeScale {
     }
 }
 
-/// Operations by the time of their completion.
+/// Operations binned by completion time.
 struct Bins {
     start_ns: u64,
     width_ns: u64,
-    /// Operations by [`Outcome`].
+    /// Operation counts per bin, indexed by [`Outcome`].
     counts: Vec<[usize; 3]>,
-    /// Latencies of the successful ones, sorted.
+    /// The sorted latencies of the successful operations in each bin.
     latencies_ns: Vec<Vec<u64>>,
 }
 
@@ -89,7 +89,7 @@ impl Bins {
         bins
     }
 
-    /// The start of a bin. It saturates, since times in a history file can be anything.
+    /// The start time of a bin. Saturates, because a history file can contain arbitrary times.
     fn start_of(&self, index: usize) -> u64 {
         self.start_ns
             .saturating_add(self.width_ns.saturating_mul(index as u64))
@@ -107,8 +107,8 @@ pub fn time_range(history: &History) -> (u64, u64) {
     )
 }
 
-/// Draws the run. `violations` has the time ranges of the core operations of each violation that
-/// the page explains.
+/// Draws the run. For each violation that the page explains, `violations` has the time ranges of its
+/// counterexample's operations.
 pub fn draw(
     history: &History,
     coverage: &Coverage,
@@ -119,7 +119,7 @@ pub fn draw(
     let scale = TimeScale { start_ns, end_ns };
     let bins = Bins::new(history, start_ns, end_ns);
     let nodes = history.nodes.len().max(1) as f64;
-    // The tags of violations have a row of their own under the legend.
+    // Violation tags need an extra row under the legend.
     let lanes_top = if violations.is_empty() { 26.0 } else { 48.0 };
     let throughput_top = lanes_top + nodes * LANE + GAP;
     let latency_top = throughput_top + THROUGHPUT + GAP;
@@ -189,8 +189,8 @@ fn caption(operations: usize, point_step: usize, bin_ns: u64, clipped: Option<f6
     caption
 }
 
-/// Tags the operations of a single violation by their letters, or several violations by their
-/// numbers. Where these would overlap, one word stands for all.
+/// Tags the operations of a single violation with their letters, or several violations with their numbers. If
+/// the tags would overlap, draws one word instead.
 fn tags(svg: &mut Svg, violations: &[Vec<(u64, u64)>], scale: TimeScale) {
     let center = |spans: &[(u64, u64)]| {
         let (from, to) = spans.iter().fold((RIGHT, LEFT), |(low, high), (start, end)| {
@@ -332,7 +332,7 @@ fn latency(svg: &mut Svg, history: &History, bins: &Bins, scale: TimeScale, top:
     }
     let p99 = percentile(svg, "line-p99", bins, 0.99, scale, &y);
     let p50 = percentile(svg, "line-p50", bins, 0.5, scale, &y);
-    // Lines that end close together have their names one above the other.
+    // If the lines end close together, stack their labels.
     if let (Some(p99), Some(p50)) = (p99, p50) {
         let p99 = p99.min(p50 - LINE_NAMES_SPACING);
         for (name, y) in [("p99", p99), ("p50", p50)] {
@@ -342,7 +342,7 @@ fn latency(svg: &mut Svg, history: &History, bins: &Bins, scale: TimeScale, top:
     step
 }
 
-/// Draws the line of a percentile, with gaps at empty bins. Returns the height at which it ends.
+/// Draws the line of a percentile, with gaps at empty bins. Returns the y coordinate of its last point.
 fn percentile(
     svg: &mut Svg,
     class: &str,

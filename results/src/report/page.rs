@@ -1,7 +1,6 @@
-//! The page: its sections and their texts for each verdict. The markup is in
-//! `templates/report.html`.
+//! The report page: its sections and their text for each verdict. The markup is in `templates/report.html`.
 //!
-//! Read next: `violation` for the counterexample, `evidence` for runs without one.
+//! Read next: `violation` for the counterexample, `evidence` for runs without a violation.
 
 mod crashes;
 mod evidence;
@@ -19,7 +18,7 @@ mod violation;
 use self::crashes::{CrashView, crashes};
 use self::evidence::{EvidenceView, evidence_view};
 use super::Run;
-use super::operations::{EmbeddedOps, EmbeddedViolation, Surroundings, embed, link_to_violation};
+use super::operations::{EmbeddedOps, EmbeddedViolation, ViewContext, embed, link_to_violation};
 use super::overview::lanes::lanes;
 use super::overview::{self, Overview};
 use super::palette::Palette;
@@ -44,7 +43,7 @@ use tables::{
 use undecided::{UndecidedView, undecided};
 use violation::{ViolationView, core_letters, core_spans, time_range, violation_view};
 
-/// Number of violations that are listed in a sentence each. Further ones are folded.
+/// Number of violations listed with one sentence each. Further violations are collapsed.
 const LISTED_MAX: usize = 12;
 
 #[derive(Template)]
@@ -66,7 +65,7 @@ struct Page<'a> {
     /// The caption of the tabs that switch between violations.
     tabs_legend: String,
     others: Vec<OtherView>,
-    /// The folded rest of `others`.
+    /// The collapsed remainder of `others`.
     more_others: Vec<OtherView>,
     /// Counts violations that the checker did not explain. May be empty.
     unexplained: String,
@@ -74,12 +73,12 @@ struct Page<'a> {
     evidence: Option<EvidenceView>,
     overview: Overview,
     operations: EmbeddedOps,
-    /// Without operations and analysis, overview, coverage and checks are hidden.
+    /// False if there are neither operations nor an analysis, which hides the overview, coverage and checks.
     has_operations: bool,
     kinds: Vec<KindView>,
     versions: Vec<MixView>,
     figures: Vec<(String, String)>,
-    /// The kinds of fault that the run lacked. Empty if it requested none at all.
+    /// The fault kinds that the run did not exercise. Empty if the run requested no faults.
     not_exercised: String,
     checks: Vec<CheckView>,
     checker_note: String,
@@ -90,19 +89,19 @@ struct Page<'a> {
     footer: String,
 }
 
-/// A violation without a section of its own.
+/// A violation that is only listed, without a full section.
 struct OtherView {
     at: String,
     sentence: String,
     /// The number of a violation above that has the same shape: `like 1`. May be empty.
     like: String,
-    /// A link to it in the interactive view.
+    /// A link to the violation in the interactive view.
     in_run: String,
 }
 
-/// Renders the page of a run. Node logs and captured messages are read from `directory`, if given.
+/// Renders the report of a run. Node logs and captured messages are read from `directory`, if given.
 ///
-/// Everything on it is made from redacted copies.
+/// The whole page is built from redacted copies.
 pub fn report_html(
     results: &Results,
     history: &History,
@@ -133,13 +132,13 @@ fn page<'a>(data: &Run<'a>, results: &'a Results) -> Page<'a> {
     let violations = Violations::new(data, results);
     let invalid = data.analysis.map_or(0, |analysis| analysis.keys.invalid);
     let lanes = lanes(history, coverage);
-    let surroundings = Surroundings {
+    let view_context = ViewContext {
         lanes: &lanes,
         no_quorum: &coverage.no_quorum,
         on_and_off: &coverage.quorum_on_and_off,
         violations: &violations.embedded(history),
     };
-    let operations = embed(history, &surroundings, run.and_then(RunInfo::report_max_ops));
+    let operations = embed(history, &view_context, run.and_then(RunInfo::report_max_ops));
     let mut others = violations.others(history);
     let more_others = others.split_off(others.len().min(LISTED_MAX));
     let argv = run.map(RunInfo::argv_without_redact);
@@ -152,7 +151,7 @@ fn page<'a>(data: &Run<'a>, results: &'a Results) -> Page<'a> {
             .reason
             .detail
             .iter()
-            // The heading may be one of the reasons.
+            // Skip a detail that repeats the heading.
             .filter(|sentence| **sentence != results.reason.sentence)
             .map(|sentence| visible(sentence, 600))
             .collect(),
@@ -220,7 +219,7 @@ fn heading(results: &Results) -> Vec<StyledSpan> {
     }
 }
 
-/// The result in capitals.
+/// The label above the heading: the result in capitals.
 fn eyebrow(data: &Run<'_>, results: &Results) -> String {
     let guarantee = data
         .analysis
@@ -262,7 +261,7 @@ impl<'a> Violations<'a> {
         }
     }
 
-    /// The violations with a section of their own.
+    /// The violations that get a full section.
     fn views(&self, data: &Run<'_>, results: &Results) -> Vec<ViolationView> {
         let view = |index: &usize| {
             let similar = self.shapes.count_similar(*index);
@@ -271,7 +270,7 @@ impl<'a> Violations<'a> {
         self.shapes.shown.iter().map(view).collect()
     }
 
-    /// The time ranges of their core operations.
+    /// The time ranges of the counterexample operations of the violations that get a full section.
     fn core_spans(&self, history: &History) -> Vec<Vec<(u64, u64)>> {
         let shown = self.shapes.shown.iter().map(|index| &self.ops[*index]);
         shown.map(|ops| core_spans(history, &ops.violation)).collect()
@@ -294,7 +293,7 @@ impl<'a> Violations<'a> {
         self.shapes.others.iter().enumerate().map(view).collect()
     }
 
-    /// All of them for the interactive view, in the order of the page.
+    /// All violations, in page order, for the interactive view.
     fn embedded(&self, history: &History) -> Vec<EmbeddedViolation> {
         let indices = self.shapes.shown.iter().chain(&self.shapes.others);
         let ops = indices.map(|index| &self.ops[*index]);

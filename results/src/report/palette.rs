@@ -1,5 +1,4 @@
-//! The colours of values: each value of a counterexample has the same colour in drawings,
-//! sentences, logs and tables.
+//! Value colours: each value in a counterexample has the same colour in drawings, sentences, logs and tables.
 
 use crate::document::{CoreRow, ViolationRow};
 use crate::text::{beside, visible};
@@ -15,7 +14,7 @@ pub struct Palette<'a> {
 }
 
 impl<'a> Palette<'a> {
-    /// Assigns colours to values in the order in which the core operations name them.
+    /// Assigns colours to values in order of their first appearance in the counterexample.
     pub fn new(row: &'a ViolationRow) -> Palette<'a> {
         let mut values = Vec::new();
         for member in &row.core {
@@ -30,13 +29,13 @@ impl<'a> Palette<'a> {
         }
     }
 
-    /// The values, first colour first.
+    /// The values, in colour order.
     pub fn values(&self) -> &[&'a Value] {
         &self.values
     }
 
-    /// Each value as it appears in sentences and logs, with its class. A long one can appear in two
-    /// ways: cut at its end, or where it differs from the others.
+    /// Each value as it appears in sentences and logs, with its CSS class. A long value has two forms:
+    /// truncated at the end, or shortened to the part that differs from the other values.
     pub fn value_texts(&self) -> Vec<(String, String)> {
         const CHARS_MAX: usize = 40;
         let texts = self.texts();
@@ -49,7 +48,7 @@ impl<'a> Palette<'a> {
         shown
     }
 
-    /// Each value on a few characters, so that the values differ.
+    /// Each value shortened to `chars_max` characters, in a way that keeps the values distinguishable.
     pub fn short_texts(&self, chars_max: usize) -> Vec<String> {
         let texts = self.texts();
         let short = texts.iter().map(|text| beside(text, others(&texts), chars_max));
@@ -60,26 +59,26 @@ impl<'a> Palette<'a> {
         self.values.iter().map(ToString::to_string).collect()
     }
 
-    /// The class of a core operation's value.
+    /// The CSS class of an operation's value.
     pub fn operation_class(&self, member: &CoreRow) -> String {
         let value = member.value();
         let index = self.values.iter().position(|known| *known == value);
         index.map_or("value-none".to_owned(), value_class)
     }
 
-    /// The same for an operation by its letter.
+    /// The CSS class of an operation's value, given the operation's letter.
     pub fn label_class(&self, label: &str) -> String {
         let member = self.core.iter().find(|member| member.label == label);
         member.map_or("value-none".to_owned(), |member| self.operation_class(member))
     }
 }
 
-/// All values, as those beside one of them.
+/// Iterates over all value texts, which a shortened value must stay distinct from.
 fn others(texts: &[String]) -> impl Iterator<Item = &str> {
     texts.iter().map(String::as_str)
 }
 
-/// The class of the value at an index of a [`Palette`].
+/// The CSS class of the value at an index of a [`Palette`].
 pub fn value_class(index: usize) -> String {
     format!("value-{}", index.min(CLASS_MAX))
 }

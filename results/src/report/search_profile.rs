@@ -21,13 +21,13 @@ struct Curve<'a> {
     /// Reads the measure from a sample.
     value: fn(&SampleRow) -> usize,
     format: fn(usize) -> String,
-    /// The value at which the search ends, and its name: `limit`, `all`.
+    /// The bound that ends the search, and its label: `limit`, `all`.
     end: Option<(usize, &'a str)>,
     /// Whether the scale has steps in powers of two.
     is_binary: bool,
 }
 
-/// Draws a plot each of memory, states and placed operations. Empty if there are no samples.
+/// Draws one plot each for memory, states and placed operations. Empty if there are no samples.
 pub fn draw(row: &UndecidedRow, limits: Option<&LimitsRow>) -> Vec<String> {
     if row.course.is_empty() {
         return Vec::new();
@@ -71,7 +71,7 @@ pub fn draw(row: &UndecidedRow, limits: Option<&LimitsRow>) -> Vec<String> {
 fn plot(curve: &Curve<'_>, samples: &[SampleRow], time_max_s: Option<f64>) -> String {
     let last = &samples[samples.len() - 1];
     let highest = samples.iter().map(curve.value).max().unwrap_or(0);
-    // An end that is far above would flatten the curve, so it is only named.
+    // A bound far above the curve would flatten it, so such a bound gets only a label.
     let end = curve.end.filter(|(end, _)| *end <= highest.saturating_mul(4));
     let top = highest.max(end.map_or(0, |(end, _)| end)).max(1) as f64 * 1.06;
     let until_s = last.at_s.max(time_max_s.unwrap_or(0.0)).max(1e-6) * 1.02;
@@ -120,7 +120,7 @@ fn plot(curve: &Curve<'_>, samples: &[SampleRow], time_max_s: Option<f64>) -> St
     svg.finish("course-plot", curve.title, &description(curve, samples))
 }
 
-/// A curve as text: its first, middle and last sample.
+/// A text description of a curve: its first, middle and last sample.
 fn description(curve: &Curve<'_>, samples: &[SampleRow]) -> String {
     let text = |sample: &SampleRow| {
         format!(
@@ -175,7 +175,7 @@ fn grid_step(top: f64, is_binary: bool) -> usize {
     }
 }
 
-/// A short form for the scale: `1,200`, `48 k`, `1.2 M`.
+/// Abbreviates a number for an axis label: `1,200`, `48 k`, `1.2 M`.
 fn short(number: usize) -> String {
     match number {
         0..10_000 => count(number),
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_sample_is_a_point_and_none_is_no_plot() {
+    fn one_sample_draws_a_point_and_no_samples_draw_nothing() {
         let drawn = draw(&row("memory", &[(0.0, 0, 0, 64)]), Some(&limits(None, Some(64))));
         assert!(
             drawn

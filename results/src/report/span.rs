@@ -1,17 +1,17 @@
-//! Sentences as spans: values in their colour, operations as letter chips.
+//! Renders sentences as spans: values in their colour, and operations as letter chips.
 //!
-//! The checker marks values and operations ([`checker::Span`]), so no prose is searched here. Free
-//! text, such as a line of a log, is highlighted by [`super::mentions`].
+//! The checker marks values and operations ([`checker::Span`]), so this module does not search prose. Free
+//! text, such as a log line, is highlighted by [`super::mentions`].
 
 use super::palette::Palette;
 use crate::document::SpanRow;
 use crate::text::visible;
 use checker::SpanKind;
 
-/// Longer sentences are cut, and then have no colours.
+/// Longer sentences are truncated and lose their colours.
 const CHARS_MAX: usize = 400;
 
-/// A part of a text and its CSS classes; without any it is plain.
+/// A piece of text and its CSS classes. Without classes, the text is plain.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct StyledSpan {
     /// The text, printable but not escaped.
@@ -27,7 +27,7 @@ impl StyledSpan {
         }
     }
 
-    /// The chip of a core operation, in the colour of its value.
+    /// The chip of a counterexample operation, in the colour of its value.
     pub fn operation(label: &str, palette: &Palette<'_>) -> StyledSpan {
         StyledSpan {
             text: visible(label, CHARS_MAX),
@@ -36,11 +36,11 @@ impl StyledSpan {
     }
 }
 
-/// Styles a sentence of the checker, given as parts with their kinds. `value_style` is the class of
-/// its values beside their colour.
+/// Styles a sentence from the checker, given as typed parts. Values get the CSS class `value_style` in
+/// addition to their colour class.
 ///
-/// Runs of older versions have no parts, and redaction can make them differ from the sentence. Such
-/// a sentence is plain.
+/// Runs from older versions have no parts, and redaction can make the parts differ from the sentence. In both
+/// cases the sentence is rendered plain.
 pub fn styled(
     sentence: &str,
     parts: &[SpanRow],
@@ -71,7 +71,7 @@ pub fn styled(
     }
 }
 
-/// An order of core operations: `A, then B`.
+/// An order of counterexample operations: `A, then B`.
 pub fn order(labels: &[String], palette: &Palette<'_>) -> Vec<StyledSpan> {
     let mut spans = Vec::new();
     for label in labels {

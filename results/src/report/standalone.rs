@@ -1,8 +1,7 @@
-//! `counterexample.svg`: the drawing of the report as a file of its own, for a ticket or a talk.
+//! `counterexample.svg`: the report's drawing as a standalone file, for a ticket or a talk.
 //!
-//! It is the same drawing with the necessary part of the page's style sheets. Variables are
-//! replaced by their colours, since not every SVG viewer supports them. It follows the viewer's
-//! dark mode.
+//! The file embeds the necessary part of the page's style sheets. CSS variables are replaced by their
+//! colours, because not every SVG viewer supports them. The drawing follows the viewer's dark mode.
 
 use crate::document::Results;
 use crate::report::svg::theme::{Theme, with_colours};
@@ -14,7 +13,7 @@ use history::History;
 
 const DRAWING: &str = include_str!("../../templates/drawing.css");
 
-/// Draws the first violation. `None` if there is none.
+/// Draws the first violation. Returns `None` if the run has no violation.
 pub fn counterexample_svg(
     results: &Results,
     history: &History,

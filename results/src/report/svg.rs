@@ -1,6 +1,6 @@
-//! Writes SVG drawings. Texts and attributes are escaped here, so callers pass them as they are.
+//! Writes SVG drawings. Text and attributes are escaped here, so callers pass them unescaped.
 //!
-//! Read next: `attributes` for viewers that ignore style sheets, `theme` for their colours.
+//! Read next: `attributes` for viewers that ignore style sheets, `theme` for the colours in those viewers.
 
 mod attributes;
 pub(super) mod theme;
@@ -56,8 +56,8 @@ impl Svg {
         self.write_titled(&shape, "path", title);
     }
 
-    /// Adds a monospace text, as large as fits into `width` between the two font sizes. A text that
-    /// does not fit at the smaller size is cut.
+    /// Adds monospace text in the largest font size between `size_min` and `size_max` that fits into `width`.
+    /// Text that does not fit at the smallest size is truncated.
     pub fn text_within(
         &mut self,
         class: &str,
@@ -128,8 +128,8 @@ impl Svg {
         with_attributes(&drawing)
     }
 
-    /// Returns a drawing that repeats a part of another one. It is hidden from screen readers, and
-    /// without a style sheet also from view.
+    /// Returns a drawing that repeats part of another drawing. It is hidden from screen readers, and
+    /// invisible without a style sheet.
     pub fn finish_duplicate(self, class: &str) -> String {
         let drawing = format!(
             r#"<svg class="{}" viewBox="0 0 {:.0} {:.0}" display="none" aria-hidden="true" xmlns="http://www.w3.org/2000/svg">{}</svg>"#,
@@ -173,7 +173,7 @@ const SHARED: &str = concat!(
     r#"<marker id="dot-red" viewBox="0 0 8 8" refX="4" refY="4" markerWidth="5" markerHeight="5"><circle class="arrow-red" cx="4" cy="4" r="3.5"/></marker></defs>"#
 );
 
-/// Text that cannot be markup, in an element or in an attribute.
+/// Escapes text for use in an element or an attribute.
 pub fn escaped(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars() {
@@ -195,7 +195,7 @@ pub fn text_width(text: &str, size: f64) -> f64 {
     text.chars().count() as f64 * size * 0.58
 }
 
-/// The width of a text with the box of [`Svg::pill`].
+/// The width of a text including the box that [`Svg::pill`] draws.
 pub fn pill_width(text: &str) -> f64 {
     text_width(text, 11.0) + 16.0
 }

@@ -1,11 +1,10 @@
-//! The drawing of a counterexample: nodes as lanes, clients as rows, operations as bars.
+//! The drawing of a counterexample: nodes are lanes, clients are rows, and operations are bars.
 //!
-//! The operations of the counterexample (the core) are solid bars, nearby operations on the same
-//! object are outlines. Faults lie behind them, and the reasons for the order are numbered arrows.
-//! Bars are to scale, so that operations seem concurrent only if they were.
+//! The operations of the counterexample (the *core*) are solid bars, and nearby operations on the same object
+//! are outlines. Faults are drawn behind them, and ordering constraints are numbered arrows. Bars are to
+//! scale, so operations look concurrent only if they were.
 //!
-//! Read next: `faults`, `holds`, `bars` and `arrows` for the layers, `label_space` for the placement
-//! of text.
+//! Read next: `faults`, `holds`, `bars` and `arrows` for the layers, `label_space` for text placement.
 
 mod arrows;
 mod bars;
@@ -31,27 +30,28 @@ const LEFT: f64 = 108.0;
 const RIGHT: f64 = WIDTH - 8.0;
 const BAR: f64 = 18.0;
 const LANE_GAP: f64 = 10.0;
-/// Bounds of the height of a row. Drawings with all operations have many rows.
+/// Bounds on the row height. Drawings with all operations have many rows, so their minimum is lower.
 const ROW_MIN: f64 = 34.0;
 const ROW_MIN_OF_ALL: f64 = 22.0;
 const ROW_MAX: f64 = 56.0;
-/// Height of all lanes together, where the bounds of rows permit it.
+/// The target height of all lanes together, within the bounds on the row height.
 const LANES_HEIGHT: f64 = 420.0;
 /// Maximum number of nearby operations.
 const NEARBY_MAX: usize = 9;
-/// Their maximum distance from the core, as a multiple of the time that the core operations took.
+/// Maximum distance of a nearby operation from the core, as a multiple of the core operations' total
+/// duration.
 const NEARBY_REACH: u64 = 2;
-/// Maximum number of context operations in a drawing with all of them; more are not readable.
+/// Maximum number of context operations in the "all operations" drawing; more would be unreadable.
 const ALL_MAX: usize = 60;
-/// Time that an event takes in the drawing of a history without times.
+/// The synthetic time per event, for drawing a history without times.
 const EVENT_NS: u64 = 1_000_000;
 
-/// The operations on the same object that are drawn beside the core.
+/// Which operations on the same object to draw beside the core.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Context {
-    /// A few nearby ones. Distant ones, like the final reads, would compress the core.
+    /// A few nearby operations. Distant operations, such as the final reads, would squeeze the core.
     Nearby,
-    /// All, up to a maximum.
+    /// All operations, up to a maximum.
     All,
 }
 
@@ -70,10 +70,10 @@ struct Lane {
 /// A drawing under construction.
 struct Drawing<'a> {
     svg: Svg,
-    /// Texts, which are added on top of everything else at the end.
+    /// The text layer, which is added on top of everything else at the end.
     top_layer: Svg,
     history: &'a History,
-    /// Whether the axis shows the time. Some histories of other tools only have the order of events.
+    /// Whether the axis shows times. Some histories from other tools record only the order of events.
     has_times: bool,
     axis: Axis,
     lanes: Vec<Lane>,
@@ -87,10 +87,9 @@ struct Drawing<'a> {
 /// A finished drawing, as SVG.
 pub struct Timeline {
     pub drawing: String,
-    /// The names of lanes and rows again. They stay in place while a drawing that is wider than the
-    /// page is scrolled.
+    /// A copy of the lane and row names, which stays in place when a wide drawing is scrolled.
     pub names: String,
-    /// Whether it shows how long clients held a lock.
+    /// Whether the drawing shows how long clients held a lock.
     pub has_holds: bool,
 }
 
@@ -158,7 +157,7 @@ pub fn draw(history: &History, coverage: &Coverage, ops: &VisibleOps<'_>, contex
     }
 }
 
-/// Spaces the operations of a history without times by their events.
+/// Gives the operations of a history without times synthetic times, based on their event numbers.
 fn with_event_times(history: &History) -> History {
     let mut history = history.clone();
     for operation in &mut history.operations {
@@ -171,7 +170,7 @@ fn with_event_times(history: &History) -> History {
     history
 }
 
-/// The time axis over some operations. Breaks in which a fault began or ended are wider.
+/// The time axis that covers the shown operations. Breaks that contain a fault's start or end are wider.
 fn axis(history: &History, coverage: &Coverage, shown: &[u32]) -> Axis {
     let moments = shown.iter().flat_map(|number| {
         let operation = &history.operations[*number as usize];
@@ -218,8 +217,8 @@ fn value_of(operation: &Operation) -> Value {
     }
 }
 
-/// The operations that are drawn beside the core, nearest in time first. Releases that end a hold of
-/// the core come before all others.
+/// The operations to draw beside the core, nearest in time first. Releases of locks that the core acquired
+/// come before all others.
 pub fn context_ops(history: &History, violation: &Violation, context: Context) -> Vec<u32> {
     let core: Vec<u32> = violation.core.iter().map(|member| member.operation).collect();
     let core_operations: Vec<&Operation> = core_operations(history, violation).collect();
@@ -250,7 +249,7 @@ pub fn context_ops(history: &History, violation: &Violation, context: Context) -
     others.into_iter().map(|(.., number)| number).collect()
 }
 
-/// The releases of what these operations acquired.
+/// The operations that release the locks acquired by `acquires`.
 fn releases(history: &History, key: u32, acquires: &[u32]) -> Vec<u32> {
     let holds = history::holds::holds(history, Some(key)).into_iter();
     let ended = holds.filter(|hold| acquires.contains(&hold.acquire));
@@ -306,7 +305,7 @@ fn clients_of(history: &History, shown: &[u32], node: usize) -> Vec<u64> {
 }
 
 impl Drawing<'_> {
-    /// Lanes, names, grid and breaks.
+    /// Draws the lanes, names, grid and breaks.
     fn background(&mut self) {
         for (number, lane) in self.lanes.iter().enumerate() {
             let class = if number % 2 == 0 { "lane even" } else { "lane odd" };
@@ -364,8 +363,8 @@ fn zigzag(x: f64, top: f64, bottom: f64) -> String {
     d
 }
 
-/// An operation as a call with its result: `propose(42) → 42`, `cas([1,2]) failed`, `write(3) → ?`. The
-/// result of a transaction repeats its steps, so it is enough: `append x 5, r y [1,2]`.
+/// An operation as a call with its result: `propose(42) → 42`, `cas([1,2]) failed`, `write(3) → ?`. A
+/// transaction's result repeats its steps, so only the result is shown: `append x 5, r y [1,2]`.
 pub fn call(history: &History, operation: &Operation) -> String {
     let result = result(history, operation);
     match history.function_name(operation) == "txn" && operation.outcome == Outcome::Ok {

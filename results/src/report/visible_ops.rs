@@ -1,4 +1,5 @@
-//! Selects the operations of a counterexample to draw: all, or the last ones of a very large core.
+//! Selects the operations of a counterexample to draw: all of them, or only the last ones if the
+//! counterexample is very large.
 
 use crate::document::ViolationRow;
 use checker::Violation;
@@ -7,15 +8,14 @@ use std::borrow::Cow;
 /// A violation reduced to the core operations that are drawn.
 pub struct VisibleOps<'a> {
     pub violation: Cow<'a, Violation>,
-    /// Its row in `results.json`.
+    /// The violation's row in `results.json`.
     pub row: Cow<'a, ViolationRow>,
     /// Number of core operations that are not drawn. They began before the others.
     pub hidden: usize,
 }
 
 impl<'a> VisibleOps<'a> {
-    /// Keeps the last core operations: a search over a core that was not minimised fails at its
-    /// end.
+    /// Keeps the last core operations, because the search over an unminimised core fails at its end.
     pub fn new(violation: &'a Violation, row: &'a ViolationRow) -> VisibleOps<'a> {
         let hidden = row.core.len() - row.shown().len();
         let (mut violation, mut row) = (Cow::Borrowed(violation), Cow::Borrowed(row));

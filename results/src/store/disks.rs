@@ -1,8 +1,8 @@
-//! The disks of a run's nodes, which are by far the largest part of a run.
+//! The nodes' disks, which are by far the largest part of a stored run.
 //!
-//! A run that is not valid keeps them, because they may explain the violation. Their large files
-//! are compressed one by one, so that `gunzip -r nodes/n1/data` restores a disk. `retention` deletes
-//! the disks of runs on request.
+//! A run that is not valid keeps its disks, because they may explain the violation. Large files are
+//! compressed individually, so that `gunzip -r nodes/n1/data` restores a disk. `retention` deletes disks on
+//! request.
 
 use super::{RunDir, Store, folders, is_folder, walk};
 use flate2::Compression;
@@ -13,26 +13,27 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-/// Folders in that of a node which belong to its disk: its files, and removed ones that a power
+/// The subdirectories of a node's directory that make up its disk: its files, and removed files that a power
 /// failure could bring back.
 const FOLDERS: [&str; 2] = ["data", "removed"];
 
-/// Size from which files are compressed.
+/// Minimum size of a file to compress.
 const LARGE_BYTES: u64 = 64 << 10;
-/// Size from which files with holes are left alone.
+/// Sparse files of at least this size are not compressed.
 const HUGE_BYTES: u64 = 1 << 30;
-/// Longest time for the compression of all disks of a run, or of all killed runs. The files that remain stay as they are.
+/// Time budget for compressing all disks of one run, or of all killed runs. Files that are not done by then
+/// stay uncompressed.
 const COMPRESSION_MAX: Duration = Duration::from_secs(10);
-/// Amount of data between two looks at the clock.
+/// How much data to compress between two deadline checks.
 const CHUNK_BYTES: u64 = 1 << 20;
-/// The run that has just ended, and the one before. Older ones had their chance, and a file that takes too
-/// long would cost each run this time again.
+/// Number of recent runs to examine: the run that has just ended, and its predecessor. Older runs were
+/// already tried, and retrying a file that takes too long would slow down every later run.
 const SEARCHED_MAX: usize = 2;
-/// Options of runs whose disks the user wants to use.
+/// Options that mean that the user wants to use a run's disks, which therefore stay uncompressed.
 const KEEPING_OPTIONS: [&str; 2] = ["keep_data", "leave_db_running"];
 
 impl Store {
-    /// Compresses the disks of runs that were killed, since those could not do so themselves.
+    /// Compresses the disks of killed runs, which could not compress them on exit.
     pub fn compress_disks_of_killed_runs(&self) {
         let deadline = Instant::now() + COMPRESSION_MAX;
         let newest = self.runs().into_iter().take(SEARCHED_MAX);
@@ -50,10 +51,10 @@ impl Store {
 }
 
 impl RunDir {
-    /// Deletes the disk contents of all nodes. Their logs stay.
+    /// Deletes the disk contents of all nodes, but keeps their logs.
     pub fn clear_disks(&self) {
         for folder in self.disks() {
-            // Files that cannot be deleted only take up space.
+            // Ignore errors: leftover files only take up space.
             let _ = fs::remove_dir_all(folder);
         }
     }
@@ -68,7 +69,7 @@ impl RunDir {
             for disk in self.disks() {
                 scope.spawn(move || {
                     for (file, _) in walk(&disk).iter().filter(|(_, metadata)| metadata.is_file()) {
-                        // A file that cannot be compressed only takes up space.
+                        // Ignore errors: an uncompressed file only takes up space.
                         let _ = compress(file, deadline);
                     }
                 });
@@ -76,10 +77,10 @@ impl RunDir {
         });
     }
 
-    /// Folders with the disk contents of all nodes.
+    /// The directories with the disk contents of all nodes.
     pub(super) fn disks(&self) -> Vec<PathBuf> {
         let nodes = self.file("nodes");
-        // A link could lead out of the run.
+        // A symbolic link could point outside the run.
         if !is_folder(&nodes) {
             return Vec::new();
         }
@@ -88,7 +89,7 @@ impl RunDir {
     }
 }
 
-/// Replaces a large file by a compressed one.
+/// Replaces a large file with a compressed copy.
 fn compress(path: &Path, deadline: Instant) -> io::Result<()> {
     let metadata = fs::symlink_metadata(path)?;
     let compressed = path.with_added_extension("gz");
@@ -112,8 +113,8 @@ fn is_compressed(path: &Path) -> bool {
     path.extension().is_some_and(|extension| extension == "gz")
 }
 
-/// Whether a file takes up much space. Some databases create huge files that consist of holes, which
-/// would take long to read.
+/// Whether a file is worth compressing. Some databases create huge sparse files, which would take long to
+/// read.
 fn is_worthwhile(metadata: &Metadata) -> bool {
     const BLOCK_BYTES: u64 = 512;
     let has_holes = metadata.len() > 2 * BLOCK_BYTES * metadata.blocks();
@@ -137,7 +138,7 @@ mod tests {
     use flate2::read::GzDecoder;
 
     #[test]
-    fn large_files_of_disks_are_compressed_and_all_others_stay() {
+    fn only_large_files_on_node_disks_are_compressed() {
         let place = tempfile::tempdir().unwrap();
         let run = RunDir::at(&place.path().join("run"));
         let data = run.file("nodes/n1/data");
@@ -191,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_stays_as_it_is_if_there_is_no_time_to_compress_it() {
+    fn a_file_stays_uncompressed_after_the_deadline() {
         let place = tempfile::tempdir().unwrap();
         let file = place.path().join("db");
         fs::write(&file, "x".repeat(200_000)).unwrap();

@@ -1,8 +1,8 @@
-//! Lists of runs, and the index `index.jsonl` that makes them fast.
+//! Lists of runs, and the `index.jsonl` cache that makes them fast.
 //!
-//! The index has a row for each run with a verdict, so that a list need not read thousands of
-//! `results.json`. It is only a cache and may be deleted at any time: the folders decide which runs
-//! exist, and rows that it lacks are made from the files of the run.
+//! The index has one row per run with a verdict, so that listing does not need to read thousands of
+//! `results.json` files. The index may be deleted at any time: the directories determine which runs exist,
+//! and missing rows are rebuilt from the run's files.
 
 use super::{RunDir, Store, StoreError, id_of, json_line, read_json_lines};
 use crate::document::{Outcome, Results};
@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
-/// Largest index that is read.
+/// Maximum index size to read.
 const INDEX_BYTES_MAX: u64 = 256 << 20;
 
 /// A run in a list.
@@ -24,24 +24,24 @@ pub struct RunRow {
     pub name: String,
     /// Name of the system under test.
     pub system: String,
-    /// Workload of the run; empty if it is not known, as in the lists of earlier versions.
+    /// Workload of the run; empty if unknown, as in indexes from earlier versions.
     #[serde(default)]
     pub workload: String,
     /// Seed of the run; null if it is not known.
     pub seed: Option<u64>,
-    /// Requested kinds of fault.
+    /// Requested fault kinds.
     pub nemesis: Vec<String>,
     /// Start time in UTC, as in RFC 3339.
     pub started_at: String,
     /// Verdict of the run; null if it has none yet.
     pub verdict: Option<Outcome>,
-    /// Reason of the verdict, or the state of a run without one.
+    /// Reason for the verdict, or the run's state if it has no verdict.
     pub sentence: String,
     /// Number of operations.
     pub operations: usize,
     /// Length of the main phase.
     pub duration_s: f64,
-    /// Folder of the run; in the index, relative to the store.
+    /// The run's directory. In the index, the path is relative to the store.
     pub path: PathBuf,
 }
 
@@ -54,7 +54,7 @@ pub struct RunFilter {
     pub verdict: Option<Outcome>,
     /// Seed.
     pub seed: Option<u64>,
-    /// Requested kind of fault; `none` for runs without faults.
+    /// Requested fault kind; `none` for runs without faults.
     pub nemesis: Option<String>,
 }
 
@@ -88,7 +88,7 @@ impl Store {
         self.runs().into_iter().map(row).collect()
     }
 
-    /// Adds a run to the index. If it was checked again with another result, the last row counts.
+    /// Adds a run to the index. If a run was checked again with a different result, its last row wins.
     pub fn add_to_index(&self, run: &RunDir, info: &RunInfo, results: &Results) -> Result<(), StoreError> {
         let name = group(run.path());
         let row = RunRow {
@@ -102,7 +102,7 @@ impl Store {
         RunDir::at(self.root()).append("index.jsonl", &row)
     }
 
-    /// Removes runs from the index, and outdated rows of all others.
+    /// Removes runs from the index, and drops outdated rows of the other runs.
     pub(super) fn remove_from_index(&self, ids: &[String]) -> Result<(), StoreError> {
         let mut rows: Vec<RunRow> = self.index().into_values().collect();
         rows.retain(|row| !ids.contains(&row.id));
@@ -119,9 +119,9 @@ impl Store {
 }
 
 impl RunDir {
-    /// Makes the row of this run from its files.
+    /// Builds this run's row from its files.
     pub fn row(&self) -> RunRow {
-        // Documents of a newer version may mean something else.
+        // Fields in documents from a newer version may have a different meaning.
         let results = self.results().filter(|_| self.check_version().is_ok());
         row_of(&id_of(self.path()), self.info().as_ref(), results.as_ref(), self)
     }
@@ -131,7 +131,7 @@ fn row_of(id: &str, info: Option<&RunInfo>, results: Option<&Results>, run: &Run
     let name = group(run.path());
     let sentence = match results {
         Some(results) => results.reason.sentence.clone(),
-        // The format comes first, since lists cut long sentences.
+        // Put the format first, because lists truncate long sentences.
         None if let Err(StoreError::Version { found, .. }) = run.check_version() => {
             format!("{found}: written by a newer version of harness")
         }
@@ -156,7 +156,7 @@ fn row_of(id: &str, info: Option<&RunInfo>, results: Option<&Results>, run: &Run
     }
 }
 
-/// Group of a run: the name of its parent folder.
+/// The group of a run: the name of its parent directory.
 pub(super) fn group(run: &Path) -> String {
     run.parent().map(id_of).unwrap_or_default()
 }

@@ -1,8 +1,7 @@
-//! Detection of runs in progress.
+//! Detects runs in progress.
 //!
-//! A run holds an advisory lock on its folder. The kernel releases it when the process ends, for
-//! any reason, so a killed run never counts as one in progress. A file with a process number could
-//! become stale.
+//! A run holds an advisory lock on its directory. The kernel releases the lock when the process ends for any
+//! reason, so a killed run never counts as in progress. A PID file could become stale.
 
 use super::{RunDir, StoreError, io_error};
 use std::fs::{File, TryLockError};
@@ -10,14 +9,14 @@ use std::fs::{File, TryLockError};
 /// Marks a run as in progress until it is dropped.
 #[derive(Debug)]
 pub struct RunLock {
-    /// The lock belongs to the open folder.
+    /// The lock belongs to this open directory handle.
     _folder: File,
 }
 
 impl RunDir {
     /// Marks this run as in progress until the lock is dropped or the process ends.
     ///
-    /// This waits for other processes that are just testing the lock.
+    /// Blocks while other processes briefly hold the lock to test it.
     pub fn lock(&self) -> Result<RunLock, StoreError> {
         let folder = File::open(self.path()).map_err(io_error("open", self.path()))?;
         folder.lock().map_err(io_error("lock", self.path()))?;
@@ -31,9 +30,10 @@ impl RunDir {
         Some(RunLock { _folder: folder })
     }
 
-    /// Whether the run is still writing its history, for the rules of evidence.
+    /// Whether the run is still writing its history, for the evidence rules.
     ///
-    /// A run that checks itself holds the lock but has finished, so it must not ask.
+    /// A run that checks itself must not call this, because it still holds the lock although its history is
+    /// complete.
     pub fn writer(&self) -> evidence::Writer {
         match self.is_in_progress() {
             true => evidence::Writer::Writing,

@@ -1,23 +1,23 @@
-//! Names of runs on the command line: `latest`, `-2`, a seed, an identifier, or a path.
+//! Resolves run names on the command line: `latest`, `-2`, a seed, an identifier, or a path.
 
 use super::{RunDir, Store, StoreError, id_of};
 use crate::document::Outcome;
 use crate::text::{counted, visible};
 use std::path::{Component, Path, PathBuf};
 
-/// Largest number of runs that an error lists.
+/// Maximum number of runs listed in an error.
 const LISTED_MAX: usize = 6;
 
 impl Store {
     /// Finds a run by its name.
     ///
-    /// A name is `latest`, `current`, `-1` for the newest run, `-2` for the one before, a seed, an
-    /// identifier or a unique prefix of one, `latest:invalid` (or another verdict), or a folder. A
-    /// whole identifier or seed takes precedence over a prefix, and a run over its replays.
+    /// A name is `latest`, `current`, `-1` for the newest run, `-2` for its predecessor, a seed, an
+    /// identifier or a unique prefix of one, `latest:invalid` (or another verdict), or a directory. A whole
+    /// identifier or seed takes precedence over a prefix, and a run over its replays.
     ///
     /// # Errors
-    /// Returns [`StoreError::Name`] if no run or several have this name, with a list of
-    /// candidates, and [`StoreError::Version`] if a newer version of the harness wrote the run.
+    /// Returns [`StoreError::Name`], with a list of candidates, if the name matches no run or several runs.
+    /// Returns [`StoreError::Version`] if a newer version of the harness wrote the run.
     pub fn find(&self, spec: &str) -> Result<RunDir, StoreError> {
         let run = self.locate(spec)?;
         run.check_version()?;
@@ -77,8 +77,7 @@ impl Store {
     }
 }
 
-/// Finds the runs with this identifier. If there are none, those with this seed, and then those
-/// whose identifier has this prefix.
+/// Finds the runs that match `spec` as an identifier, else as a seed, else as a prefix of an identifier.
 fn matching<'a>(spec: &str, runs: &'a [PathBuf]) -> Vec<&'a PathBuf> {
     if spec.is_empty() {
         return Vec::new();
@@ -90,7 +89,7 @@ fn matching<'a>(spec: &str, runs: &'a [PathBuf]) -> Vec<&'a PathBuf> {
     for is_match in criteria {
         let mut found: Vec<&PathBuf> = runs.iter().filter(|path| is_match(&id_of(path))).collect();
         if found.len() > 1 {
-            // Replays have the seed of the original run, which takes precedence.
+            // Replays share the seed of the original run, so prefer the original.
             let is_original = |path: &PathBuf| {
                 let info = RunDir::at(path).info();
                 info.is_none_or(|info| info.replay_of.is_none())
@@ -124,7 +123,7 @@ fn list(runs: &mut dyn Iterator<Item = &PathBuf>, count: usize) -> String {
     lines.join("\n")
 }
 
-/// Whether this is a path and not a name: it has several parts, or consists of `.`, `..` or `/`.
+/// Whether `spec` is a path rather than a name: it has several components, or consists of `.`, `..` or `/`.
 fn is_path(spec: &str) -> bool {
     let path = Path::new(spec);
     path.components().count() > 1
@@ -134,11 +133,11 @@ fn is_path(spec: &str) -> bool {
                 .all(|part| !matches!(part, Component::Normal(_))))
 }
 
-/// Finds a folder relative to the working directory, or else to the store, as in `paxos/latest`.
+/// Finds a directory relative to the working directory, or else relative to the store, as in `paxos/latest`.
 fn named_folder(root: &Path, spec: &str) -> Option<PathBuf> {
     let candidates = [PathBuf::from(spec), root.join(spec)];
     let folder = candidates.into_iter().find(|path| path.is_dir())?;
-    // Shells complete a folder with a slash, and its files are shown with one more.
+    // Drop the trailing slash that shell completion adds, or file paths would be shown with a double slash.
     Some(folder.components().collect())
 }
 

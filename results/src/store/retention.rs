@@ -1,9 +1,9 @@
-//! Deletion of old runs, or of their nodes' disks only. Both only happen on request.
+//! Deletes old runs, or only their nodes' disks. Both happen only on request.
 //!
-//! A folder is deleted only if it is certainly a run: a real folder in a group of the store whose
-//! name has the form `20261123T064512Z-8412907` and equals the identifier in its `options.json`.
-//! Runs in progress, invalid runs and all other files in the store are always kept. Invalid runs may
-//! lose their disks, though.
+//! A directory is deleted only if it is certainly a run: a real directory in a group of the store, whose name
+//! has the form `20261123T064512Z-8412907` and equals the identifier in its `options.json`. Runs in progress,
+//! invalid runs and all other files in the store are always kept, although the disks of invalid runs may be
+//! deleted.
 
 use super::{RunDir, RunRow, Store, StoreError, folders, id_of, io_error, is_folder, size};
 use crate::document::Outcome;
@@ -15,7 +15,7 @@ use std::path::Path;
 pub struct Retention {
     /// Number of newest runs to keep.
     pub keep: Option<usize>,
-    /// Start time from which runs are kept, in the form of an identifier: `20261123T064512Z`.
+    /// Keep runs that started at or after this time, formatted as in an identifier: `20261123T064512Z`.
     pub since: Option<String>,
 }
 
@@ -37,7 +37,7 @@ impl Store {
         for row in self.list().into_iter().skip(retention.keep.unwrap_or(0)) {
             let run = RunDir::at(&row.path);
             let is_recent = |since: &String| row.id.as_str() >= since.as_str();
-            // A run of a newer version may be invalid.
+            // Keep runs from a newer version: their verdict cannot be read, and may be invalid.
             let is_newer = run.check_version().is_err();
             if is_run(&run) && !is_newer && !retention.since.as_ref().is_some_and(is_recent) {
                 runs.push((row, run));
@@ -46,8 +46,8 @@ impl Store {
         runs
     }
 
-    /// Selects the runs whose disks to delete, invalid ones included, without deleting anything. The
-    /// sizes are those of the disks.
+    /// Plans a deletion of disks, including the disks of invalid runs, without deleting anything. The sizes
+    /// in the plan are the disk sizes.
     pub fn plan_disk_deletion(&self, retention: &Retention) -> Plan {
         let mut plan = Plan::default();
         for (row, run) in self.old_runs(retention) {
@@ -63,8 +63,8 @@ impl Store {
         plan
     }
 
-    /// Deletes the nodes' disks in the runs of a plan, except those that are in progress by now.
-    /// Everything else in these runs stays. Returns the number of runs.
+    /// Deletes the nodes' disks in the planned runs, except in runs that are now in progress. The runs' other
+    /// files are kept. Returns the number of runs whose disks were deleted.
     pub fn delete_disks(&self, plan: &Plan) -> usize {
         let mut cleared = 0;
         for (row, _) in &plan.delete {
@@ -95,14 +95,13 @@ impl Store {
         plan
     }
 
-    /// Deletes the runs of a plan, except those that are in progress or invalid by now. Broken
-    /// links then point to the newest remaining run.
+    /// Deletes the planned runs, except runs that are now in progress or invalid. Then points broken links to
+    /// the newest remaining run.
     ///
     /// Returns the number of deleted runs.
     ///
     /// # Errors
-    /// Returns an error if a file cannot be deleted or written. Runs deleted before it stay
-    /// deleted.
+    /// Returns an error if a file cannot be deleted or written. Runs deleted before the error stay deleted.
     pub fn delete(&self, plan: &Plan) -> Result<usize, StoreError> {
         let mut deleted = Vec::new();
         let mut result = Ok(());
@@ -152,7 +151,7 @@ fn repair(link: &Path, target: Option<&Path>) -> Result<(), StoreError> {
     }
 }
 
-/// Whether this folder is certainly a run.
+/// Whether this directory is certainly a run.
 fn is_run(run: &RunDir) -> bool {
     let id = id_of(run.path());
     is_folder(run.path()) && is_id(&id) && run.info().is_some_and(|info| info.id == id)

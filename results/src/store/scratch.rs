@@ -1,9 +1,9 @@
-//! Scratch folders: files that nobody needs once their command has ended, such as the runs of
-//! `harness shrink`.
+//! Scratch directories, for files that are not needed after their command ends, such as the runs of `harness
+//! shrink`.
 //!
-//! They are in the store, so that a run can be moved from there. A command holds the lock of its
-//! folder, and deletes it in the end. What a killed command leaves behind is deleted with the next
-//! run, the next scratch folder or `harness gc`.
+//! They are inside the store, so that a run can be moved out of them with a rename. A command holds a lock on
+//! its scratch directory, and deletes the directory when it ends. The leftovers of a killed command are
+//! deleted by the next run, the next scratch directory or `harness gc`.
 
 use super::retention::is_start_time;
 use super::{RunDir, RunLock, Store, StoreError, entries, id_of, io_error, is_folder, size, start_time};
@@ -12,30 +12,30 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tempfile::{Builder, TempDir};
 
-/// Commands that use scratch folders, whose names begin with that of the command.
+/// The commands that use scratch directories. A directory's name begins with the command's name.
 const COMMANDS: [&str; 2] = ["shrink", "bench"];
 /// Number of random letters and digits at the end of a name.
 const RANDOM_CHARS: usize = 6;
-/// Age from which an empty folder is abandoned. A new one is locked long before that.
+/// An empty directory counts as abandoned once it is this old. A new directory is locked long before that.
 const EMPTY_MAX: Duration = Duration::from_secs(60);
 
-/// A scratch folder, deleted when this is dropped.
+/// A scratch directory, deleted on drop.
 #[derive(Debug)]
 pub struct Scratch {
-    // Fields are dropped in this order, so the lock lasts until the folder is gone.
+    // Fields are dropped in declaration order, so the lock is held until the directory is gone.
     folder: TempDir,
     _lock: RunLock,
 }
 
 impl Scratch {
-    /// Path of the folder.
+    /// Path of the directory.
     pub fn path(&self) -> &Path {
         self.folder.path()
     }
 }
 
 impl Store {
-    /// Creates a scratch folder for a command: `shrink` or `bench`.
+    /// Creates a scratch directory for a command: `shrink` or `bench`.
     pub fn create_scratch(&self, command: &str) -> Result<Scratch, StoreError> {
         assert!(COMMANDS.contains(&command), "its folders would never be deleted");
         self.delete_abandoned();
@@ -50,13 +50,14 @@ impl Store {
         Ok(Scratch { folder, _lock: lock })
     }
 
-    /// Scratch folders of killed commands, with their sizes in bytes.
+    /// The scratch directories of killed commands, with their sizes in bytes.
     pub fn abandoned(&self) -> Vec<(PathBuf, u64)> {
         let unused = entries(self.root()).filter(|path| is_unused_scratch(path));
         unused.map(|path| (path.clone(), size(&path))).collect()
     }
 
-    /// Deletes the scratch folders of killed commands. What cannot be deleted only takes up space.
+    /// Deletes the scratch directories of killed commands. Errors are ignored, because leftovers only take up
+    /// space.
     pub fn delete_abandoned(&self) {
         for path in entries(self.root()) {
             if is_unused_scratch(&path)
@@ -68,8 +69,8 @@ impl Store {
     }
 }
 
-/// Whether this is a scratch folder: it has the name of one, and no runs. `--name` may have given
-/// such a name to runs.
+/// Whether `path` is a scratch directory: its name matches, and it contains no runs. `--name` may have given
+/// a group of runs such a name.
 pub(super) fn is_scratch(path: &Path) -> bool {
     let name = id_of(path);
     let is_random = |end: &str| end.len() == RANDOM_CHARS && end.bytes().all(|it| it.is_ascii_alphanumeric());
@@ -79,7 +80,7 @@ pub(super) fn is_scratch(path: &Path) -> bool {
     has_name && is_folder(path) && !entries(path).any(|entry| is_start_time(start_time(&id_of(&entry))))
 }
 
-/// Whether this is certainly a scratch folder, and no process uses it.
+/// Whether `path` is certainly a scratch directory that no process uses.
 fn is_unused_scratch(path: &Path) -> bool {
     if !is_scratch(path) || RunDir::at(path).is_in_progress() {
         return false;
@@ -95,7 +96,7 @@ mod tests {
     use std::time::SystemTime;
 
     #[test]
-    fn a_scratch_folder_stays_as_long_as_its_command_runs() {
+    fn a_scratch_directory_exists_until_it_is_dropped() {
         let place = tempfile::tempdir().unwrap();
         let store = Store::at(&place.path().join("store"));
         let scratch = store.create_scratch("shrink").unwrap();
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_killed_command_left_behind_is_deleted_and_nothing_else() {
+    fn only_abandoned_scratch_directories_are_deleted() {
         let place = tempfile::tempdir().unwrap();
         let store = Store::at(place.path());
         let create = |name: &str, contents: &str| {

@@ -158,7 +158,7 @@ fn checking_an_old_run_again_does_not_make_it_the_latest() {
 }
 
 #[test]
-fn names_that_lead_out_of_the_store_are_rejected() {
+fn names_that_escape_the_store_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::at(folder.path());
     for bad in ["", "..", "a/b", "a\0b", "../x"] {
@@ -279,8 +279,7 @@ fn only_old_valid_runs_are_deleted() {
     }
     let busy = store.find(&id(2)).unwrap();
     let _lock = busy.lock().unwrap();
-    // These only look like runs: a link, a folder with the identifier of another run, and other
-    // files.
+    // These only look like runs: a link, a directory with another run's identifier, and other files.
     let elsewhere = tempfile::tempdir().unwrap();
     fs::write(elsewhere.path().join("history.jsonl"), "precious").unwrap();
     std::os::unix::fs::symlink(elsewhere.path(), folder.path().join("paxos/20200101T000000Z-1")).unwrap();
@@ -371,7 +370,7 @@ fn a_run_can_be_grouped_under_another_name() {
 }
 
 #[test]
-fn the_options_decide_between_runs_of_the_same_second() {
+fn runs_of_the_same_second_are_ordered_by_modification_time() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::at(folder.path());
     let (first, second) = ("20261123T064512Z-90", "20261123T064512Z-10");
@@ -411,7 +410,7 @@ fn deleting_the_disks_of_nodes_keeps_their_logs() {
 }
 
 #[test]
-fn the_disks_of_runs_are_deleted_without_the_runs_even_of_invalid_ones() {
+fn disk_deletion_keeps_the_runs_and_includes_invalid_runs() {
     let folder = tempfile::tempdir().unwrap();
     let store = Store::at(folder.path());
     let ids = [

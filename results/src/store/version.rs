@@ -1,8 +1,8 @@
-//! Format versions of the documents in a run's folder.
+//! Format versions of the documents in a run's directory.
 //!
-//! A document names its format in `schema`; one without it has the first version. Documents of
-//! newer versions are refused, since they may look readable and mean something else. The readers of
-//! the history and the schedule check the version of those files themselves.
+//! A document names its format in `schema`; a document without that field is version 1. Documents from newer
+//! versions are rejected, because they may parse but mean something else. The history and schedule parsers
+//! check the versions of their files themselves.
 
 use super::{DOCUMENT_BYTES_MAX, RunDir, StoreError, read_bounded};
 use crate::document;
@@ -12,10 +12,10 @@ use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::Read;
 
-/// Name of the format of `options.json`.
+/// The format identifier of `options.json`.
 pub const OPTIONS_SCHEMA: &str = "harness.options/v1";
 
-/// Documents with a checked version, and the formats that can be read.
+/// The version-checked documents, each with the supported format.
 const KNOWN_SCHEMAS: [(&str, &str); 2] = [
     ("options.json", OPTIONS_SCHEMA),
     ("results.json", document::SCHEMA),
@@ -35,8 +35,8 @@ struct SchemaField {
     schema: Option<serde_json::Value>,
 }
 
-/// Returns the name of the format if it is not the known one. `None` also if the document is no
-/// JSON.
+/// Returns the document's format if it differs from `known_schema`. Also returns `None` if the document is
+/// not JSON.
 pub(super) fn unknown_schema(json: &[u8], known_schema: &str) -> Option<String> {
     let schema = serde_json::from_slice::<SchemaField>(json).ok()?.schema?;
     match schema.as_str() {
@@ -73,15 +73,14 @@ impl RunDir {
         Ok(())
     }
 
-    /// Checks the version like [`RunDir::check_version`], but only reads the start of each
-    /// document.
+    /// Checks the version like [`RunDir::check_version`], but reads only the start of each document.
     ///
-    /// The harness writes `schema` there, and a list may have thousands of runs.
+    /// The harness writes `schema` first, and a list may have thousands of runs.
     pub(super) fn has_known_version(&self) -> bool {
         const BYTES: u64 = 128;
         KNOWN_SCHEMAS.iter().all(|(name, known_schema)| {
             let mut start = Vec::new();
-            // An unreadable file is reported when all of it is read.
+            // An unreadable file is reported later, when it is read in full.
             let _ = File::open(self.file(name)).and_then(|file| file.take(BYTES).read_to_end(&mut start));
             match String::from_utf8_lossy(&start).split_once("\"schema\"") {
                 Some((_, after)) => after.split('"').nth(1) == Some(known_schema),

@@ -1,11 +1,11 @@
-//! Transactions without the brackets and quotes of JSON.
+//! Formats transactions without JSON's brackets and quotes.
 
 use serde_json::Value;
 
-/// Formats the steps of a transaction: `append x 5, r y [1,2,3]`. `None` if the value is not one. The
-/// text is as the system under test returned it, and has to be made printable.
+/// Formats the steps of a transaction: `append x 5, r y [1,2,3]`. Returns `None` if the value is not a
+/// transaction. The text comes from the system under test, so the caller must make it printable.
 ///
-/// If it has more than `chars_max` characters, lists are shortened to their last element: `r y […,3]`.
+/// If the text has more than `chars_max` characters, lists are shortened to their last element: `r y […,3]`.
 pub fn transaction(value: &Value, chars_max: usize) -> Option<String> {
     let whole = steps(value, unquoted)?;
     match whole.chars().count() <= chars_max {
@@ -14,7 +14,7 @@ pub fn transaction(value: &Value, chars_max: usize) -> Option<String> {
     }
 }
 
-/// Formats each step, with its written or read value as `format_value` has it.
+/// Formats each step, using `format_value` for the value that was written or read.
 fn steps(value: &Value, format_value: fn(&Value) -> String) -> Option<String> {
     let steps = value
         .as_array()?
@@ -29,7 +29,7 @@ fn steps(value: &Value, format_value: fn(&Value) -> String) -> Option<String> {
     (!steps.is_empty()).then(|| steps.join(", "))
 }
 
-/// The last element of a list tells best which writes a transaction saw.
+/// Shortens a list to its last element, which best shows which writes a transaction saw.
 fn shortened(value: &Value) -> String {
     match value.as_array().map(Vec::as_slice) {
         Some([_, _, .., last]) => format!("[…,{}]", unquoted(last)),

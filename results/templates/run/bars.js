@@ -1,8 +1,8 @@
-// Draws the operations: a bar for each, or a cell (cells.js) for all that share a pixel, and a mark
-// for the latency.
+// Draws the operations: one bar per operation, or one cell (cells.js) for operations that share a
+// pixel, and a mark for the latency.
 
 const MARKS_MAX = 3000;
-// Minimum width in pixels for the style of the outcome, and for a label.
+// Minimum bar widths in pixels for showing the outcome style, and for showing a label.
 const FORMED = 6, NAMED = 44;
 // With more styled bars than this, outlines are not dashed: dashes are slow to draw, and too small
 // to see.
@@ -129,8 +129,8 @@ function drawFormed({ context, run, format, view, state, layout, core, palette, 
   context.globalAlpha = 1;
 }
 
-// Groups rectangles by colour, since changing the colour of a canvas is slow. Dimmed ones have the
-// colour of their outcome and lie below the matches.
+// Groups rectangles by colour, since changing the colour of a canvas is slow. Dimmed rectangles
+// have the colour of their outcome and are drawn below the matches.
 function batchesOf() {
   const found = [], dimmed = [];
   return {

@@ -31,7 +31,7 @@ function colouring(by, { scene, operations }, format, core) {
   for (const { id } of core) if (valueOf(id) !== 0 && !coreValues.includes(valueOf(id))) coreValues.push(valueOf(id));
   switch (by) {
     case "value": return {
-      // The values of the counterexample have their own colours, and so has a missing value.
+      // The values of the counterexample each get a colour, and so does a missing value.
       of: (i) => {
         const value = valueOf(i), core = coreValues.indexOf(value);
         if (value === 0) return NOTHING;

@@ -64,8 +64,8 @@ function signed(number) {
   return number % 2 ? -(number + 1) / 2 : number / 2;
 }
 
-// Undoes the differences. Times are in microseconds. An operation without a completion has `took`
-// NaN, and ends when the next one on its line starts (lines.js).
+// Undoes the delta encoding. Times are in microseconds. An operation without a completion has
+// `took` NaN, and ends when the next operation on its line starts (lines.js).
 function operationsOf(columns, scene) {
   const count = scene.operations;
   const all = {

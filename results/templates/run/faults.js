@@ -1,5 +1,5 @@
-// Draws faults on the lane of each node and behind the lines of its clients, the time without a
-// quorum, and the violation. Hatches tell them apart without colour.
+// Draws the faults (on each node's lane and behind its clients' lines), the periods without a
+// quorum, and the violation. Hatching distinguishes them without colour.
 
 function drawQuorum({ context, run, view, layout, hatches, palette }) {
   context.globalAlpha = 0.75;
@@ -86,7 +86,7 @@ function hatchesOf(context, palette) {
     pen.stroke();
     return context.createPattern(tile, "repeat");
   };
-  // For faults that switch on and off: covers every other stripe.
+  // Covers every other stripe, to mark a flapping fault.
   const stripes = (colour, alpha, gap) => {
     const tile = document.createElement("canvas");
     tile.width = tile.height = gap;

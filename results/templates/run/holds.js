@@ -1,9 +1,10 @@
-// Draws how long clients held a lock: a thin bar at the bottom of the client's line, from the answer
-// to an acquire to the start of its release. So it shows who used the lock while others waited.
+// Draws how long clients held a lock: a thin bar at the bottom of the client's line, from the
+// response to an acquire until the start of the release. This shows who held the lock while other
+// clients waited.
 
 const HOLD_HEIGHT = 3;
 
-// The operations on each line that acquired a lock, with the moment of their answer. Empty without
+// The operations on each line that acquired a lock, with their completion times. Empty without
 // locks.
 function holdsOf({ operations }, lines) {
   if (!operations.until) return [];
@@ -29,7 +30,7 @@ function drawHolds({ context, run, holds, view, state, layout, palette }) {
         context.fillStyle = state.colouring.isOutcome ? palette.ink_2 : colours[state.colouring.of(id)];
         context.fillRect(from, y, Math.min(right, view.right) - from, height);
       }
-      // Of holds that share a pixel, one is drawn.
+      // Draw only one hold per pixel.
       at = right - left > 1 ? at + 1 : Math.max(at + 1, firstOf(starts, view.time(Math.floor(left) + 1)));
     }
   });

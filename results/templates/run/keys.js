@@ -1,5 +1,5 @@
-// Keyboard input. Letters work everywhere except in text fields, and can be disabled in the list of
-// keys. Arrows select operations while the canvas has the focus.
+// Keyboard input. Letters work everywhere except in text fields, and can be disabled in the help
+// dialog. Arrows select operations while the canvas has the focus.
 
 function listenToKeys(canvas, elements, actions) {
   const letters = {

@@ -21,7 +21,7 @@ function layoutOf({ scene }) {
     lanes, latency, lines, axis, height, all: axis + AXIS,
     lane: (index) => lanes + index * LANE,
     line: (index) => lines + index * height,
-    // The lane or line at a height, or -1.
+    // The lane or line at a y coordinate, or -1.
     laneAt: (y) => (y >= lanes && y < lanes + scene.nodes.length * LANE ? Math.floor((y - lanes) / LANE) : -1),
     lineAt: (y) => (y >= lines && y < axis ? Math.floor((y - lines) / height) : -1),
   };

@@ -1,16 +1,16 @@
-// The lines of the drawing: the operations on each, in order, and which of them match the search.
-// Long lines also have summaries of short time intervals at several widths, so that a pixel with
-// thousands of operations costs as much as a pixel with one.
+// The lines of the drawing: the sorted operations on each line, and which of them match the search.
+// Long lines also have multi-resolution summaries of time intervals, so that a pixel with thousands
+// of operations costs no more than a pixel with one.
 
 const HIDDEN = 0, DIMMED = 1, FOUND = 2;
-// Summary of several operations as bits: some do not match; some match, by outcome.
+// Summary bits for several operations: one bit for non-matches, and one per outcome of the matches.
 const SOME_DIMMED = 1, SOME_OK = 2, SOME_FAILED = 4, SOME_UNKNOWN = 8, SOME_FOUND = 14;
 // Lines with fewer operations have no summaries. Otherwise an interval has about two operations,
 // within these limits on the number of intervals.
 const MANY_ON_A_LINE = 4096, INTERVALS_MAX = 32768, INTERVALS_MIN = 512;
 
-// Operations on a line do not overlap, so starts and ends are both sorted. Each line has its own
-// copies of them, since the operations of a pixel are found much faster in adjacent memory.
+// Operations on a line do not overlap, so starts and ends are both sorted. Each line keeps copies
+// of both, because contiguous arrays make finding a pixel's operations much faster.
 function linesOf({ scene, operations }) {
   const sizes = new Uint32Array(scene.lines.length);
   for (let i = 0; i < operations.count; i++) sizes[operations.line[i]]++;
@@ -100,7 +100,7 @@ function firstAt({ starts }, time, from = 0) {
   return low;
 }
 
-// The same for all operations, which are sorted by their start.
+// The same search over all operations, which are sorted by start time.
 function firstOf(starts, time) {
   let low = 0, high = starts.length;
   while (low < high) {
@@ -111,13 +111,13 @@ function firstOf(starts, time) {
   return low;
 }
 
-// Minimum width in pixels of an operation that is drawn on its own.
+// Minimum width in pixels of an operation that is drawn individually.
 const WIDE = 2;
 
 // Calls `one(id, left, right)` for each operation that is wide enough, and `several(found, first,
 // after, pixel)` for those that share a pixel, with their summary.
 function alongLine(line, view, one, several) {
-  // The widest intervals of which a pixel has at least two.
+  // Choose the coarsest level that has at least two intervals per pixel.
   const pixel = view.time(1) - view.time(0);
   const intervals = line.intervals.findLast(({ width }) => 2 * width <= pixel);
   if (intervals) alongIntervals(line, intervals, view, one, several);
@@ -142,7 +142,7 @@ function alongOperations(line, view, one, several) {
   }
 }
 
-// The same from the summaries of intervals. Positions may be off by half a pixel.
+// The same traversal, using the interval summaries. Positions may be off by half a pixel.
 function alongIntervals(line, { from, width, first, found, longest }, view, one, several) {
   const { ids, starts, ends } = line;
   const intervalAt = (time) => Math.max(0, Math.min(found.length, Math.round((time - from) / width)));
@@ -160,7 +160,7 @@ function alongIntervals(line, { from, width, first, found, longest }, view, one,
       if (longest[interval] > slowest) slowest = longest[interval];
     }
     if (all) {
-      // A wide operation is the last one of its pixel.
+      // A wide operation is always the last operation that starts in its pixel.
       const after = first[end], isLastWide = slowest >= widest && isWide(after - 1);
       if (!isLastWide) several(all, first[begin], after, pixel);
       else if (after - 1 > first[begin]) several(foundAmong(line, first[begin], after - 1), first[begin], after - 1, pixel);

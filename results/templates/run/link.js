@@ -1,4 +1,4 @@
-// Keeps the view in the fragment of the address, so that a link restores it:
+// Keeps the view in the URL fragment, so that a link restores it:
 // #t=31.2,32.2&q=key:147&op=4711&type=ok,failed&f=read&node=n1&client=3&key=147&colour=value&violation=2
 
 function readLink(state, view, run) {
@@ -36,7 +36,7 @@ function linkOf(state, view, run) {
   return parts.length ? "#" + parts.join("&") : "";
 }
 
-// Writes the address with a delay, since browsers limit how often it may change.
+// Updates the URL with a delay, since browsers limit how often it may change.
 function linkKeeper(state, view, run) {
   let timer = 0;
   return () => {

@@ -62,7 +62,7 @@ function fieldTerm(field, text, { scene, operations }, format) {
   }
 }
 
-// The codes of values with these texts. Strings match with and without quotes.
+// The value codes for these search terms. Strings match with and without quotes.
 function codesOf(wanted, scene) {
   const codes = new Set();
   for (const word of wanted) {

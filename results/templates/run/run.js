@@ -12,7 +12,7 @@ async function startRun(section) {
   const format = formatOf(run);
   const lines = linesOf(run);
   const view = viewOf(scene.span);
-  // Transactions and balances are hardly ever equal, so colours for them would say nothing.
+  // Transactions and balances are hardly ever equal, so colouring by value would be useless.
   const hasEqualValues = !scene.functions.some((f) => f === "txn" || f === "transfer");
   const state = {
     query: violations[0]?.query ?? "", outcomes: [true, true, true], filters: { f: "", node: "", client: "", key: "" }, colour: violations[0]?.query && hasEqualValues ? "value" : "outcome",
@@ -119,7 +119,7 @@ async function startRun(section) {
   overview.resize();
   section.dataset.ready = "yes";
 
-  // Restores the view from the address.
+  // Restores the view from the URL.
   function follow() {
     isFollowing = true;
     const isLinked = readLink(state, view, run), [hasTime, hasViolation] = ["t", "violation"].map((name) => new RegExp(`[#&]${name}=`).test(location.hash));
@@ -205,8 +205,8 @@ async function startRun(section) {
     section.scrollIntoView();
   }
 
-  // Selects a violation. The search follows to its object, unless the user searched for something
-  // else.
+  // Selects a violation. The search changes to its object, unless the user searched for
+  // something else.
   function chooseViolation(index) {
     const isOwn = violations.some((it) => it.query === state.query);
     if (index !== state.violation && isOwn) state.query = violations[index].query;

@@ -23,7 +23,7 @@ function viewOf(span) {
       const kept = Math.min(whole, Math.max(NARROWEST_US, width)) / (view.to - view.from);
       view.show(around - (around - view.from) * kept, around + (view.to - around) * kept);
     },
-    // Pans by a share of the range in view.
+    // Pans by a fraction of the visible range.
     pan(share) {
       const by = (view.to - view.from) * share;
       view.show(view.from + by, view.to + by);
@@ -38,7 +38,7 @@ function viewOf(span) {
   return view;
 }
 
-// Round moments to label, about `every` pixels apart, and their number of digits.
+// Round times to label, about `every` pixels apart, and the number of digits that they need.
 function ticksOf(view, every) {
   const raw = ((view.to - view.from) * every) / (view.right - view.left);
   const power = 10 ** Math.floor(Math.log10(raw));

@@ -1,16 +1,16 @@
-//! The page in a real browser: Chromium, without a window, driven over its DevTools protocol.
+//! Tests of the report in headless Chromium, driven over the DevTools protocol.
 //!
-//! Read next: [`chrome`] for how it is driven; [`quiet`] for what the page must not do; [`data`], [`search`] and [`keys`]
-//! for what it shows and how it is used; [`access`] for whom it is for; [`elsewhere`] for Jenkins and paper; [`speed`] and
-//! [`pictures`] for what is measured.
+//! Read next: [`chrome`] for the driver; `robustness` for what the page must not do; [`data`], [`search`] and
+//! [`keys`] for its content and controls; `accessibility`; `publishing` for Jenkins and print; [`speed`] and
+//! [`pictures`] for performance and screenshots.
 
-mod access;
+mod accessibility;
 mod chrome;
 mod data;
-mod elsewhere;
+mod publishing;
 mod keys;
 mod pictures;
-mod quiet;
+mod robustness;
 mod runs;
 mod search;
 mod several;

@@ -1,7 +1,7 @@
-//! What CI servers are told.
+//! Output for CI servers: JUnit XML, the Markdown summary and annotations.
 
 use crate::hostile::hostile;
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use crate::sentences::failing;
 use pulldown_cmark::{Event, Options, Parser, Tag};
 use results::{
@@ -61,7 +61,7 @@ pub fn junit_message(results: &Results) -> String {
 
 #[test]
 fn a_violation_is_a_failure_of_one_case_and_the_others_pass() {
-    let (mut results, ..) = told(&failing().history());
+    let (mut results, ..) = render(&failing().history());
     results.run = Some(info());
     let xml = junit_xml(&results, Some("store/paxos/1")).unwrap();
     let document = Document::parse(&xml).unwrap();
@@ -109,7 +109,7 @@ fn a_violation_is_a_failure_of_one_case_and_the_others_pass() {
 fn too_little_evidence_and_no_verdict_are_errors_and_not_passes() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script);
-    let (results, ..) = told(&script.history());
+    let (results, ..) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Unknown);
     let types = |results: &Results| {
         let xml = junit_xml(results, None).unwrap();
@@ -141,15 +141,15 @@ fn too_little_evidence_and_no_verdict_are_errors_and_not_passes() {
     worked(&mut script).kill(1, "n3", 100, 200);
     let mut whole = Script::new(&["kill"]);
     worked(&mut whole).kill(1, "n3", 100, 200);
-    let (valid, ..) = told(&whole.history());
+    let (valid, ..) = render(&whole.history());
     assert_eq!(valid.verdict, Outcome::Valid);
     assert_eq!(types(&valid), []);
     assert!(!junit_xml(&valid, None).unwrap().contains("<failure"));
 }
 
 #[test]
-fn the_summary_has_the_argument_and_the_command() {
-    let (mut results, ..) = told(&failing().history());
+fn the_summary_has_the_proof_and_the_command() {
+    let (mut results, ..) = render(&failing().history());
     results.run = Some(info());
     insta::assert_snapshot!(markdown(&results, Some("store/paxos/1")));
     assert_eq!(
@@ -158,8 +158,8 @@ fn the_summary_has_the_argument_and_the_command() {
     );
 }
 
-/// Suite, class and name of each case: what GitLab and Jenkins identify a test by. GitLab once had only class and name, with
-/// everything but letters and digits replaced.
+/// The suite, class and name of each case, by which GitLab and Jenkins identify a test. Older GitLab versions
+/// used only class and name, with everything except letters and digits replaced.
 fn identities(xml: &str) -> Vec<[String; 3]> {
     let document = Document::parse(xml).unwrap();
     let cases = document.descendants().filter(|it| it.has_tag_name("testcase"));
@@ -176,11 +176,11 @@ fn identities(xml: &str) -> Vec<[String; 3]> {
         .collect()
 }
 
-/// A run that was started with these words.
+/// The results of a run that was started with these arguments.
 fn typed(argv: &[&str], seed: u64) -> Results {
     let mut whole = Script::new(&["kill"]);
     worked(&mut whole).kill(1, "n3", 100, 200);
-    let (mut results, ..) = told(&whole.history());
+    let (mut results, ..) = render(&whole.history());
     results.run = Some(RunInfo {
         id: format!("20261123T064512Z-{seed}"),
         seed,
@@ -195,7 +195,7 @@ fn typed(argv: &[&str], seed: u64) -> Results {
 }
 
 #[test]
-fn the_same_test_has_the_same_names_whatever_its_seed() {
+fn test_names_do_not_depend_on_the_seed() {
     let argv = [
         "test",
         "--nemesis",
@@ -218,7 +218,7 @@ fn the_same_test_has_the_same_names_whatever_its_seed() {
 }
 
 #[test]
-fn other_options_that_change_what_is_tested_are_another_test() {
+fn options_that_change_the_test_change_its_name() {
     let here = std::env::current_dir().unwrap();
     let below = here.join("faults/a.json").display().to_string();
     let tests: [(&[&str], &str); 9] = [
@@ -242,7 +242,7 @@ fn other_options_that_change_what_is_tested_are_another_test() {
             &["test", "--maelstrom", "python3", "--", "v1/paxos.py"],
             "linearizable[v1/paxos.py]",
         ),
-        // The machine has no namespaces: the same test.
+        // The proxy was chosen automatically because the machine has no namespaces, so the name is unchanged.
         (&["test", "--network", "proxy"], "linearizable"),
     ];
     for (argv, expected) in tests {
@@ -255,7 +255,7 @@ fn other_options_that_change_what_is_tested_are_another_test() {
 }
 
 #[test]
-fn no_two_cases_of_a_series_share_a_name_and_its_first_run_is_called_like_a_single_one() {
+fn case_names_in_a_series_are_unique_and_the_first_run_is_unnumbered() {
     let argv = ["test", "--time-limit", "20s"];
     let runs = [7, 8, 9].map(|seed| typed(&argv, seed));
     let lost = Results::error(
@@ -288,8 +288,8 @@ fn no_two_cases_of_a_series_share_a_name_and_its_first_run_is_called_like_a_sing
 }
 
 #[test]
-fn a_violation_has_its_drawing_and_the_descriptor_of_the_system_beside_it() {
-    let (mut results, ..) = told(&failing().history());
+fn a_failed_case_attaches_the_drawing_and_names_the_descriptor() {
+    let (mut results, ..) = render(&failing().history());
     let mut run = info();
     let file = |run: &RunInfo, results: &mut Results| {
         results.run = Some(run.clone());
@@ -316,11 +316,11 @@ fn a_violation_has_its_drawing_and_the_descriptor_of_the_system_beside_it() {
 }
 
 #[test]
-fn several_runs_are_a_suite_each_and_the_summary_tells_the_one_that_matters() {
-    let (mut invalid, ..) = told(&failing().history());
+fn each_run_is_a_suite_and_the_summary_details_the_first_invalid_run() {
+    let (mut invalid, ..) = render(&failing().history());
     let mut whole = Script::new(&["kill"]);
     worked(&mut whole).kill(1, "n3", 100, 200);
-    let (mut valid, ..) = told(&whole.history());
+    let (mut valid, ..) = render(&whole.history());
     let error = Results::error(
         None,
         &whole.history(),
@@ -342,7 +342,7 @@ fn several_runs_are_a_suite_each_and_the_summary_tells_the_one_that_matters() {
     let xml = junit_xml_of(&runs).unwrap();
     let document = Document::parse(&xml).unwrap();
     let suites = document.descendants().filter(|it| it.has_tag_name("testsuite"));
-    let told: Vec<(&str, &str, &str)> = suites
+    let summaries: Vec<(&str, &str, &str)> = suites
         .map(|it| {
             (
                 attribute(it, "name"),
@@ -352,7 +352,7 @@ fn several_runs_are_a_suite_each_and_the_summary_tells_the_one_that_matters() {
         })
         .collect();
     assert_eq!(
-        told,
+        summaries,
         [
             ("paxos.decree.partition+kill", "0", "0"),
             ("paxos.decree.partition+kill #2", "0", "1"),
@@ -367,21 +367,21 @@ fn several_runs_are_a_suite_each_and_the_summary_tells_the_one_that_matters() {
     assert!(summary.contains("| 7 | VALID | "), "{summary}");
     assert!(
         summary.contains(r"`store/a\|b`"),
-        "a place is no column: {summary}"
+        "a `|` in a path does not start a column: {summary}"
     );
     assert!(
         summary.ends_with(&markdown(&invalid, Some("store/8"))),
         "{summary}"
     );
     assert_eq!(active(&summary), Vec::<String>::new(), "{summary}");
-    // One run is told as it always was.
+    // A series of one run gets the single-run summary.
     assert_eq!(markdown_of(&runs[..1]), markdown(&valid, Some("store/a|b")));
-    // More than there is room for are counted.
+    // Runs beyond the row limit are only counted.
     let many = vec![(&valid, None); 100];
     assert!(markdown_of(&many).contains("60 more runs are in the store."));
 }
 
-/// Everything in a summary that is more than words, tables, lists and code.
+/// The active content in a summary: HTML, maths, footnotes, links and images.
 fn active(summary: &str) -> Vec<String> {
     let parser = Parser::new_ext(summary, Options::all());
     let is_active = |event: &Event<'_>| {
@@ -402,8 +402,8 @@ fn active(summary: &str) -> Vec<String> {
 }
 
 #[test]
-fn hostile_values_are_words_in_xml_and_markdown_and_one_line_for_github() {
-    let (mut results, ..) = told(&hostile());
+fn hostile_values_are_escaped_in_xml_markdown_and_annotations() {
+    let (mut results, ..) = render(&hostile());
     let mut run = info();
     run.system = "pa|x`o<b>s".into();
     run.argv = vec!["test".into(), "```\n<script>".into()];
@@ -421,6 +421,6 @@ fn hostile_values_are_words_in_xml_and_markdown_and_one_line_for_github() {
     assert!(summary.chars().count() < results::markdown::CHARS_MAX);
     assert_eq!(active(&summary), Vec::<String>::new(), "{summary}");
     assert_eq!(annotation(&results).unwrap().lines().count(), 1);
-    // And this check can say no.
+    // Negative control: the check detects HTML and links.
     assert_eq!(active("<b>x</b> [a](b)").len(), 3);
 }

@@ -1,7 +1,7 @@
-//! Where a crash stands in the documents, and what it does to the verdict.
+//! How crashes appear in the documents, and how they affect the verdict.
 
 use crate::ci::junit_message;
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use results::{Outcome, Results};
 use serde_json::json;
 
@@ -13,7 +13,7 @@ fn exit(script: &mut Script, at_ms: u64, node: &str, status: &str) {
     );
 }
 
-/// A decree is decided twice, at n1 from 1 s on and at n4 from 2 s on. The node exits at this time.
+/// A decree is decided twice: on n1 at 1 s, and on n4 at 2 s. `node` exits at `at_ms`.
 fn two_decisions(at_ms: u64, node: &str) -> (Results, String, String) {
     let mut script = Script::new(&[]);
     script.phase(0, "set-up").phase(10, "run");
@@ -32,13 +32,13 @@ fn two_decisions(at_ms: u64, node: &str) -> (Results, String, String) {
             from_ms + 40,
         );
     }
-    told(&script.history())
+    render(&script.history())
 }
 
 const TWICE: &str = "Decree 147 was decided twice: first as 17, then as 42.";
 
 #[test]
-fn a_violation_stands_above_a_crash_unless_the_node_had_come_back_before_it() {
+fn a_violation_is_the_headline_unless_a_crash_may_have_caused_it() {
     for (at_ms, node) in [(1_500, "n1"), (500, "n5")] {
         let (results, block, page) = two_decisions(at_ms, node);
         assert_eq!(results.reason.sentence, TWICE);
@@ -57,13 +57,13 @@ fn a_violation_stands_above_a_crash_unless_the_node_had_come_back_before_it() {
 }
 
 #[test]
-fn a_crash_that_shows_a_bug_is_the_violation_of_a_legal_history() {
+fn a_crash_that_shows_a_bug_makes_a_legal_history_invalid() {
     let results = |status: &str| {
         let mut script = Script::new(&[]);
         worked(&mut script);
         exit(&mut script, 170, "n2", status);
         exit(&mut script, 180, "n3", status);
-        told(&script.history())
+        render(&script.history())
     };
     let (invalid, block, page) = results("signal 11 (SIGSEGV)");
     let sentence =

@@ -1,6 +1,6 @@
-//! The picture of the counterexample.
+//! The report's drawings of the counterexample and of the whole run.
 
-use crate::script::{Script, told, told_within};
+use crate::script::{Script, render, render_within};
 use checker::{Limits, Model};
 use serde_json::json;
 
@@ -21,14 +21,14 @@ fn rects(page: &str, class: &str) -> Vec<(f64, f64)> {
 }
 
 #[test]
-fn a_kill_in_a_long_gap_is_seen_in_the_break() {
+fn a_kill_in_a_long_gap_is_drawn_in_the_axis_break() {
     let null = json!(null);
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_004);
     script.kill(1, "n3", 12_000, 15_000);
     script.op(4, "read", &null, &null, 31_000, 31_004);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     let drawing = &page[page.find("<svg class=\"timeline\"").unwrap()..];
     let drawing = &drawing[..drawing.find("</svg>").unwrap()];
     let (breaks, kills) = (rects(drawing, "break"), rects(drawing, "down"));
@@ -51,20 +51,20 @@ fn a_kill_in_a_long_gap_is_seen_in_the_break() {
 }
 
 #[test]
-fn an_arrow_across_a_kill_leaves_the_kill_its_words() {
+fn an_arrow_across_a_kill_does_not_displace_its_label() {
     let null = json!(null);
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_004);
-    // B is asked of the node that was killed: the arrow to it runs along that node's lane.
+    // B goes to the node that was killed, so the arrow to B runs along that node's lane.
     script.kill(1, "n5", 5_000, 25_000);
     script.op(4, "read", &null, &null, 31_000, 31_004);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     let label = page.split("class=\"down-text\"").nth(1);
     assert!(label.is_some_and(|text| text.contains("✕ down 20.00 s")));
 }
 
-/// The points of every path of a class in a drawing: where it begins, and where it ends.
+/// The start and end points of every path with this class in a drawing.
 fn ends(drawing: &str, class: &str) -> Vec<[(f64, f64); 2]> {
     let begin = format!("<path class=\"{class}\" d=\"");
     let paths = drawing.split(&begin).skip(1);
@@ -86,12 +86,12 @@ fn drawing_of<'a>(page: &'a str, class: &str) -> &'a str {
 }
 
 #[test]
-fn reasons_between_operations_at_the_same_time_go_straight_from_one_to_the_other_and_stand_apart() {
+fn arrows_between_concurrent_operations_are_vertical_and_spread_out() {
     let mut script = Script::new(&[]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_040);
     script.op(3, "propose", &json!(42), &json!(42), 1_002, 1_030);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     let drawing = drawing_of(&page, "timeline");
     let arrows = ends(drawing, "edge value");
     let [first, second] = arrows.as_slice() else {
@@ -104,7 +104,7 @@ fn reasons_between_operations_at_the_same_time_go_straight_from_one_to_the_other
         (first[0].1 - second[1].1).abs() < 3.0,
         "both are at A's lower edge: {arrows:?}"
     );
-    // The loop beside it says the same.
+    // The cycle diagram shows the same directions.
     let circle = ends(drawing_of(&page, "loop"), "edge value");
     assert!(
         circle[0][0].0 < circle[0][1].0 && circle[1][0].0 > circle[1][1].0,
@@ -116,15 +116,15 @@ fn reasons_between_operations_at_the_same_time_go_straight_from_one_to_the_other
 }
 
 #[test]
-fn who_is_cut_from_whom_is_seen_and_a_legend_names_nothing_that_did_not_occur() {
+fn partition_sides_are_labelled_and_the_legend_has_no_unused_entries() {
     let mut script = Script::new(&["partition"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 10, 20);
     script.cut(1, true, 30, 500);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     let drawing = drawing_of(&page, "whole-run");
     let lanes = |class: &str| rects(drawing, class).len();
-    // One of each is the legend's.
+    // The legend adds one rectangle of each class.
     assert_eq!((lanes("cut-minority"), lanes("cut-majority")), (2 + 1, 3 + 1));
     assert!(drawing.contains("halves: partition n1 n2 ┊ n3 n4 n5; n1 is cut off from n3 n4 n5"));
     assert!(drawing.contains(">✂ n3 n4 n5</text>"), "there is room for it");
@@ -138,7 +138,7 @@ fn who_is_cut_from_whom_is_seen_and_a_legend_names_nothing_that_did_not_occur() 
 
 #[test]
 fn the_primary_is_marked_on_the_lanes_and_its_changes_are_counted() {
-    let told_with = |lists: &[(u64, &[&str])]| {
+    let render_with = |lists: &[(u64, &[&str])]| {
         let mut script = Script::new(&[]);
         script.phase(0, "run");
         script.op(0, "propose", &json!(17), &json!(17), 10, 20);
@@ -148,9 +148,9 @@ fn the_primary_is_marked_on_the_lanes_and_its_changes_are_counted() {
             script.line(*at_ms, claims);
         }
         script.op(3, "read", &json!(null), &json!(17), 600, 620);
-        told(&script.history())
+        render(&script.history())
     };
-    let (results, block, page) = told_with(&[(5, &["n1"]), (300, &["n1", "n2"]), (400, &["n2"])]);
+    let (results, block, page) = render_with(&[(5, &["n1"]), (300, &["n1", "n2"]), (400, &["n2"])]);
     let primary = results.primary.unwrap();
     let claims: Vec<_> = primary
         .claims
@@ -167,21 +167,22 @@ fn the_primary_is_marked_on_the_lanes_and_its_changes_are_counted() {
     );
     assert!(drawing.contains("n2 claims to be the primary"));
 
-    // Without faults it has no reason to change. With one, the sentence is tested in harness/tests/faults.
-    let (_, block, _) = told_with(&[(5, &["n1"])]);
+    // Without faults, no primary change is expected. harness/tests/faults tests the sentence for runs with
+    // faults.
+    let (_, block, _) = render_with(&[(5, &["n1"])]);
     assert!(!block.contains("The primary"), "{block}");
-    let (_, block, _) = told_with(&[(5, &[])]);
+    let (_, block, _) = render_with(&[(5, &[])]);
     assert!(
         block.contains("No node ever claimed to be the primary"),
         "{block}"
     );
-    let (results, block, page) = told_with(&[]);
+    let (results, block, page) = render_with(&[]);
     assert!(results.primary.is_none() && !block.contains("primary"), "{block}");
     assert_eq!(rects(drawing_of(&page, "whole-run"), "primary"), []);
 }
 
 #[test]
-fn a_restart_storm_of_a_majority_leaves_a_quorum_on_and_off_and_not_none() {
+fn a_restart_storm_of_a_majority_counts_as_an_intermittent_quorum() {
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 10, 20);
@@ -196,7 +197,7 @@ fn a_restart_storm_of_a_majority_leaves_a_quorum_on_and_off_and_not_none() {
         script.line(at_ms, json!({"process": "nemesis", "type": "info", "f": "kill", "value": {"id": 1, "step": step, "fault": fault, "felt": true}}));
     }
     script.op(3, "read", &json!(null), &json!(17), 300, 320);
-    let (results, _, page) = told(&script.history());
+    let (results, _, page) = render(&script.history());
     let quorum = &results.coverage.no_quorum;
     assert_eq!((quorum.count, quorum.total_s, quorum.on_and_off_s), (0, 0.0, 0.5));
     let summary = results::markdown(&results, None);
@@ -210,8 +211,8 @@ fn a_restart_storm_of_a_majority_leaves_a_quorum_on_and_off_and_not_none() {
     assert_eq!(rects(drawing, "flaps").len(), 3 + 1);
 }
 
-/// A violation with a cut that somebody felt or nobody did, and packets that are late meanwhile.
-fn under_a_cut(felt: bool) -> String {
+/// A violation during a partition, with or without an observed effect, and a concurrent packet delay.
+fn report_with_partition(felt: bool) -> String {
     let mut script = Script::new(&["partition", "packet"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_040);
@@ -226,16 +227,16 @@ fn under_a_cut(felt: bool) -> String {
     ] {
         script.line(at_ms, json!({"process": "nemesis", "type": "info", "f": "packet", "value": {"id": 2, "step": step, "fault": fault, "felt": true}}));
     }
-    told(&script.history()).2
+    render(&script.history()).2
 }
 
 #[test]
-fn a_fault_of_which_nothing_was_seen_is_an_outline_with_a_question_mark() {
+fn an_unconfirmed_fault_is_an_outline_with_a_question_mark() {
     for (felt, cuts, outlines, words) in [
         (true, 2, 0, "✂ halves: n1 n2 ┊ n3 n4 n5</text>"),
         (false, 0, 2, "✂ halves: n1 n2 ┊ n3 n4 n5 ?</text>"),
     ] {
-        let page = under_a_cut(felt);
+        let page = report_with_partition(felt);
         let drawing = drawing_of(&page, "timeline");
         assert_eq!(rects(drawing, "cut side-a").len(), cuts, "{felt}");
         assert_eq!(rects(drawing, "cut side-a unfelt").len(), outlines, "{felt}");
@@ -245,11 +246,11 @@ fn a_fault_of_which_nothing_was_seen_is_an_outline_with_a_question_mark() {
 }
 
 #[test]
-fn a_stripe_of_late_packets_says_what_it_stands_for_where_there_is_room() {
-    let page = under_a_cut(true);
+fn a_packet_fault_stripe_is_labelled_if_there_is_room() {
+    let page = report_with_partition(true);
     let drawing = drawing_of(&page, "timeline");
     assert_eq!(rects(drawing, "disturbed").len(), 2);
-    // The words of an arrow are on the other lane.
+    // An arrow's label takes up the space on the other lane.
     assert_eq!(
         drawing.matches(">delay 50 ± 20 ms, long-tailed</text>").count(),
         1,
@@ -258,7 +259,7 @@ fn a_stripe_of_late_packets_says_what_it_stands_for_where_there_is_room() {
 }
 
 #[test]
-fn a_hold_is_a_bar_from_its_answer_to_its_release_and_lighter_after_its_lease() {
+fn a_lock_hold_is_drawn_until_its_release_and_lighter_after_its_lease() {
     let mut script = Script::new(&[]);
     script
         .header("model", json!("lock"))
@@ -268,7 +269,7 @@ fn a_hold_is_a_bar_from_its_answer_to_its_release_and_lighter_after_its_lease() 
     script.op(1, "acquire", &json!("b"), &json!("b"), 1_020, 1_040);
     script.op(0, "release", &json!("a"), &json!("a"), 1_500, 1_510);
     script.op(1, "release", &json!("b"), &json!("b"), 1_600, 1_610);
-    let (results, _, page) = told_within(&script.history(), Model::OwnedMutex, &Limits::default());
+    let (results, _, page) = render_within(&script.history(), Model::OwnedMutex, &Limits::default());
     assert_eq!(
         results.reason.sentence,
         "Clients 0 and 1 held lock 147 at the same time for 460 ms, until client 0 released it."
@@ -293,7 +294,7 @@ fn a_hold_is_a_bar_from_its_answer_to_its_release_and_lighter_after_its_lease() 
 }
 
 #[test]
-fn where_there_are_too_many_orders_the_page_says_how_far_one_comes() {
+fn with_too_many_orders_the_page_shows_the_longest_legal_prefix() {
     let history = Script::decided_twice().history();
     let mut analysis = checker::check(&history, checker::Model::Decree).unwrap();
     let coverage = evidence::coverage::Coverage::new(&history);
@@ -304,7 +305,7 @@ fn where_there_are_too_many_orders_the_page_says_how_far_one_comes() {
     let words = ["The longest legal prefix is ", "<th>Impossible because</th>"];
     let all = page(&analysis);
     assert!(all.contains("<th>Every order</th>") && words.iter().all(|it| !all.contains(it)));
-    // As of a core with more operations than these two.
+    // Simulate a counterexample with too many operations to list every order.
     let violation = &mut analysis.violations[0];
     let next = violation.orders.drain(..).find(|order| order.order == [0, 1]);
     violation.frontier = Some(checker::Frontier {
@@ -336,7 +337,7 @@ fn the_only_object_of_a_history_without_keys_is_not_called_null() {
         line("ok", 1, "read", 2),
     ];
     let history = history::read_bytes((lines.join("\n") + "\n").as_bytes()).unwrap();
-    let (_, _, page) = told_within(&history, Model::CasRegister, &Limits::default());
+    let (_, _, page) = render_within(&history, Model::CasRegister, &Limits::default());
     assert!(page.contains("<h3>Operations on the object</h3>"));
     assert!(!page.contains("object null"));
 }
@@ -353,7 +354,7 @@ fn an_unknown_outcome_does_not_stretch_a_drawing_without_times() {
         line("ok", 1, "read", 2),
     ];
     let history = history::read_bytes(lines.concat().as_bytes()).unwrap();
-    let (_, _, page) = told_within(&history, Model::CasRegister, &Limits::default());
+    let (_, _, page) = render_within(&history, Model::CasRegister, &Limits::default());
     let drawing = drawing_of(&page, "timeline");
     assert!(
         drawing.contains("event 2") && drawing.contains("write(1)"),

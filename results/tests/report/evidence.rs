@@ -1,21 +1,21 @@
-//! *Valid* has to be earned.
+//! The evidence rules that a run must pass to be *valid*.
 
-use crate::script::{Script, told, told_within, worked};
+use crate::script::{Script, render, render_within, worked};
 use checker::{Limits, Model};
 use evidence::Rule;
 use results::{Outcome, Results};
 use serde_json::json;
 
-/// A rule of evidence by its name.
+/// Looks up an evidence rule by name.
 fn rule_of(results: Results, name: &str) -> Rule {
     let mut rules = results.coverage.evidence.into_iter();
     rules.find(|rule| rule.rule == name).unwrap()
 }
 
 #[test]
-fn every_rule_of_evidence_can_say_no() {
+fn every_evidence_rule_can_fail() {
     let failed = |script: &Script| {
-        let (results, block, _) = told(&script.history());
+        let (results, block, _) = render(&script.history());
         assert_eq!(results.verdict, Outcome::Unknown, "{block}");
         assert_eq!(results.exit_code, 2);
         let failed = results.coverage.evidence.into_iter().filter(|rule| !rule.ok);
@@ -88,7 +88,7 @@ fn every_rule_of_evidence_can_say_no() {
         "outcomes-known",
         "33.3 % of operations have an unknown outcome",
     );
-    let (results, ..) = told(&only_reads.history());
+    let (results, ..) = render(&only_reads.history());
     assert_eq!(
         results.reason.sentence,
         "No propose succeeded in the main phase; no violation was found."
@@ -101,7 +101,7 @@ fn every_rule_of_evidence_can_say_no() {
         "no-unexpected-exit",
         "n2 crashed 0.2 s after the start: exit status 101",
     );
-    let (results, ..) = told(&exited.history());
+    let (results, ..) = render(&exited.history());
     assert_eq!(
         results.reason.sentence,
         "n2 crashed 0.2 s after the start: exit status 101."
@@ -114,7 +114,7 @@ fn every_rule_of_evidence_can_say_no() {
 }
 
 #[test]
-fn short_faults_may_find_nobody_but_not_too_many_of_them() {
+fn only_a_limited_share_of_short_faults_may_be_unconfirmed() {
     let rule = |unfelt: u32| {
         let mut script = Script::new(&["partition"]);
         worked(&mut script);
@@ -122,7 +122,7 @@ fn short_faults_may_find_nobody_but_not_too_many_of_them() {
             let from_ms = 100 + 20 * u64::from(id);
             script.cut(id, id > unfelt, from_ms, from_ms + 10);
         }
-        let (results, ..) = told(&script.history());
+        let (results, ..) = render(&script.history());
         let rule = rule_of(results, "faults-confirmed");
         (rule.ok, rule.value)
     };
@@ -138,7 +138,7 @@ fn short_faults_may_find_nobody_but_not_too_many_of_them() {
 }
 
 #[test]
-fn nobody_feels_a_fault_of_nodes_that_are_down() {
+fn a_partition_of_nodes_that_are_down_needs_no_confirmation() {
     let rule = |down: &[&str]| {
         let mut script = Script::new(&["partition", "kill"]);
         worked(&mut script);
@@ -148,16 +148,16 @@ fn nobody_feels_a_fault_of_nodes_that_are_down() {
         for (id, node) in (10..).zip(down) {
             script.kill(id, node, 300, 1_900);
         }
-        let (results, ..) = told(&script.history());
+        let (results, ..) = render(&script.history());
         rule_of(results, "faults-confirmed").ok
     };
-    assert!(!rule(&[]), "one that lasts as long as this one is felt");
-    assert!(!rule(&["n1", "n4"]), "n2 would have felt it");
-    assert!(rule(&["n1", "n2"]), "one side was not there");
+    assert!(!rule(&[]), "a partition this long must have an effect");
+    assert!(!rule(&["n1", "n4"]), "n2 was up, so an effect was expected");
+    assert!(rule(&["n1", "n2"]), "one side was down");
 }
 
 #[test]
-fn a_cut_of_links_that_carried_nothing_is_no_missing_evidence() {
+fn a_partition_of_idle_links_is_not_missing_evidence() {
     let rules = |others: Option<bool>, felt: Option<bool>| {
         let mut script = Script::new(&["partition"]);
         worked(&mut script);
@@ -165,7 +165,7 @@ fn a_cut_of_links_that_carried_nothing_is_no_missing_evidence() {
             script.cut(id, others, 100 + 20 * u64::from(id), 110 + 20 * u64::from(id));
         }
         script.cut(5, felt, 400, 1_900);
-        let (results, ..) = told(&script.history());
+        let (results, ..) = render(&script.history());
         ["faults-took-effect", "faults-confirmed"].map(|name| {
             let rule = rule_of(results.clone(), name);
             (rule.asked, rule.ok)
@@ -176,7 +176,7 @@ fn a_cut_of_links_that_carried_nothing_is_no_missing_evidence() {
     assert_eq!(
         rules(None, None),
         [(false, true), (false, true)],
-        "there was nothing to see"
+        "no link carried packets"
     );
 }
 
@@ -188,35 +188,35 @@ fn operations_outside_the_main_phase_do_not_count() {
     script
         .op(0, "propose", &json!(17), &json!(17), 20, 60)
         .op(1, "read", &null, &json!(17), 30, 70);
-    let (results, ..) = told(&script.history());
+    let (results, ..) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Unknown);
 }
 
 #[test]
-fn a_fault_that_never_left_a_quorum_asks_for_no_success() {
+fn no_success_is_required_under_a_fault_without_a_quorum() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script);
     for (id, node) in [(1, "n1"), (2, "n2"), (3, "n3")] {
         script.kill(id, node, 300, 400);
     }
-    let (results, block, _) = told(&script.history());
+    let (results, block, _) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Valid, "{block}");
     let rule = |rule: &&evidence::Rule| rule.rule == "worked-under-faults";
     let found = results.coverage.evidence.iter().find(rule).unwrap();
     assert_eq!(found.value, "there was never a quorum during a kill");
-    assert!(!found.asked, "nothing was asked, so nothing was shown");
+    assert!(!found.asked, "the rule does not apply");
     assert_eq!(results.coverage.no_quorum.count, 1);
 }
 
 #[test]
-fn a_rule_that_was_not_asked_is_nowhere_shown_as_fulfilled() {
+fn an_inapplicable_rule_is_never_shown_as_passed() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
     let check = |results: &results::Results, name: &str| {
         let found = results.checks.iter().find(|check| check.name == name);
         found.unwrap().verdict.clone()
     };
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Valid, "{block}");
     assert_eq!(check(&results, "progress"), "not-asked");
     assert_eq!(check(&results, "worked under faults"), "valid");
@@ -236,9 +236,9 @@ fn a_rule_that_was_not_asked_is_nowhere_shown_as_fulfilled() {
         junit.contains("skipped=\"1\"") && junit.contains(&format!("<skipped message=\"{why}\"/>")),
         "{junit}"
     );
-    // Beside a violation it is not among those that hold.
+    // In an invalid run, the rule does not count as passed either.
     script.op(3, "propose", &json!(42), &json!(42), 210, 220);
-    let (results, block, _) = told(&script.history());
+    let (results, block, _) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Invalid);
     let sound = results
         .checks
@@ -250,8 +250,8 @@ fn a_rule_that_was_not_asked_is_nowhere_shown_as_fulfilled() {
             && block.contains("          – not applicable: progress\n"),
         "{block}"
     );
-    // And a run that was asked has it among those that were.
-    let (results, block, page) = told(&stuck().history());
+    // If the rule applies to a run, it is listed with its result.
+    let (results, block, page) = render(&stuck().history());
     assert_eq!(check(&results, "progress"), "unknown");
     assert!(
         !block.contains("Not applicable") && page.contains("✕</span> <b>progress</b> no propose"),
@@ -259,7 +259,8 @@ fn a_rule_that_was_not_asked_is_nowhere_shown_as_fulfilled() {
     );
 }
 
-/// Two nodes are killed for three seconds, in which every proposal fails, and everything before and after is well.
+/// Two nodes are down for three seconds, during which every proposal fails. Operations before and after that
+/// succeed.
 fn stuck() -> Script {
     let null = json!(null);
     let mut script = Script::new(&["kill"]);
@@ -286,9 +287,9 @@ fn stuck() -> Script {
 }
 
 #[test]
-fn a_majority_that_gets_nowhere_makes_a_run_unknown_and_is_its_sentence() {
+fn a_stalled_majority_makes_a_run_unknown_and_is_the_headline() {
     let mut script = stuck();
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     let value = "no propose succeeded through the majority from 1.0 to 4.0 s, although n2 n3 n4 were up and connected (0 of 192)";
     let sentence = format!("N{}; no violation was found.", &value[1..]);
     assert_eq!((results.verdict, results.exit_code), (Outcome::Unknown, 2));
@@ -303,7 +304,7 @@ fn a_majority_that_gets_nowhere_makes_a_run_unknown_and_is_its_sentence() {
     assert_eq!(found(&results), (false, value.to_owned()));
     let event = |kind: &str| json!({"process": 3, "type": kind, "f": "propose", "key": 148, "value": 5, "node": "n4"});
     script.line(2_515, event("invoke")).line(2_520, event("ok"));
-    let (results, block, _) = told(&script.history());
+    let (results, block, _) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Valid, "{block}");
     let value =
         "every kind of operation succeeded while a majority was up and connected under faults (checked once)";
@@ -311,7 +312,7 @@ fn a_majority_that_gets_nowhere_makes_a_run_unknown_and_is_its_sentence() {
 }
 
 #[test]
-fn a_checker_that_gave_up_says_so() {
+fn a_checker_limit_is_reported_as_the_reason() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
     let history = script.history();
@@ -339,14 +340,14 @@ fn a_node_that_never_comes_back_makes_a_run_unknown() {
         script.op(client, "read", &null, &json!(17), at_ms, at_ms + 5);
     }
     script.phase(2_000, "final");
-    let (results, block, _) = told(&script.history());
+    let (results, block, _) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Unknown, "{block}");
     assert_eq!(
         results.reason.sentence,
         "No operation through n3 succeeded after the last fault; no violation was found."
     );
     script.op(2, "read", &null, &json!(17), 2_100, 2_110);
-    let (results, block, _) = told(&script.history());
+    let (results, block, _) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Valid, "{block}");
     let rule = results
         .coverage
@@ -360,7 +361,7 @@ fn a_node_that_never_comes_back_makes_a_run_unknown() {
 }
 
 #[test]
-fn where_only_the_primary_serves_one_node_is_enough_and_none_is_not() {
+fn if_only_the_primary_serves_one_recovered_node_is_enough() {
     let recovered = |answers: bool| {
         let mut script = Script::new(&["kill"]);
         script.header("served_by_primary", json!(true));
@@ -370,7 +371,7 @@ fn where_only_the_primary_serves_one_node_is_enough_and_none_is_not() {
             script.op(1, "read", &json!(null), &json!(17), 1_020, 1_110);
         }
         script.phase(2_000, "final");
-        let (results, ..) = told(&script.history());
+        let (results, ..) = render(&script.history());
         let rule = rule_of(results, "recovered");
         (rule.ok, rule.value)
     };
@@ -381,9 +382,10 @@ fn where_only_the_primary_serves_one_node_is_enough_and_none_is_not() {
 }
 
 #[test]
-fn what_a_system_may_take_to_fail_over_is_told_wherever_progress_is() {
-    // Under a kill of 8 s, n4 is asked every 100 ms, and nothing succeeds for so long after its beginning.
-    let told = |failover_ms: Option<u64>, stands_still_ms: u64| {
+fn the_progress_rule_excludes_and_reports_the_failover_time() {
+    // During an 8 s kill, n4 gets a read every 100 ms. Reads fail for the first `stands_still_ms` of the
+    // kill.
+    let render = |failover_ms: Option<u64>, stands_still_ms: u64| {
         let mut script = Script::new(&["kill"]);
         script
             .header("system", json!("mydb\u{1b}[31m"))
@@ -402,24 +404,24 @@ fn what_a_system_may_take_to_fail_over_is_told_wherever_progress_is() {
             script.line(ms, event("invoke")).line(ms + 20, event(ended));
         }
         script.phase(9_500, "final");
-        let (results, ..) = told_within(&script.history(), Model::CasRegister, &Limits::default());
+        let (results, ..) = render_within(&script.history(), Model::CasRegister, &Limits::default());
         let rule = rule_of(results, "progress");
         (rule.asked, rule.ok, rule.value)
     };
-    let (asked, ok, value) = told(Some(10_000), 8_000);
+    let (asked, ok, value) = render(Some(10_000), 8_000);
     assert!(!asked && ok);
     assert_eq!(
         value,
         "no majority stayed connected long enough under faults, beyond the 10 s that mydb\\u{1b}[31m may take to \
          fail over"
     );
-    let (asked, ok, value) = told(Some(4_500), 4_000);
+    let (asked, ok, value) = render(Some(4_500), 4_000);
     assert!(asked && ok);
     assert!(
         value.ends_with("(checked once, excluding the 4.5 s that mydb\\u{1b}[31m may take to fail over)"),
         "{value}"
     );
-    let (_, ok, value) = told(Some(4_500), 8_000);
+    let (_, ok, value) = render(Some(4_500), 8_000);
     assert!(!ok);
     assert!(
         value.starts_with(
@@ -428,7 +430,7 @@ fn what_a_system_may_take_to_fail_over_is_told_wherever_progress_is() {
         ),
         "{value}"
     );
-    let (_, ok, value) = told(None, 8_000);
+    let (_, ok, value) = render(None, 8_000);
     assert!(
         !ok && value.starts_with("no read succeeded through the majority from 1.0 to 9.0 s, although "),
         "{value}"
@@ -436,9 +438,9 @@ fn what_a_system_may_take_to_fail_over_is_told_wherever_progress_is() {
 }
 
 #[test]
-fn nothing_has_to_work_under_faults_that_are_over_before_the_system_may_have_failed_over() {
-    // Under a kill no write succeeds, but reads do; under a partition before it, both do, or there is none.
-    let told = |kinds: &[&str], failover_ms: Option<u64>, kill_ms: u64| {
+fn no_success_is_required_under_faults_shorter_than_a_failover() {
+    // During a kill, reads succeed but writes fail. During the optional partition before it, both succeed.
+    let render = |kinds: &[&str], failover_ms: Option<u64>, kill_ms: u64| {
         let mut script = Script::new(kinds);
         script
             .header("system", json!("mydb"))
@@ -463,32 +465,32 @@ fn nothing_has_to_work_under_faults_that_are_over_before_the_system_may_have_fai
             }
         }
         script.phase(9_500, "final");
-        let (results, ..) = told_within(&script.history(), Model::CasRegister, &Limits::default());
+        let (results, ..) = render_within(&script.history(), Model::CasRegister, &Limits::default());
         let rule = rule_of(results, "worked-under-faults");
         (rule.asked, rule.ok, rule.value)
     };
     let short = "no kill lasted long enough beyond the 5 s that mydb may take to fail over";
     assert_eq!(
-        told(&["kill"], Some(5_000), 4_000),
+        render(&["kill"], Some(5_000), 4_000),
         (false, true, short.to_owned())
     );
-    // Beside a kind of fault under which everything worked, the other is named and does not count.
+    // If everything worked under another fault kind, the short kill is mentioned but does not fail the rule.
     assert_eq!(
-        told(&["partition", "kill"], Some(5_000), 5_400),
+        render(&["partition", "kill"], Some(5_000), 5_400),
         (true, true, short.to_owned())
     );
-    let (asked, ok, value) = told(&["kill"], Some(5_000), 8_000);
+    let (asked, ok, value) = render(&["kill"], Some(5_000), 8_000);
     assert!(asked && !ok, "{value}");
     assert!(
         value.starts_with("no write succeeded while a kill was active (0 of "),
         "{value}"
     );
-    let (_, ok, value) = told(&["kill"], None, 4_000);
-    assert!(!ok, "who says nothing of it is asked at once: {value}");
+    let (_, ok, value) = render(&["kill"], None, 4_000);
+    assert!(!ok, "without a failover time, the rule applies immediately: {value}");
 }
 
 #[test]
-fn a_node_may_end_while_its_disk_fails_it() {
+fn a_node_may_exit_during_a_disk_fault() {
     let verdict = |exit_ms| {
         let mut script = Script::new(&["disk"]);
         worked(&mut script);
@@ -502,14 +504,14 @@ fn a_node_may_end_while_its_disk_fails_it() {
             script.line(at_ms, json!({"process": "nemesis", "type": "info", "f": "disk", "value": {"id": 1, "step": step, "fault": fault, "felt": felt}}));
         }
         script.line(exit_ms, json!({"process": "cluster", "type": "info", "f": "exit", "value": {"node": "n2", "status": "exit status 1"}}));
-        told(&script.history()).0.verdict
+        render(&script.history()).0.verdict
     };
     assert_eq!(verdict(150), Outcome::Valid);
-    assert_eq!(verdict(195), Outcome::Unknown, "its disk was well again");
+    assert_eq!(verdict(195), Outcome::Unknown, "its disk fault had ended");
 }
 
 #[test]
-fn without_times_the_order_of_events_says_what_overlapped() {
+fn without_times_overlap_is_derived_from_the_event_order() {
     let share = |lines: &[&str]| {
         let log: String = lines
             .iter()
@@ -521,7 +523,7 @@ fn without_times_the_order_of_events_says_what_overlapped() {
             (2, 0),
             "there are no times"
         );
-        told_within(&history, Model::CasRegister, &Limits::default())
+        render_within(&history, Model::CasRegister, &Limits::default())
             .0
             .coverage
             .evidence
@@ -540,7 +542,8 @@ fn without_times_the_order_of_events_says_what_overlapped() {
         share(&at_one_time),
         "100 % of operations overlapped another on the same object"
     );
-    // For how long it was tried whose outcome is unknown is not known either.
+    // An operation with an unknown outcome has no completion event, so it counts as overlapping only if it
+    // began during another operation.
     let before = [unknown[0], unknown[1], write[0], write[1]];
     assert!(share(&before).starts_with("0 % "));
     let within = [write[0], unknown[0], unknown[1], write[1]];

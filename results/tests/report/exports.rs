@@ -1,4 +1,4 @@
-//! Histories in the formats of other tools, read by other readers.
+//! Exports to other tools' formats, verified with independent parsers.
 
 use crate::hostile::{HOSTILE, hostile};
 use crate::script::{Script, worked};
@@ -23,7 +23,7 @@ fn field<'a>(operation: &'a Edn<'a>, name: &'a str) -> &'a Edn<'a> {
         .unwrap_or_else(|| panic!("no {name} in {operation}"))
 }
 
-/// An operation whose outcome nobody knows, one that failed, and everything of a failing run.
+/// A failing run, plus an operation with an unknown outcome, a failed operation and one that never completed.
 fn every_kind() -> Script {
     let mut script = failing();
     let event = |process: u64, kind: &str| json!({"process": process, "type": kind, "f": "propose", "key": 148, "value": if kind == "invoke" { json!(5) } else { json!(null) }, "node": "n2"});
@@ -33,12 +33,12 @@ fn every_kind() -> Script {
     script.line(1_040, lost);
     script.line(41, event(6, "invoke")).line(42, event(6, "fail"));
     script.line(43, event(7, "invoke"));
-    // Lines are numbered in the order in which they stand in the file, once they are sorted by time.
+    // Events are numbered by their position in the file after sorting by time.
     script
 }
 
 #[test]
-fn edn_is_what_jepsen_keeps_and_reads() {
+fn edn_follows_the_jepsen_history_format() {
     let text = edn(&every_kind().history());
     let operations: Vec<Edn<'_>> = text.lines().map(|line| read_string(line).unwrap()).collect();
     for (index, operation) in (0..).zip(&operations) {
@@ -52,7 +52,8 @@ fn edn_is_what_jepsen_keeps_and_reads() {
     assert_eq!(operations[0], first.unwrap());
     assert!(text.contains(r#":type :info, :f :propose, :value [148 5], :time 1040000000, :process 5, :index 4, :node "n2", :error "timed out"}"#), "{text}");
     assert!(text.contains(":type :ok, :f :read, :value [147 42],"), "{text}");
-    // As jepsen.history pairs: an invocation and its completion by process; the nemesis two by two.
+    // Pair events like jepsen.history: invocations and completions by process, and nemesis events two at a
+    // time.
     let mut open: HashMap<String, &Edn<'_>> = HashMap::new();
     let mut acts = Vec::new();
     for operation in &operations {
@@ -74,7 +75,7 @@ fn edn_is_what_jepsen_keeps_and_reads() {
     assert_eq!(open.len(), 1, "one operation never completed");
 }
 
-/// A string of EDN as Clojure reads it, with its escapes.
+/// Unescapes an EDN string as Clojure would.
 fn clojure_string(quoted: &str) -> String {
     serde_json::from_str(quoted).unwrap()
 }
@@ -90,7 +91,7 @@ fn hostile_values_are_strings_in_edn() {
 }
 
 #[test]
-fn the_table_has_a_row_for_each_operation_and_a_reader_gets_the_values_back() {
+fn csv_has_a_row_per_operation_and_values_round_trip() {
     let mut script = every_kind();
     script.line(
         50_000,
@@ -159,8 +160,8 @@ fn ns(value: &Value) -> u64 {
     (value.as_f64().unwrap() * 1000.0).round() as u64
 }
 
-/// What is wrong with a trace: slices of a thread that overlap, threads without a name, flows without both ends or
-/// with an end outside of any slice.
+/// The defects in a trace: overlapping slices on a thread, unnamed threads, and flows that lack an end or end
+/// outside any slice.
 fn problems(trace: &Value) -> Vec<String> {
     let mut problems = Vec::new();
     let mut slices: BTreeMap<(u64, u64), Vec<(u64, u64)>> = BTreeMap::new();
@@ -250,7 +251,7 @@ fn a_trace_has_every_operation_fault_and_reason_and_nothing_overlaps() {
     assert_eq!(
         ns(&lost["ts"]) + ns(&lost["dur"]),
         36_020_000_000,
-        "what nobody knows lasts to the end"
+        "an unknown outcome lasts until the end"
     );
     let up: Vec<f64> = events
         .iter()
@@ -261,7 +262,7 @@ fn a_trace_has_every_operation_fault_and_reason_and_nothing_overlaps() {
 }
 
 #[test]
-fn faults_and_times_that_overlap_get_threads_of_their_own() {
+fn overlapping_slices_get_separate_threads() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script)
         .kill(1, "n3", 100, 200)
@@ -288,12 +289,12 @@ fn faults_and_times_that_overlap_get_threads_of_their_own() {
     assert_eq!(
         problems(&trace),
         Vec::<String>::new(),
-        "times that no clock gives"
+        "impossible timestamps"
     );
 }
 
 #[test]
-fn the_check_of_traces_can_say_no() {
+fn the_trace_validator_detects_defects() {
     let slice = |ts: u64, dur: u64| json!({"ph": "X", "name": "x", "pid": 1, "tid": 2, "ts": ts, "dur": dur});
     let end = |ph: &str, ts: u64| json!({"ph": ph, "name": "x", "id": 1, "pid": 1, "tid": 2, "ts": ts});
     let trace = json!({"traceEvents": [slice(1, 5), slice(3, 1), end("f", 9)]});
@@ -301,14 +302,14 @@ fn the_check_of_traces_can_say_no() {
 }
 
 #[test]
-fn hostile_values_are_words_in_a_trace() {
+fn hostile_values_are_escaped_in_a_trace() {
     let trace = perfetto(&hostile());
     assert_eq!(problems(&trace), Vec::<String>::new());
     assert!(trace.to_string().len() < 40_000, "huge values are cut");
 }
 
-/// An operation as it was asked and answered, with its key.
-fn told(history: &History) -> Vec<String> {
+/// Each operation as text, with its key, argument, result and outcome.
+fn describe_operations(history: &History) -> Vec<String> {
     let json = |value| history.values.json(value).into_owned();
     let operation = |it: &history::Operation| {
         let (f, key) = (history.function_name(it), history.key_name(it.key));
@@ -324,7 +325,7 @@ fn told(history: &History) -> Vec<String> {
 }
 
 #[test]
-fn what_is_exported_as_edn_is_read_back_as_the_same_operations() {
+fn operations_round_trip_through_edn() {
     for (what, operations) in [
         (
             "keys",
@@ -374,7 +375,7 @@ fn what_is_exported_as_edn_is_read_back_as_the_same_operations() {
         let text = edn(&history);
         let again =
             history::read_bytes(text.as_bytes()).unwrap_or_else(|error| panic!("{what}: {error}\n{text}"));
-        assert_eq!(told(&again), told(&history), "{what}:\n{text}");
+        assert_eq!(describe_operations(&again), describe_operations(&history), "{what}:\n{text}");
         assert_eq!(edn(&again), text, "{what}");
     }
 }

@@ -1,10 +1,10 @@
-//! A run with several kinds of violations: the worst leads, and the headline counts them all.
+//! A run with several kinds of violation: the worst comes first, and the headline counts them all.
 
-use crate::script::{Script, told_with};
+use crate::script::{Script, render_with};
 use checker::{Model, Options};
 use serde_json::{Value, json};
 
-/// Two writes to a key, each acknowledged, then a read of client 1 and in the end one of client 2.
+/// Two acknowledged writes to a key, then a read by client 1, and a final read by client 2.
 fn key(script: &mut Script, key: u64, at_ms: u64, then: u64, in_the_end: u64) {
     let (null, place) = (Value::Null, script.lines.len());
     script.op(0, "write", &json!(1), &null, at_ms, at_ms + 2);
@@ -31,14 +31,14 @@ fn lost_writes_come_before_stale_reads_and_the_headline_counts_both() {
         .header("workload", json!("register"))
         .phase(0, "run")
         .phase(1_000, "final");
-    // Keys 1 to 3 are stale for a moment. Of keys 4 and 5 the second write is gone for good.
+    // Keys 1 to 3 are briefly stale. Keys 4 and 5 permanently lose their second write.
     for number in 1..=3 {
         key(&mut script, number, number * 20, 1, 2);
     }
     for number in 4..=5 {
         key(&mut script, number, number * 20, 2, 1);
     }
-    let (results, block, page) = told_with(&script.history(), Model::CasRegister, &Options::default());
+    let (results, block, page) = render_with(&script.history(), Model::CasRegister, &Options::default());
     let headline = "2 keys lost acknowledged writes; 3 more had stale reads.";
     assert_eq!(results.reason.sentence, headline);
     let codes: Vec<&str> = results
@@ -73,7 +73,7 @@ fn possible_states_are_shown_where_values_repeat() {
         script.op(0, "write", &value, &Value::Null, at_ms, at_ms + 5);
         script.op(1, "read", &Value::Null, &read, at_ms + 8, at_ms + 12);
     }
-    let (results, block, page) = told_with(&script.history(), Model::CasRegister, &Options::default());
+    let (results, block, page) = render_with(&script.history(), Model::CasRegister, &Options::default());
     let sentence =
         "At 798.00 ms key 147 was certainly 0; since then nothing else was under way; client 1 read 1.";
     assert_eq!(results.reason.sentence, sentence);

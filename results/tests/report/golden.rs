@@ -1,4 +1,4 @@
-//! Documents that earlier versions wrote: today's schema accepts them, and today's reader reads them.
+//! Backward compatibility: the current schema and parser accept documents from earlier versions.
 
 use crate::sentences::failing;
 use results::{
@@ -6,7 +6,7 @@ use results::{
 };
 use serde_json::{Value, json};
 
-/// `results.json` of a run by the first version of the format, before faults had words and power failures.
+/// A `results.json` in the first version of the format, before faults had descriptions and the `power` field.
 const FIRST: &str = include_str!("golden/results-first.json");
 
 fn problems(document: &Value) -> Vec<String> {
@@ -23,7 +23,7 @@ fn the_first_version_of_the_format_is_still_valid_and_still_read() {
     assert_eq!(problems(&document), Vec::<String>::new());
     let results: Results = serde_json::from_str(FIRST).unwrap();
     assert_eq!(results.verdict, Outcome::Invalid);
-    // It did not tell which rules it had occasion to ask.
+    // That version did not record whether a rule was applicable.
     assert!(results.coverage.evidence.iter().all(|rule| rule.asked));
     let sentence = "Decree 9 was decided twice: first as 150, then as 143.";
     let block = final_block(&results, None, BlockOptions { color: false });
@@ -37,7 +37,7 @@ fn the_first_version_of_the_format_is_still_valid_and_still_read() {
 }
 
 #[test]
-fn fields_of_later_versions_are_no_error() {
+fn unknown_fields_are_accepted() {
     let mut document: Value = serde_json::from_str(FIRST).unwrap();
     document["of_a_later_version"] = serde_json::json!({"a": [1]});
     document["reason"]["of_a_later_version"] = 1.into();
@@ -46,14 +46,14 @@ fn fields_of_later_versions_are_no_error() {
 }
 
 #[test]
-fn a_document_that_lacks_its_verdict_is_refused_by_both() {
+fn schema_and_parser_reject_a_document_without_a_verdict() {
     let mut document: Value = serde_json::from_str(FIRST).unwrap();
     document.as_object_mut().unwrap().remove("verdict");
     assert!(!problems(&document).is_empty());
     assert!(serde_json::from_value::<Results>(document).is_err());
 }
 
-/// Objects whose fields have names of the run's own.
+/// Paths of objects whose keys depend on the run.
 const BY_NAME: [&str; 8] = [
     "/run/options",
     "/ops/by_f",
@@ -65,8 +65,8 @@ const BY_NAME: [&str; 8] = [
     "/files",
 ];
 
-/// What a reader of the first document would look for in the second and not find, or find to be of another type.
-fn gone(first: &Value, now: &Value, path: &str) -> Vec<String> {
+/// The paths in `first` that are missing from `now`, or have a different type there.
+fn removed_paths(first: &Value, now: &Value, path: &str) -> Vec<String> {
     match (first, now) {
         (Value::Null, _) | (_, Value::Null) => Vec::new(),
         _ if BY_NAME.contains(&path) => Vec::new(),
@@ -74,13 +74,13 @@ fn gone(first: &Value, now: &Value, path: &str) -> Vec<String> {
             let within = |(name, value): (&String, &Value)| {
                 let path = format!("{path}/{name}");
                 now.get(name)
-                    .map_or(vec![path.clone()], |it| gone(value, it, &path))
+                    .map_or(vec![path.clone()], |it| removed_paths(value, it, &path))
             };
             first.iter().flat_map(within).collect()
         }
         (Value::Array(first), Value::Array(now)) => {
             let both = first.first().zip(now.first());
-            both.map_or(Vec::new(), |(first, now)| gone(first, now, path))
+            both.map_or(Vec::new(), |(first, now)| removed_paths(first, now, path))
         }
         _ if std::mem::discriminant(first) == std::mem::discriminant(now) => Vec::new(),
         _ => vec![format!("{path} is another type")],
@@ -88,29 +88,29 @@ fn gone(first: &Value, now: &Value, path: &str) -> Vec<String> {
 }
 
 #[test]
-fn whatever_a_reader_of_the_first_version_knows_is_still_there() {
+fn every_field_of_the_first_version_still_exists() {
     let first: Value = serde_json::from_str(FIRST).unwrap();
-    let (mut results, ..) = crate::script::told(&failing().history());
+    let (mut results, ..) = crate::script::render(&failing().history());
     results.run = Some(crate::ci::info());
     let mut now = serde_json::to_value(results).unwrap();
-    assert_eq!(gone(&first, &now, ""), Vec::<String>::new());
-    // And this check can say no.
+    assert_eq!(removed_paths(&first, &now, ""), Vec::<String>::new());
+    // Negative control: the check detects a removed field and a changed type.
     now["violations"][0].as_object_mut().unwrap().remove("edges");
     now["reason"]["detail"] = json!("one sentence");
     assert_eq!(
-        gone(&first, &now, ""),
+        removed_paths(&first, &now, ""),
         ["/reason/detail is another type", "/violations/edges"]
     );
 }
 
 #[test]
-fn what_breaks_an_order_is_there_as_a_value_and_null_is_one() {
+fn an_illegal_order_stores_its_results_and_preserves_null() {
     let null = json!(null);
     let mut script = crate::script::Script::new(&[]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_010);
     script.op(1, "read", &null, &null, 1_020, 1_030);
-    let (results, ..) = crate::script::told(&script.history());
+    let (results, ..) = crate::script::render(&script.history());
     let document = serde_json::to_value(&results).unwrap();
     let orders = &document["violations"][0]["orders"];
     let [by_answer, by_time] = [&orders[0], &orders[1]];
@@ -127,7 +127,7 @@ fn what_breaks_an_order_is_there_as_a_value_and_null_is_one() {
 }
 
 #[test]
-fn the_system_the_limits_and_the_witness_are_told_where_there_are_any() {
+fn system_limits_and_witness_are_present_where_they_apply() {
     let mut script = crate::script::Script::new(&["kill"]);
     crate::script::worked(&mut script).kill(1, "n3", 100, 200);
     let history = script.history();
@@ -140,14 +140,14 @@ fn the_system_the_limits_and_the_witness_are_told_where_there_are_any() {
     };
     let analysis = checker::check_with(&history, checker::Model::Decree, &hour).unwrap();
     let coverage = evidence::coverage::Coverage::new(&history);
-    let told = |info: Option<&RunInfo>| {
+    let render = |info: Option<&RunInfo>| {
         let results = Results::new(info, &history, &analysis, &coverage);
         let document = serde_json::to_value(results).unwrap();
         assert_eq!(problems(&document), Vec::<String>::new());
         document
     };
     let mut info = crate::ci::info();
-    let document = told(Some(&info));
+    let document = render(Some(&info));
     assert_eq!(document["verdict"], "valid", "{document}");
     assert_eq!(
         document["checks"][0]["limits"],
@@ -170,13 +170,13 @@ fn the_system_the_limits_and_the_witness_are_told_where_there_are_any() {
         sha256: "9f41".to_owned(),
         version: Some("mydb 3".to_owned()),
     });
-    let document = told(Some(&info));
+    let document = render(Some(&info));
     assert_eq!(
         document["system"],
         json!({"name": "paxos", "version": "mydb 3", "program": "/usr/bin/mydb", "bytes": 9, "sha256": "9f41", "command": []})
     );
-    assert_eq!(document["run"].get("program_file"), None, "it is told once");
-    // A file that somebody has is no run: nothing is kept beside it.
-    let of_file = told(None);
+    assert_eq!(document["run"].get("program_file"), None, "it appears only under `system`");
+    // A history file is not a run, so it has no system and no witness file.
+    let of_file = render(None);
     assert_eq!((of_file.get("system"), of_file.get("witness")), (None, None));
 }

@@ -1,6 +1,6 @@
-//! Texts, values and times that nobody expects.
+//! Hostile text, values and timestamps.
 
-use crate::script::{Script, ordinary, told};
+use crate::script::{Script, ordinary, render};
 use history::History;
 use results::Outcome;
 use serde_json::json;
@@ -26,7 +26,7 @@ pub fn hostile() -> History {
 
 #[test]
 fn hostile_values_are_text_in_every_document() {
-    let (results, block, page) = told(&hostile());
+    let (results, block, page) = render(&hostile());
     assert_eq!(results.verdict, Outcome::Invalid);
     assert!(!block.contains(['\u{1b}', '\u{0}', '\u{202e}']), "{block:?}");
     assert!(block.lines().all(|line| line.chars().count() < 400));
@@ -41,8 +41,8 @@ fn hostile_values_are_text_in_every_document() {
 }
 
 #[test]
-fn whatever_a_system_says_every_xml_document_is_well_formed() {
-    // The values that are not characters, and the last of those that are.
+fn xml_stays_well_formed_with_forbidden_characters() {
+    // Noncharacters and control characters, including the last code point.
     for c in [
         '\u{ffff}',
         '\u{fffe}',
@@ -80,23 +80,23 @@ fn whatever_a_system_says_every_xml_document_is_well_formed() {
         let page = results::report_html(&results, &history, Some(&analysis), &coverage, None).unwrap();
         assert!(!page.contains(results::text::is_forbidden), "{c:?}");
     }
-    // And this check can say no.
+    // Negative control: the parser rejects a noncharacter.
     assert!(roxmltree::Document::parse("<a>\u{ffff}</a>").is_err());
 }
 
 #[test]
-fn a_huge_value_is_told_by_its_beginning_and_its_size() {
-    let (results, ..) = told(&hostile());
+fn a_huge_value_is_replaced_by_its_prefix_and_size() {
+    let (results, ..) = render(&hostile());
     let json = serde_json::to_string(&results).unwrap();
     assert!(
-        json.len() < 40_000 && json.contains("(1,000,002 bytes, whole in history.jsonl)"),
+        json.len() < 40_000 && json.contains("(1,000,002 bytes, full value in history.jsonl)"),
         "{}",
         json.len()
     );
 }
 
 #[test]
-fn times_that_no_clock_has_are_told_all_the_same() {
+fn impossible_timestamps_still_render() {
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
     for (process, (from, to)) in [
@@ -113,15 +113,15 @@ fn times_that_no_clock_has_are_told_all_the_same() {
         }
     }
     let file = script.lines.join("\n") + "\n";
-    let (results, ..) = told(&history::read_bytes(file.as_bytes()).unwrap());
+    let (results, ..) = render(&history::read_bytes(file.as_bytes()).unwrap());
     assert_eq!(results.verdict, Outcome::Invalid);
 }
 
 #[test]
-fn centuries_have_no_more_ticks_than_seconds() {
+fn the_number_of_axis_ticks_is_bounded_for_huge_time_ranges() {
     let mut script = Script::new(&[]);
     script.phase(0, "run");
-    // Two operations that take all of the time, and in it contradict each other.
+    // Two contradictory operations that span the whole range of times.
     let end_ms = u64::MAX / 1_000_000 - 1;
     script.op(0, "propose", &json!(17), &json!(17), 1, end_ms - 1).op(
         3,
@@ -131,7 +131,7 @@ fn centuries_have_no_more_ticks_than_seconds() {
         2,
         end_ms,
     );
-    let (results, _, page) = told(&script.history());
+    let (results, _, page) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Invalid);
     let ticks = page.matches(r#"class="tick"#).count();
     assert!((4..100).contains(&ticks), "{ticks}");

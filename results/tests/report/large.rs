@@ -1,13 +1,13 @@
-//! A counterexample that nobody made smaller: the end of it is told and drawn, and that there is more.
+//! An unshrunk counterexample: reports list and draw only its end, and say that there is more.
 
-use crate::script::{Script, told_with};
+use crate::script::{Script, render_with};
 use checker::{Model, Options, ShrinkBudget};
 use history::History;
 use serde_json::{Value, json};
 
-/// A register of three values, each written again and again and read each time; the last of so many reads is told what was
-/// replaced.
-fn stale_in_the_end(rounds: u64) -> History {
+/// A register that cycles through three values, with a read after each write. The last read returns the
+/// overwritten value.
+fn history_with_stale_last_read(rounds: u64) -> History {
     let mut script = Script::new(&[]);
     script
         .header("model", json!("register"))
@@ -15,7 +15,7 @@ fn stale_in_the_end(rounds: u64) -> History {
         .phase(0, "run");
     for round in 0..rounds {
         let (at_ms, value) = (10 + round * 20, json!(round % 3));
-        let told = match round + 1 == rounds {
+        let returned = match round + 1 == rounds {
             true => json!((round + 2) % 3),
             false => value.clone(),
         };
@@ -23,7 +23,7 @@ fn stale_in_the_end(rounds: u64) -> History {
             1,
             "read",
             &Value::Null,
-            &told,
+            &returned,
             at_ms + 12,
             at_ms + 18,
         );
@@ -32,12 +32,12 @@ fn stale_in_the_end(rounds: u64) -> History {
 }
 
 #[test]
-fn of_a_counterexample_that_nobody_made_smaller_the_end_is_told_and_drawn() {
+fn only_the_end_of_an_unshrunk_counterexample_is_shown() {
     let options = Options {
         shrink: ShrinkBudget::Nothing,
         ..Options::default()
     };
-    let (results, block, page) = told_with(&stale_in_the_end(400), Model::CasRegister, &options);
+    let (results, block, page) = render_with(&history_with_stale_last_read(400), Model::CasRegister, &options);
     let violation = &results.violations[0];
     assert_eq!(violation.core.len(), 800);
     let labels = [0, 25, 26, 799].map(|place| violation.core[place].label.as_str());
@@ -57,6 +57,6 @@ fn of_a_counterexample_that_nobody_made_smaller_the_end_is_told_and_drawn() {
     }
     assert!(block.lines().count() < 60, "{block}");
     assert!(page.contains("the last 26 operations"));
-    // Alone, and once more with what was near.
+    // Each operation is drawn twice: with nearby operations, and with all operations.
     assert_eq!(page.matches("class=\"op core ").count(), 2 * 26);
 }

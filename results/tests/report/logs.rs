@@ -1,4 +1,4 @@
-//! The nodes' own words in the report.
+//! Node log excerpts in the report.
 
 use crate::script::Script;
 use checker::Model;
@@ -20,7 +20,7 @@ fn page_of(info: Option<&RunInfo>, history: &History, folder: &Path) -> String {
 }
 
 #[test]
-fn what_a_node_wrote_is_text_and_the_cause_is_among_what_is_shown() {
+fn log_excerpts_are_escaped_and_include_the_relevant_lines() {
     let null = json!(null);
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
@@ -58,7 +58,7 @@ fn what_a_node_wrote_is_text_and_the_cause_is_among_what_is_shown() {
     assert!(page.len() < crate::script::ordinary() + 40_000, "{}", page.len());
 }
 
-/// A page with notes of n1's log lines about the primary, and n1's stderr.
+/// The report of a run with these primary-change notes from n1, and this stderr log of n1.
 fn page_with_primary_lines(notes: &[(u64, &str)], log: &str) -> String {
     let null = json!(null);
     let mut script = Script::new(&["kill"]);
@@ -80,7 +80,7 @@ fn page_with_primary_lines(notes: &[(u64, &str)], log: &str) -> String {
 #[test]
 fn log_lines_about_the_primary_are_never_left_out() {
     let notes = [(3_500, "became leader"), (3_600, "lost <b>leadership</b>")];
-    // The second one went to stdout.
+    // The second line went to stdout.
     let log = "1.005 accepted decree=147\n3.4 of no interest\n3.5 became leader\n";
     let page = page_with_primary_lines(&notes, log);
     assert!(
@@ -107,7 +107,7 @@ fn a_coloured_line_about_the_primary_is_shown_as_often_as_a_plain_one() {
 }
 
 #[test]
-fn what_is_to_be_black_is_black_on_the_page_and_stays_in_the_log() {
+fn redaction_applies_to_the_report_but_not_to_the_log_file() {
     let history = Script::decided_twice().history();
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("nodes/n1")).unwrap();
@@ -117,7 +117,7 @@ fn what_is_to_be_black_is_black_on_the_page_and_stays_in_the_log() {
     assert!(page_of(Some(&info), &history, folder.path()).contains("s3cret"));
     info.options
         .insert("redact".to_owned(), json!("token=\\S+|alice"));
-    // Who asks for it has typed it, and more for the nodes after it.
+    // The command line has `--redact` too, and a second `--redact` that belongs to the nodes.
     let typed = [
         "--redact",
         "token=\\S+|alice",
@@ -135,7 +135,7 @@ fn what_is_to_be_black_is_black_on_the_page_and_stays_in_the_log() {
 }
 
 #[test]
-fn the_document_says_where_in_the_logs_the_lines_are_that_the_page_shows() {
+fn results_json_has_the_line_ranges_of_the_log_excerpts() {
     let history = Script::decided_twice().history();
     let folder = tempfile::tempdir().unwrap();
     let write = |node: &str, log: &str| {
@@ -160,7 +160,7 @@ fn the_document_says_where_in_the_logs_the_lines_are_that_the_page_shows() {
         .iter()
         .map(|it| (it.node.as_str(), it.file.as_str(), it.from_line, it.to_line))
         .collect();
-    // n2 was asked and wrote nothing then; n4 wrote about another decree.
+    // n2 received a request but logged nothing at that time; n4 logged about another decree.
     assert_eq!(
         excerpts,
         [
@@ -188,7 +188,7 @@ fn every_node_that_names_the_object_is_shown_and_the_silent_ones_are_named() {
         "n3",
         "1.005 accepted decree=147 value=17\n1.025 accepted decree=147 value=42\n",
     );
-    // Where there are too many lines, those with a value of the contradiction are kept.
+    // If there are too many lines, the lines with a value from the violation are kept.
     let busy = (100..400).map(|tenth| format!("1.0{tenth} promised decree=147\n"));
     let last = "1.0410 accepted decree=147 value=42\n".to_owned();
     write("n4", &busy.chain([last]).collect::<String>());
@@ -210,7 +210,7 @@ fn every_node_that_names_the_object_is_shown_and_the_silent_ones_are_named() {
 }
 
 #[test]
-fn where_an_object_was_busy_for_long_the_restart_and_the_last_words_are_shown() {
+fn a_busy_log_keeps_the_restart_and_the_lines_near_operations() {
     let null = json!(null);
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
@@ -242,7 +242,7 @@ fn where_an_object_was_busy_for_long_the_restart_and_the_last_words_are_shown() 
 }
 
 #[test]
-fn the_log_of_a_program_beside_a_node_is_shown_with_all_its_lines_of_that_time() {
+fn a_companion_log_shows_all_its_lines_in_the_window() {
     let mut script = Script::new(&[]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_010);

@@ -1,14 +1,14 @@
-//! The documents of whole histories: the verdict and its evidence, the final block, the page; and that hostile
-//! texts stay texts everywhere.
+//! Tests of all documents for whole histories: the verdict and its evidence, the terminal summary, the
+//! report, and the escaping of hostile text.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
-mod alone;
-mod believe;
+mod standalone_svg;
+mod evidence_links;
 mod browser;
 mod ci;
 mod crashes;
-mod cut_off;
+mod interrupted;
 mod drawing;
 mod evidence;
 mod exports;

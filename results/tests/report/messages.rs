@@ -1,4 +1,4 @@
-//! The messages around a contradiction, from a capture that lies in the run's folder.
+//! The messages around a violation, from a packet capture in the run's directory.
 
 use crate::script::Script;
 use checker::Model;
@@ -8,13 +8,13 @@ use results::{Results, report_html};
 use serde_json::json;
 use std::path::Path;
 
-/// When the run's clock was zero.
+/// The start of the run's clock, in Unix time.
 const ZERO_NS: u64 = 1_700_000_000_000_000_000;
 const CLIENT: [u8; 4] = [10, 0, 1, 1];
 const N1: [u8; 4] = [10, 0, 0, 1];
 const N2: [u8; 4] = [10, 0, 0, 2];
-/// The interfaces, in this order.
-const HOSTS: [(&str, [u8; 4]); 3] = [("n1", N1), ("n2", N2), ("client", CLIENT)];
+/// The capture's interfaces, in order.
+const ENDPOINTS: [(&str, [u8; 4]); 3] = [("n1", N1), ("n2", N2), ("client", CLIENT)];
 
 fn block(kind: u32, body: &[u8]) -> Vec<u8> {
     let length = (body.len() as u32 + 12).to_le_bytes();
@@ -32,11 +32,11 @@ fn option(code: u16, value: &[u8]) -> Vec<u8> {
     bytes
 }
 
-/// A capture with an interface for each host, and no packets yet.
+/// A capture with an interface for each endpoint, and no packets yet.
 fn beginning() -> Vec<u8> {
     let section = [&0x1a2b_3c4d_u32.to_le_bytes()[..], &[1, 0, 0, 0], &[0xff; 8]].concat();
     let mut file = block(0x0a0d_0d0a, &section);
-    for (name, _) in HOSTS {
+    for (name, _) in ENDPOINTS {
         let interface = [
             &[228, 0, 0, 0, 0, 0, 0, 0][..],
             &option(2, name.as_bytes()),
@@ -48,7 +48,7 @@ fn beginning() -> Vec<u8> {
     file
 }
 
-/// A segment that ended its way at this moment of the run's clock.
+/// A TCP segment that was delivered or dropped at `at_ms` on the run's clock.
 fn segment(at_ms: u64, from: ([u8; 4], u16), to: ([u8; 4], u16), payload: &[u8], comment: &str) -> Vec<u8> {
     let mut bytes = Vec::new();
     PacketBuilder::ipv4(from.0, to.0, 64)
@@ -57,7 +57,7 @@ fn segment(at_ms: u64, from: ([u8; 4], u16), to: ([u8; 4], u16), payload: &[u8],
         .unwrap();
     let is_dropped = comment.contains("dropped");
     let here = if is_dropped { from.0 } else { to.0 };
-    let interface = HOSTS.iter().position(|(_, address)| *address == here).unwrap() as u32;
+    let interface = ENDPOINTS.iter().position(|(_, address)| *address == here).unwrap() as u32;
     let time = ZERO_NS + at_ms * 1_000_000;
     let length = bytes.len() as u32;
     let mut body = interface.to_le_bytes().to_vec();
@@ -73,7 +73,7 @@ fn segment(at_ms: u64, from: ([u8; 4], u16), to: ([u8; 4], u16), payload: &[u8],
     block(6, &body)
 }
 
-/// The page of a decree that was decided twice, from a folder with this capture.
+/// The report of a decree that was decided twice, from a run directory with this capture.
 fn page(capture: &[u8], about: &str) -> String {
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("capture.pcapng"), capture).unwrap();
@@ -97,7 +97,7 @@ fn about() -> String {
     format!(r#"{{"zero_unix_ns":{ZERO_NS}}}"#)
 }
 
-/// What a client asks and is told, what one node says to the other, and what has nothing to do with it.
+/// A client's request and response, messages between nodes, and unrelated messages.
 fn conversation() -> Vec<u8> {
     let ask = b"POST /decrees/147/propose HTTP/1.1\r\n\r\n{\"value\": 17}";
     [
@@ -120,7 +120,7 @@ fn conversation() -> Vec<u8> {
             b"decree 147 </script><img src=x onerror=alert(1)>\x1b[31m",
             "delayed 2ms by rule 4",
         ),
-        // Somebody's ballot, where others say that it is the decree.
+        // Here 147 is a ballot. It is not a mention, because other messages label the decree.
         segment(1_007, (N1, 5000), (N2, 7001), b"{\"ballot\":147}", ""),
         segment(
             1_009,
@@ -141,7 +141,7 @@ fn conversation() -> Vec<u8> {
 }
 
 #[test]
-fn messages_about_the_object_are_drawn_with_what_faults_did_to_them() {
+fn messages_about_the_object_are_drawn_with_their_fault_effects() {
     let page = page(&conversation(), &about());
     assert!(
         page.contains("4 of 7 messages (those that mention 147, and the responses to them)"),
@@ -180,7 +180,7 @@ fn messages_about_the_object_are_drawn_with_what_faults_did_to_them() {
 }
 
 #[test]
-fn where_none_names_the_object_the_nearest_are_drawn_and_that_is_said() {
+fn without_mentions_the_nearest_messages_are_drawn() {
     let capture = [
         beginning(),
         segment(1_001, (CLIENT, 4000), (N1, 7000), b"\x00\x01\x02", ""),
@@ -191,14 +191,14 @@ fn where_none_names_the_object_the_nearest_are_drawn_and_that_is_said() {
 }
 
 #[test]
-fn a_capture_is_bounded_and_may_be_torn_missing_or_anything() {
+fn large_torn_missing_and_invalid_captures_are_handled() {
     let section = "Messages around the violation";
     let whole = conversation();
     assert!(
         page(&whole[..whole.len() - 30], &about()).contains(section),
         "a torn end"
     );
-    assert!(!page(&whole, "{}").contains(section), "nobody knows when");
+    assert!(!page(&whole, "{}").contains(section), "capture.json has no start time");
     assert!(!page(b"\x0a\x0d\x0d\x0anonsense", &about()).contains(section));
     assert!(!page(&[0; 5000], &about()).contains(section));
     assert!(!page(&beginning(), &about()).contains(section), "no messages");

@@ -1,4 +1,4 @@
-//! Histories that a test writes line by line, and everything that is told about them.
+//! A builder for test histories, and helpers that render all documents for a history.
 
 use checker::{Limits, Model};
 use evidence::coverage::Coverage;
@@ -7,7 +7,7 @@ use results::{BlockOptions, Results, final_block, report_html, schema};
 use serde_json::json;
 use std::sync::LazyLock;
 
-/// The schema of `results.json`. To compile it takes longer than to use it.
+/// The schema of `results.json`, compiled once because compiling takes longer than validating.
 static SCHEMA: LazyLock<jsonschema::Validator> =
     LazyLock::new(|| jsonschema::validator_for(&schema()).unwrap());
 
@@ -30,7 +30,7 @@ impl Script {
         }
     }
 
-    /// Says something more, or something else, in the header.
+    /// Adds or replaces a header field.
     pub fn header(&mut self, field: &str, value: serde_json::Value) -> &mut Script {
         let mut header: serde_json::Value = serde_json::from_str(&self.lines[0]).unwrap();
         header[field] = value;
@@ -53,7 +53,7 @@ impl Script {
         )
     }
 
-    /// An operation that was answered, from one moment to another.
+    /// Adds a successful operation from `from_ms` to `to_ms`.
     pub fn op(
         &mut self,
         client: u64,
@@ -78,7 +78,8 @@ impl Script {
             .line(to_ms, step("healed", None))
     }
 
-    /// Halves, of which an effect was seen or not; `None` if their links carried nothing.
+    /// Adds a `halves` partition. `felt` is whether an effect was observed, or `None` if its links carried no
+    /// packets.
     pub fn cut(&mut self, id: u32, felt: impl Into<Option<bool>>, from_ms: u64, to_ms: u64) -> &mut Script {
         let sides = [vec!["n1", "n2"], vec!["n3", "n4", "n5"]];
         let pairs = sides[0]
@@ -93,7 +94,7 @@ impl Script {
             .line(to_ms, step("healed", felt.into()))
     }
 
-    /// Two clients are told two decisions.
+    /// Two clients get different decisions for one decree.
     pub fn decided_twice() -> Script {
         let mut script = Script::new(&[]);
         script.phase(0, "run");
@@ -102,7 +103,7 @@ impl Script {
         script
     }
 
-    /// The history of a run that came to its end.
+    /// The history of a run that finished.
     pub fn history(&self) -> History {
         let (begun, ended) = ("\"value\":\"set-up\"", "\"value\":\"tear-down\"");
         let has = |phase: &str| self.lines.iter().any(|line| line.contains(phase));
@@ -117,9 +118,9 @@ impl Script {
         whole.phase(last_ms, "tear-down").cut_off()
     }
 
-    /// The history as it was written so far: what a run leaves that was killed.
+    /// The history as written so far, as a killed run would leave it.
     pub fn cut_off(&self) -> History {
-        // Lines stand in the order of time, as they would in a run.
+        // Sort the lines by time, as in a real run.
         let time = |line: &String| {
             serde_json::from_str::<serde_json::Value>(line).unwrap()["time"]
                 .as_u64()
@@ -131,25 +132,25 @@ impl Script {
     }
 }
 
-pub fn told(history: &History) -> (Results, String, String) {
-    told_within(history, Model::Decree, &Limits::default())
+pub fn render(history: &History) -> (Results, String, String) {
+    render_within(history, Model::Decree, &Limits::default())
 }
 
-/// The same for another object, where the checker has these limits.
-pub fn told_within(history: &History, model: Model, limits: &Limits) -> (Results, String, String) {
+/// Renders the documents for another model, with these checker limits.
+pub fn render_within(history: &History, model: Model, limits: &Limits) -> (Results, String, String) {
     let options = checker::Options {
         limits: *limits,
         ..checker::Options::default()
     };
-    told_with(history, model, &options)
+    render_with(history, model, &options)
 }
 
-/// The same for another object, checked as these options say.
-pub fn told_with(history: &History, model: Model, options: &checker::Options) -> (Results, String, String) {
+/// Checks a history with these options, and returns the results, the terminal summary and the report.
+pub fn render_with(history: &History, model: Model, options: &checker::Options) -> (Results, String, String) {
     let analysis = checker::check_with(history, model, options).unwrap();
     let coverage = Coverage::new(history);
     let mut results = Results::new(None, history, &analysis, &coverage);
-    // How long it took differs each time.
+    // Zero the durations, which differ between test runs.
     results.checks.iter_mut().for_each(|check| check.took_s = 0.0);
     let violations = results.violations.iter_mut();
     violations.for_each(|violation| violation.shrink.took_s = 0.0);
@@ -163,7 +164,8 @@ pub fn told_with(history: &History, model: Model, options: &checker::Options) ->
     (results, block, page)
 }
 
-/// Operations that overlap, before, during and after a kill of n3.
+/// Adds overlapping operations: two before 100 ms, and two between 100 and 200 ms, the interval that tests
+/// use for a kill.
 pub fn worked(script: &mut Script) -> &mut Script {
     let null = json!(null);
     script.phase(0, "set-up").phase(10, "run");
@@ -175,9 +177,9 @@ pub fn worked(script: &mut Script) -> &mut Script {
         .op(3, "read", &null, &json!(17), 120, 160)
 }
 
-/// How large the page of a few operations is.
+/// The size of the report for a few operations, as a baseline.
 pub fn ordinary() -> usize {
     let mut script = Script::new(&["kill"]);
     worked(&mut script);
-    told(&script.history()).2.len()
+    render(&script.history()).2.len()
 }

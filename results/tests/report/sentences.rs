@@ -1,7 +1,7 @@
-//! A verdict is told in the same words everywhere.
+//! All documents describe a verdict in the same words.
 
 use crate::ci::junit_message;
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use results::Outcome;
 use serde_json::json;
 
@@ -20,9 +20,9 @@ pub fn failing() -> Script {
 }
 
 #[test]
-fn a_failing_run_is_told_in_the_same_words_everywhere() {
+fn a_failing_run_has_the_same_headline_in_every_format() {
     let script = failing();
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Invalid);
     assert_eq!(
         results.reason.sentence,
@@ -66,8 +66,8 @@ fn a_failing_run_is_told_in_the_same_words_everywhere() {
 }
 
 #[test]
-fn the_document_has_what_was_around_a_violation_and_counts_by_node_and_phase() {
-    let (results, ..) = told(&failing().history());
+fn results_have_the_context_of_a_violation_and_counts_by_node_and_phase() {
+    let (results, ..) = render(&failing().history());
     let violation = &results.violations[0];
     let between: Vec<(u32, &str, f64)> = violation
         .between
@@ -86,16 +86,16 @@ fn the_document_has_what_was_around_a_violation_and_counts_by_node_and_phase() {
                 .map(|it| (node.as_str(), format!("{} x {}", it.value, it.count)))
         })
         .collect();
-    let told = |text: &str| text.to_owned();
+    let owned = |text: &str| text.to_owned();
     assert_eq!(
         answers,
         [
-            ("n1", told("17 x 1")),
-            ("n4", told("42 x 1")),
-            ("n5", told("42 x 1"))
+            ("n1", owned("17 x 1")),
+            ("n4", owned("42 x 1")),
+            ("n5", owned("42 x 1"))
         ]
     );
-    // n2 and n3 were asked nothing; no operation began before the main phase.
+    // n2 and n3 received no requests; no operation began before the main phase.
     let by_node: Vec<(&str, usize)> = results
         .ops
         .by_node
@@ -111,10 +111,10 @@ fn the_document_has_what_was_around_a_violation_and_counts_by_node_and_phase() {
 }
 
 #[test]
-fn a_fault_that_was_in_force_the_whole_time_is_named_everywhere() {
+fn a_fault_that_spans_the_violation_is_listed_in_every_format() {
     let mut script = Script::decided_twice();
     script.cut(4, true, 500, 5_000).kill(5, "n3", 800, 1_015);
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     let between = results.violations[0].between.iter();
     let between: Vec<(u32, &str, f64)> = between
         .map(|row| (row.fault, row.event.as_str(), row.after_ms.round()))
@@ -123,13 +123,13 @@ fn a_fault_that_was_in_force_the_whole_time_is_named_everywhere() {
         between,
         [(4, "begin", -500.0), (5, "begin", -200.0), (5, "end", 15.0)]
     );
-    let lines = "   In force at A:   −500 ms cut n1 n2 ┊ n3 n4 n5 (halves)
+    let lines = "   Active at A:     −500 ms cut n1 n2 ┊ n3 n4 n5 (halves)
                     −200 ms kill n3
    After A began:    +15 ms start n3
 ";
     assert!(block.contains(lines), "{block}");
     let summary = results::markdown(&results, None);
-    let section = "In force when A began:\n\n- −500 ms cut n1 n2 ┊ n3 n4 n5 (halves)\n- −200 ms kill n3\n\n\
+    let section = "Active when A began:\n\n- −500 ms cut n1 n2 ┊ n3 n4 n5 (halves)\n- −200 ms kill n3\n\n\
                    After A began:\n\n- +15 ms start n3\n";
     assert!(summary.contains(section), "{summary}");
     for words in [
@@ -143,17 +143,17 @@ fn a_fault_that_was_in_force_the_whole_time_is_named_everywhere() {
 }
 
 #[test]
-fn a_run_that_was_tested_enough_is_valid_and_says_by_what() {
+fn a_run_with_enough_evidence_is_valid_and_lists_it() {
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     assert_eq!(results.verdict, Outcome::Valid, "{block}");
     insta::assert_snapshot!(block);
     assert!(page.contains("<h2>Evidence</h2>"));
 }
 
 #[test]
-fn frequent_errors_and_late_effects_are_told() {
+fn frequent_errors_and_late_effects_are_reported() {
     let mut script = Script::new(&[]);
     script.phase(0, "run");
     let mut ended = |client: u64, value: u64, kind: &str, error: &str| {
@@ -171,7 +171,7 @@ fn frequent_errors_and_late_effects_are_told() {
     ended(4, 8, "info", "timed out");
     // The first proposal was chosen after its client had given up.
     script.op(5, "read", &json!(null), &json!(5), 900, 910);
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     let errors = results
         .errors
         .iter()
@@ -190,14 +190,14 @@ fn frequent_errors_and_late_effects_are_told() {
 }
 
 #[test]
-fn what_was_out_of_the_ordinary_is_said_at_the_head_and_nothing_else_is() {
+fn only_unusual_circumstances_are_reported() {
     use history::{Note, StopReason};
     let circumstances = |why: Option<StopReason>, limit_s: f64, args: &[&str], program: Option<&str>| {
         let mut history = failing().history();
         history
             .notes
             .extend(why.map(|why| (32_000_000_000, Note::Stop(why))));
-        let (mut results, ..) = told(&history);
+        let (mut results, ..) = render(&history);
         let mut run = crate::ci::info();
         run.options.insert("time_limit_s".to_owned(), limit_s.into());
         run.node_args = args.iter().map(ToString::to_string).collect();
@@ -211,7 +211,7 @@ fn what_was_out_of_the_ordinary_is_said_at_the_head_and_nothing_else_is() {
             assert!(block.contains(sentence), "{block}");
             assert!(results::markdown(&results, None).contains(sentence));
             let escaped = results::report::svg::escaped(sentence);
-            // A flag keeps its hyphens together.
+            // Remove the spans that keep flags from wrapping.
             let page = page.replace("<span class=\"word\">", "");
             let is_said = page
                 .split("<p class=\"detail\">")
@@ -242,8 +242,8 @@ fn what_was_out_of_the_ordinary_is_said_at_the_head_and_nothing_else_is() {
 }
 
 #[test]
-fn a_schedule_with_a_name_is_told_with_what_happens_in_it() {
-    let (mut results, ..) = told(&failing().history());
+fn a_scenario_is_reported_with_its_description() {
+    let (mut results, ..) = render(&failing().history());
     let mut run = crate::ci::info();
     run.scenario = Some(results::Scenario {
         name: "q6-paused-proposer".to_owned(),
@@ -251,7 +251,7 @@ fn a_schedule_with_a_name_is_told_with_what_happens_in_it() {
     });
     results.run = Some(run);
     let sentence =
-        "The faults are those of q6-paused-proposer: A proposer is stopped between its two phases.";
+        "The faults follow scenario q6-paused-proposer: A proposer is stopped between its two phases.";
     assert_eq!(results.circumstances(), [sentence]);
     let history = failing().history();
     let coverage = evidence::coverage::Coverage::new(&history);
@@ -260,7 +260,7 @@ fn a_schedule_with_a_name_is_told_with_what_happens_in_it() {
     for document in [page, block, results::markdown(&results, None)] {
         assert!(document.contains(sentence), "{document}");
     }
-    // And what is stored without one is read as before.
+    // Runs stored without a scenario still parse.
     let stored = serde_json::to_value(crate::ci::info()).unwrap();
     assert!(stored.get("scenario").is_none());
     let read: results::RunInfo = serde_json::from_value(stored).unwrap();
@@ -268,14 +268,14 @@ fn a_schedule_with_a_name_is_told_with_what_happens_in_it() {
 }
 
 #[test]
-fn a_run_that_was_cut_short_and_shows_too_little_says_so() {
+fn an_unknown_run_reports_that_it_was_stopped_early() {
     use history::{Note, StopReason};
     let mut script = Script::new(&["kill"]);
     let mut history = worked(&mut script).history();
     history
         .notes
         .push((100_000_000, Note::Stop(StopReason::Interrupt)));
-    let (mut results, ..) = told(&history);
+    let (mut results, ..) = render(&history);
     let mut run = crate::ci::info();
     run.options.insert("time_limit_s".to_owned(), 60.0.into());
     results.run = Some(run);
@@ -288,7 +288,7 @@ fn a_run_that_was_cut_short_and_shows_too_little_says_so() {
 }
 
 #[test]
-fn the_times_of_a_contradiction_show_which_operation_was_first() {
+fn times_have_enough_digits_to_show_the_order_of_operations() {
     let mut script = Script::new(&[]);
     script.phase(0, "run");
     let at = |script: &mut Script, client: u64, value: u64, from_us: u64, to_us: u64| {
@@ -302,7 +302,7 @@ fn the_times_of_a_contradiction_show_which_operation_was_first() {
     };
     at(&mut script, 0, 17, 2_098_100, 2_100_210);
     at(&mut script, 3, 42, 2_100_220, 2_102_000);
-    let (results, block, page) = told(&script.history());
+    let (results, block, page) = render(&script.history());
     assert_eq!(results.violations[0].digits(), 5);
     assert!(
         block.contains("2.09810 – 2.10021 s") && block.contains("2.10022 – 2.10200 s"),
@@ -312,7 +312,7 @@ fn the_times_of_a_contradiction_show_which_operation_was_first() {
 }
 
 #[test]
-fn the_latency_is_that_of_successful_operations_in_the_main_phase() {
+fn latency_covers_only_successful_operations_in_the_main_phase() {
     let mut script = Script::new(&[]);
     script.phase(0, "set-up");
     script.op(0, "propose", &json!(17), &json!(17), 100, 900);
@@ -322,7 +322,7 @@ fn the_latency_is_that_of_successful_operations_in_the_main_phase() {
         let to_ms = from_ms + took_ms;
         script.op(client, "read", &json!(null), &json!(17), from_ms, to_ms);
     }
-    let (results, _, page) = told(&script.history());
+    let (results, _, page) = render(&script.history());
     let latency = results.ops.latency_ms.unwrap();
     assert_eq!((latency.p50, latency.p99), (20.0, 40.0));
     let figure = "<b>20 ms</b>median latency of successful operations; 99 % took at most 40 ms";

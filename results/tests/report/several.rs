@@ -1,10 +1,10 @@
-//! Several contradictions in one run: which are told in full, and how the others are told.
+//! Several violations in one run: which are shown in full, and how the others are listed.
 
-use crate::script::{Script, told};
+use crate::script::{Script, render};
 use history::History;
 use serde_json::json;
 
-/// Some operations, on another decree than the script's own.
+/// Adds operations on `decree` instead of the script's default decree.
 fn on(script: &mut Script, decree: u64, write: impl FnOnce(&mut Script)) {
     let place = script.lines.len();
     write(script);
@@ -33,22 +33,22 @@ pub fn several(twice: u64) -> History {
     script.history()
 }
 
-/// The text of what is between two marks.
+/// The text between two markers.
 fn between<'a>(page: &'a str, from: &str, to: &str) -> &'a str {
     let rest = page.split_once(from).unwrap_or_else(|| panic!("{from}")).1;
     rest.split_once(to).unwrap_or_else(|| panic!("{to}")).0
 }
 
 #[test]
-fn one_of_each_shape_is_told_in_full_and_the_others_say_what_they_are_like() {
-    let (_, _, page) = told(&several(5));
+fn one_violation_per_shape_is_shown_in_full_and_the_rest_refer_to_it() {
+    let (_, _, page) = render(&several(5));
     let tabs = between(&page, "<fieldset class=\"tabs\" hidden>", "</fieldset>");
     assert!(tabs.contains("<legend>6 decrees without a legal order, 4 shown in full; <a href=\"#others\">"));
     for (number, name, note) in [
         (1, "decree 200", "2 operations, 4 more like it"),
         (2, "decree 201", "2 operations, 4 more like it"),
         (3, "decree 202", "2 operations, 4 more like it"),
-        // It comes last, and is the only one of its shape.
+        // This violation comes last, and is the only one of its shape.
         (4, "decree 900", "2 operations"),
     ] {
         let tab = format!("<b>{number}</b> {name} <small>{note}</small>");
@@ -68,16 +68,16 @@ fn one_of_each_shape_is_told_in_full_and_the_others_say_what_they_are_like() {
 }
 
 #[test]
-fn a_single_contradiction_offers_no_choice() {
-    let (_, _, page) = told(&several(0));
+fn a_single_violation_has_no_tabs() {
+    let (_, _, page) = render(&several(0));
     assert!(!page.contains("<fieldset class=\"tabs\"") && !page.contains("id=\"others\""));
     let word = "<dt>like 1</dt>";
-    assert!(!page.contains(word) && told(&several(1)).2.contains(word));
+    assert!(!page.contains(word) && render(&several(1)).2.contains(word));
 }
 
 #[test]
-fn of_more_than_can_be_named_the_rest_is_a_click_away_and_what_is_not_explained_is_counted() {
-    let (results, _, page) = told(&several(120));
+fn excess_violations_are_collapsed_and_unexplained_violations_are_counted() {
+    let (results, _, page) = render(&several(120));
     assert_eq!(results.violations.len(), 100);
     let others = between(&page, "<section id=\"others\">", "</section>");
     assert_eq!(others.matches("<tr>").count(), 96);

@@ -1,13 +1,14 @@
-//! A run that the checker could not decide: how far it got, and what would help, for people and for programs.
+//! A run that the checker could not decide: its progress and the suggested remedies, in reports and in
+//! `results.json`.
 
-use crate::script::{Script, told, told_within, worked};
+use crate::script::{Script, render, render_within, worked};
 use checker::{Limits, Model};
 use history::History;
 use results::{Outcome, Results};
 use serde_json::{Value, json};
 
-/// Compare-and-sets between few values that were never answered, and reads that see all of them: each may have
-/// happened at any time since, so that there are many states of affairs.
+/// Compare-and-sets between a few values that never complete, and reads that see all the values. Each
+/// compare-and-set may take effect at any later time, so the search has many states.
 pub fn hard(value: &Value) -> History {
     read(&hard_lines(value))
 }
@@ -30,7 +31,7 @@ fn hard_lines(value: &Value) -> Vec<Value> {
     };
     event(0, 5, "invoke", "write", state(0));
     event(0, 8, "ok", "write", state(0));
-    // Each of the values may have become each other one.
+    // Every value may have changed to every other value.
     for client in 0..30 {
         let (from, to) = (client / 5, client % 5);
         let swap = json!([state(from), state(if to < from { to } else { to + 1 })]);
@@ -54,27 +55,27 @@ fn read(lines: &[Value]) -> History {
     history::read_bytes(lines.collect::<String>().as_bytes()).unwrap()
 }
 
-/// What is told of it within the most memory that is too little.
+/// The documents for the hard history, checked with the largest memory limit that is still too small.
 pub fn narrow(value: &Value) -> (Results, String, String) {
-    narrowly(&hard(value))
+    render_undecided(&hard(value))
 }
 
-fn narrowly(history: &History) -> (Results, String, String) {
-    let told = (6..=20).rev().map(|power| {
+fn render_undecided(history: &History) -> (Results, String, String) {
+    let attempts = (6..=20).rev().map(|power| {
         let limits = Limits {
             time: None,
             memory_bytes: Some(1 << power),
         };
-        told_within(history, Model::CasRegister, &limits)
+        render_within(history, Model::CasRegister, &limits)
     });
-    let mut undecided = told.filter(|(results, ..)| results.unknown.is_some());
+    let mut undecided = attempts.filter(|(results, ..)| results.unknown.is_some());
     undecided.next().expect("64 bytes are too few")
 }
 
 #[test]
-fn an_undecided_run_says_how_far_the_checker_got_and_what_would_help() {
+fn an_undecided_run_reports_search_progress_and_remedies() {
     let (results, block, page) = narrow(&json!(0));
-    // In a command each word is kept together.
+    // Remove the spans that keep the words of a command from wrapping.
     let page = page.replace("</span> <span class=\"word\">", " ");
     assert_eq!(results.verdict, Outcome::Unknown, "{block}");
     let unknown = results.unknown.as_ref().unwrap();
@@ -83,7 +84,7 @@ fn an_undecided_run_says_how_far_the_checker_got_and_what_would_help() {
     assert_eq!(object.key, json!("x"));
     assert!(object.placed < object.of && object.width > 0, "{object:?}");
     assert!(object.widened_at_s.unwrap() > 0.0);
-    // How it went, to the moment of the limit.
+    // The progress samples extend to the moment when the limit was reached.
     let last = object.course.last().unwrap();
     let limit = results.checks[0].limits.as_ref().unwrap().memory_bytes.unwrap();
     assert!(
@@ -94,7 +95,7 @@ fn an_undecided_run_says_how_far_the_checker_got_and_what_would_help() {
     for words in ["limit: ", "States, visited by this search: ", "all: 11"] {
         assert!(page.contains(words), "{words}");
     }
-    // Those without an outcome come first: they are what makes it hard.
+    // Operations with an unknown outcome come first, because they make the search hard.
     assert_eq!(object.suspects[0].kind, "info");
     assert_eq!(object.suspects[0].f, "cas");
     assert!(
@@ -110,13 +111,13 @@ fn an_undecided_run_says_how_far_the_checker_got_and_what_would_help() {
         assert!(results::markdown(&results, None).contains(&words), "{words}");
     }
     assert!(page.contains("How far the checker got") && page.contains("unknown outcome"));
-    // Nobody is told that all is well.
+    // No document claims that the history is linearizable.
     assert_eq!(results.checks[0].result, "1 of 1 register not decided");
     assert!(page.contains("1 not decided") && !page.contains("all linearizable"));
 }
 
 #[test]
-fn where_one_object_of_several_is_the_cause_it_can_be_checked_alone() {
+fn checking_a_single_undecided_object_alone_is_suggested() {
     let mut lines = hard_lines(&json!(0));
     for (kind, value) in [("invoke", json!(null)), ("ok", json!(3))] {
         lines.push(json!({
@@ -128,7 +129,7 @@ fn where_one_object_of_several_is_the_cause_it_can_be_checked_alone() {
         2,
         json!({"process": 50, "time": 2, "type": "ok", "f": "write", "key": "y z", "value": 3, "node": "n1"}),
     );
-    let (results, block, _) = narrowly(&read(&lines));
+    let (results, block, _) = render_undecided(&read(&lines));
     let unknown = results.unknown.as_ref().unwrap();
     assert_eq!(unknown.undecided, 1, "{block}");
     let alone = |ways: &[String]| ways.iter().filter(|way| way.contains("--key")).count();
@@ -142,22 +143,22 @@ fn where_one_object_of_several_is_the_cause_it_can_be_checked_alone() {
     let limits = results.checks[0].limits.as_ref().unwrap();
     assert_eq!(limits.hit.as_deref(), Some("memory"));
     assert!(limits.memory_bytes.is_some() && limits.time_s.is_none());
-    // Of a single object there is nothing else to be left out.
+    // With a single object, checking it alone would not help.
     let (results, ..) = narrow(&json!(0));
     assert_eq!(alone(&results.unknown.unwrap().ways), 0);
 }
 
 #[test]
-fn with_enough_memory_there_is_nothing_to_say() {
+fn a_decided_run_has_no_undecided_section() {
     let mut script = Script::new(&["kill"]);
-    let (results, _, page) = told(&worked(&mut script).history());
+    let (results, _, page) = render(&worked(&mut script).history());
     assert_ne!(results.reason.kind, "checker-limit");
     assert_eq!(results.unknown, None);
     assert!(!page.contains("How far the checker got"));
 }
 
 #[test]
-fn a_long_search_says_how_it_went_within_bounds() {
+fn the_number_of_progress_samples_is_bounded() {
     let history = hard(&json!(0));
     let limits = Limits {
         time: None,
@@ -185,7 +186,7 @@ fn a_long_search_says_how_it_went_within_bounds() {
 }
 
 #[test]
-fn hostile_values_are_words_there_too() {
+fn hostile_values_are_escaped_in_the_undecided_section() {
     let hostile = json!("</script><img src=x onerror=alert(1)>\u{1b}[31m\u{202e}");
     let (_, block, page) = narrow(&hostile);
     assert!(!page.contains("<img src=x"), "it is no markup");
@@ -194,12 +195,12 @@ fn hostile_values_are_words_there_too() {
 }
 
 #[test]
-fn an_object_of_a_history_without_keys_is_called_what_it_is() {
+fn an_object_without_a_key_is_named_by_its_noun() {
     let mut lines = hard_lines(&json!(0));
     for line in &mut lines {
         line.as_object_mut().unwrap().remove("key");
     }
-    let (_, block, page) = narrowly(&read(&lines));
+    let (_, block, page) = render_undecided(&read(&lines));
     assert!(block.contains("   The register: "), "{block}");
     assert!(page.contains("The register</"), "{page}");
     assert!(

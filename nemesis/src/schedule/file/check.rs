@@ -1,4 +1,4 @@
-//! Rules for the faults of a schedule file: known nodes, and numbers within their limits.
+//! Validates the faults of a schedule file: node names must be known, and numbers within their limits.
 
 use crate::package::{check_range, clock, disk, packet};
 use crate::role::{self, OTHERS, REST};
@@ -11,14 +11,14 @@ use history::{Fault, Flap};
 /// A week, the longest run.
 const END_MS_MAX: u64 = 7 * 24 * 3600 * 1000;
 
-/// The longest interruption of a start. A start is never cancelled, so it delays the end of the
-/// run.
+/// The maximum pause during a node's startup. A start is never cancelled, so the pause can delay the end of
+/// the run.
 const STOPPED_MS_MAX: u64 = 10_000;
 
-/// The largest number of a group: as many as a schedule may have faults.
+/// The maximum group number, equal to the maximum number of faults.
 const GROUP_MAX: u32 = 100_000;
 
-/// Checks a fault for a cluster of `nodes`; `names` are the valid names, roles included.
+/// Validates a fault for a cluster of `nodes`. `names` are the valid names, including roles.
 pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Result<(), Error> {
     let PlannedFault { start_ms, end_ms, .. } = planned;
     if start_ms > end_ms {
@@ -88,8 +88,8 @@ fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[St
             held,
         } => {
             check_single_node(node, nodes, names)?;
-            // Any other fault could wait for a process that waits for the frozen disk.
-            if *held && !fails_power(fault, node) {
+            // Any other fault could deadlock, by waiting for a process that is blocked on the frozen disk.
+            if *held && !is_power_failure_of(fault, node) {
                 return Err(invalid!(
                     "`held` freezes the disk of {node} until its power fails, so the fault must be a kill of {node} with \
                      `power`"
@@ -104,8 +104,8 @@ fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[St
         Trigger::Packet {
             from, to, matching, ..
         } => {
-            refuse_several(from, nodes)?;
-            refuse_several(to, nodes)?;
+            reject_multi_node_role(from, nodes)?;
+            reject_multi_node_role(to, nodes)?;
             check_links(&[(from.clone(), to.clone())], names)?;
             matching.as_ref().map_or(Ok(()), check_match)
         }
@@ -154,7 +154,7 @@ fn check_fault(fault: &Fault, nodes: &[String], names: &[String]) -> Result<(), 
         } => check_range("killed_after_ms", *after_ms, 0, STOPPED_MS_MAX),
         Fault::Member { .. } | Fault::Upgrade { replace: true, .. } => {
             let is_minority = 2 * targets.len() < nodes.len();
-            match is_minority && targets.iter().all(|name| !is_several(name, nodes)) {
+            match is_minority && targets.iter().all(|name| !is_multi_node_role(name, nodes)) {
                 true => Ok(()),
                 false => Err(invalid!(
                     "at most a minority of the {} nodes can leave the membership, not {}",
@@ -177,17 +177,17 @@ fn check_flap(flap: Option<Flap>) -> Result<(), Error> {
     check_range("flap.whole_ms", whole_ms, 1, END_MS_MAX)
 }
 
-fn fails_power(fault: &Fault, node: &String) -> bool {
+fn is_power_failure_of(fault: &Fault, node: &String) -> bool {
     matches!(fault, Fault::Kill { nodes, power: true, .. } if nodes.contains(node))
 }
 
-/// Whether a name is a role that several nodes have.
-fn is_several(name: &str, nodes: &[String]) -> bool {
+/// Whether a name is a role that covers several nodes.
+fn is_multi_node_role(name: &str, nodes: &[String]) -> bool {
     role::is_role(name, nodes) && (name == OTHERS || name == REST && nodes.len() > 3)
 }
 
-fn refuse_several(name: &str, nodes: &[String]) -> Result<(), Error> {
-    match is_several(name, nodes) {
+fn reject_multi_node_role(name: &str, nodes: &[String]) -> Result<(), Error> {
+    match is_multi_node_role(name, nodes) {
         true => Err(invalid!(
             "a trigger needs a single node, but `{name}` is several nodes"
         )),
@@ -196,7 +196,7 @@ fn refuse_several(name: &str, nodes: &[String]) -> Result<(), Error> {
 }
 
 fn check_single_node(name: &String, nodes: &[String], names: &[String]) -> Result<(), Error> {
-    refuse_several(name, nodes)?;
+    reject_multi_node_role(name, nodes)?;
     check_nodes(std::slice::from_ref(name), names)
 }
 
@@ -215,13 +215,13 @@ fn check_links(links: &[Link], names: &[String]) -> Result<(), Error> {
         return Err(invalid!("the list of links is empty"));
     }
     for (from, to) in links {
-        // `others` to `others` means the links between them.
+        // `others` to `others` means all links among those nodes.
         if from == to && from != OTHERS && from != REST {
             return Err(invalid!("a link from {from:?} to itself has no packets"));
         }
-        for host in [from, to] {
-            if host != CLIENT {
-                check_nodes(std::slice::from_ref(host), names)?;
+        for endpoint in [from, to] {
+            if endpoint != CLIENT {
+                check_nodes(std::slice::from_ref(endpoint), names)?;
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Which forms of fault a schedule has, and which it refuses.
+//! Which fault forms a schedule contains, and which it rejects.
 
 use super::*;
 
@@ -78,7 +78,7 @@ fn slow_starts_are_requested_by_name_only() {
 }
 
 #[test]
-fn a_schedule_tells_which_faults_need_disks_or_clocks() {
+fn faults_report_whether_they_need_disks_or_clocks() {
     let planned = |json: &str| -> PlannedFault { serde_json::from_str(json).unwrap() };
     let kill = planned(r#"{"end_ms": 9, "fault": {"kind": "kill", "nodes": ["n1"]}}"#);
     assert!(!kill.needs_disks() && !kill.needs_clocks());

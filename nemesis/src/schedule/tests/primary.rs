@@ -1,4 +1,4 @@
-//! Faults of the primary, and the phases of systems that have one.
+//! Faults on the primary, and the phases of systems with a primary.
 
 use super::*;
 
@@ -90,7 +90,7 @@ fn faults_of_the_primary_outlast_a_failover_and_have_calm_around_them() {
                 assert_eq!((long.fault.flap(), &long.when), (None, &when), "{long:?}");
                 solid += 1;
                 of_primary += u32::from(is_of_primary);
-                // Half a failover of calm follows. Upgrades have to come to an end.
+                // A calm period of half a failover follows. Upgrades are exempt, because they must finish.
                 let near = |other: &&PlannedFault| {
                     other.id != long.id
                         && other.fault.kind() != "upgrade"
@@ -158,7 +158,7 @@ fn a_run_with_failovers_has_every_kind_of_fault() {
 }
 
 #[test]
-fn where_no_failover_can_be_expected_the_faults_are_those_of_other_systems() {
+fn ordinary_phases_are_used_if_no_failover_is_possible() {
     let interval = Interval::Mean(Duration::from_millis(500));
     for (nemesis, nodes, failover_s, limit_s) in [
         ("partition,kill,pause", 2, 4, 60),

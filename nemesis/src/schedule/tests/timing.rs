@@ -43,7 +43,7 @@ fn every_run_of_half_a_minute_has_several_faults_of_each_kind() {
 
 #[test]
 fn a_single_node_is_up_for_most_of_the_run() {
-    /// A slow start of a database.
+    /// The startup time of a slow database.
     const START_MS: u64 = 500;
     const LIMIT_MS: u64 = 30_000;
     let interval = Interval::Mean(Duration::from_millis(500));

@@ -1,6 +1,7 @@
-//! The comparison of two campaigns: what is new, what is gone, and what is found more or less often.
+//! Compares two campaigns: which violations are new, gone, or found more or less often.
 //!
-//! A rare violation may be missing by chance, so a change counts only if it exceeds what chance explains.
+//! A rare violation may be missing by chance, so a change in rate counts only if it is statistically
+//! significant.
 
 use super::{Campaign, Finding};
 use crate::browse::runs::encoded;
@@ -8,7 +9,7 @@ use crate::replays::wilson;
 use crate::text;
 use askama::Template;
 
-/// What became of a violation from the older campaign to the newer one.
+/// How a violation changed from the older campaign to the newer one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Change {
     New,
@@ -21,7 +22,7 @@ enum Change {
 }
 
 impl Change {
-    /// All changes, in the order of the page.
+    /// All changes, in page order.
     const ALL: [Change; 6] = [
         Change::New,
         Change::MoreOften,
@@ -56,7 +57,7 @@ struct Group {
     lines: Vec<Line>,
 }
 
-/// A violation in both campaigns.
+/// One violation, compared across both campaigns.
 struct Line {
     change: Change,
     code: String,
@@ -65,7 +66,7 @@ struct Line {
     report: Option<String>,
     before: String,
     after: String,
-    /// Whether a new or missing violation is so rare that it proves no change.
+    /// Whether a new or missing violation is so rare that the change is not significant.
     may_be_chance: bool,
 }
 
@@ -78,7 +79,7 @@ pub fn address(one: &Campaign, other: &Campaign) -> String {
     )
 }
 
-/// Renders the page. The older campaign comes first, whatever the order of the arguments is.
+/// Renders the page. The older campaign comes first, regardless of the argument order.
 pub fn page(one: &Campaign, other: &Campaign) -> Result<String, askama::Error> {
     let (older, newer) = match one.id <= other.id {
         true => (one, other),
@@ -110,7 +111,7 @@ pub fn page(one: &Campaign, other: &Campaign) -> Result<String, askama::Error> {
     .render()
 }
 
-/// Compares the violations, those of the newer campaign first.
+/// Compares the violations, listing the newer campaign's violations first.
 fn lines(older: &Campaign, newer: &Campaign) -> Vec<Line> {
     let mut lines = Vec::new();
     for finding in &newer.findings {
@@ -139,7 +140,7 @@ fn line(
     after: Option<&Finding>,
 ) -> Option<Line> {
     let finding = after.or(before)?;
-    // Number of runs with the violation, and of all that have a verdict.
+    // The number of runs with the violation, and the number of runs with a verdict.
     let rate = |campaign: &Campaign, found: Option<&Finding>| match found {
         Some(finding) => [finding.found, finding.runs],
         None => [0, runs(campaign, finding)],
@@ -171,7 +172,7 @@ fn line(
     })
 }
 
-/// Number of runs with a verdict of the system and workload of a violation.
+/// The number of runs with a verdict for the system and workload of `finding`.
 fn runs(campaign: &Campaign, finding: &Finding) -> usize {
     let tested = campaign.combinations.iter().filter(|combination| {
         (&combination.system, &combination.workload) == (&finding.system, &finding.workload)
@@ -183,8 +184,8 @@ fn runs(campaign: &Campaign, finding: &Finding) -> usize {
     (all - errors) as usize
 }
 
-/// Whether a rate has certainly risen: the lower end of the 95 % interval of the difference, which
-/// follows from the intervals of both rates, is above 0.
+/// Whether a rate has risen significantly: the 95 % confidence interval of the difference, derived from the
+/// Wilson intervals of both rates, lies above 0.
 fn rises([found_before, runs_before]: [usize; 2], [found_after, runs_after]: [usize; 2]) -> bool {
     if runs_before == 0 || runs_after == 0 {
         return false;
@@ -238,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_are_told_from_chance() {
+    fn significant_changes_are_distinguished_from_chance() {
         let older = campaign(
             "19",
             &["a"],

@@ -1,4 +1,4 @@
-//! The isolation levels of transactions: their row in the document, and sentences about them.
+//! Transaction isolation levels: their section of the document, and sentences that describe them.
 
 use crate::text::{count, counted, listed};
 use checker::{Analysis, IsolationLevel, IsolationLevels};
@@ -8,14 +8,14 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// Isolation levels that the transactions break and satisfy, with Elle's names.
+/// Isolation levels that the transactions violate and satisfy, using Elle's names.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct IsolationRow {
     /// Level that the history was checked against.
     pub level: String,
-    /// Weakest levels that it breaks. All stronger ones are broken too.
+    /// Weakest levels that the history violates. It also violates all stronger levels.
     pub weakest_broken: Vec<String>,
-    /// Strongest levels that it satisfies. All weaker ones hold too.
+    /// Strongest levels that the history satisfies. It also satisfies all weaker levels.
     pub strongest_held: Vec<String>,
     /// Number of anomalies by name, including those that the level allows.
     pub anomalies: BTreeMap<String, usize>,
@@ -63,8 +63,8 @@ pub(super) fn open_sentence(analysis: &Analysis, failed: &Rule) -> Option<String
     })
 }
 
-/// The levels that the transactions satisfy and break, and the anomalies. Empty if the headline says
-/// it all, or if no level was checked.
+/// Remarks on the levels that the transactions satisfy and violate, and on the anomalies. Empty if they would
+/// add nothing to the headline, or if no level was checked.
 pub fn remarks(analysis: &Analysis) -> Vec<String> {
     let Some(levels) = &analysis.isolation else {
         return Vec::new();
@@ -94,7 +94,8 @@ fn satisfied(levels: &IsolationLevels) -> Option<String> {
     }
 }
 
-/// `Anomalies: 3 G-single, 1 lost-update.` If the requested level holds, it allows them.
+/// `Anomalies: 3 G-single, 1 lost-update.` If the requested level holds, the sentence says that the level
+/// allows them.
 fn anomalies(levels: &IsolationLevels, are_allowed: bool) -> Option<String> {
     let anomalies = levels.anomalies.iter();
     let anomalies: Vec<String> = anomalies
@@ -117,7 +118,7 @@ mod tests {
 
     const APPEND: Transaction = (r#"[["append","x",5]]"#, "ok", r#"[["append","x",5]]"#);
 
-    /// The remarks on transactions that follow one another, each by its own process.
+    /// The remarks for sequential transactions, each run by a separate process.
     fn remarks_on(transactions: &[Transaction], level: IsolationLevel) -> Vec<String> {
         let mut lines = String::new();
         for (process, &(argument, outcome, result)) in transactions.iter().enumerate() {
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[test]
-    fn only_transactions_without_anomalies_can_show_nothing() {
+    fn the_no_dependencies_remark_is_omitted_if_there_are_anomalies() {
         let independent = "No transaction depends on another, so this shows nothing about isolation.";
         let level = IsolationLevel::StrictSerializable;
         assert_eq!(remarks_on(&[APPEND], level), [independent]);

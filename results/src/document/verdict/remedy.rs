@@ -1,12 +1,12 @@
-//! Suggestions for runs that are unknown for lack of evidence.
+//! Suggestions for runs that are unknown because evidence is missing.
 
 use crate::document::{Outcome, Results};
 use crate::observations::Observations;
 
-/// Suggestions by rule of evidence. The other rules show a defect, or name the way out themselves.
+/// Suggestions by evidence rule. The other rules indicate a defect, or include a remedy in their message.
 pub const REMEDIES: &[(&str, &str)] = &[
-    ("something-judged", SEE_ANSWERS),
-    ("every-operation-worked", SEE_ANSWERS),
+    ("something-judged", SEE_RESPONSES),
+    ("every-operation-worked", SEE_RESPONSES),
     ("faults-took-effect", MORE_FAULTS),
     ("faults-confirmed", MORE_FAULTS),
     (
@@ -35,15 +35,15 @@ pub const REMEDIES: &[(&str, &str)] = &[
     ),
 ];
 
-const SEE_ANSWERS: &str = "`harness doctor SYSTEM`, which shows how the system answers";
+const SEE_RESPONSES: &str = "`harness doctor SYSTEM`, which shows the system's responses";
 const MORE_FAULTS: &str = "a longer run (--time-limit), or other faults (--nemesis)";
 const MORE_TIME: &str = "more time for the nodes to recover (--recovery-time)";
-/// The end of the error when the harness has too many open files. A history has only the text of an error.
+/// The suffix of the "too many open files" error. A history stores only an error's text.
 const EMFILE: &str = "(os error 24)";
 
 impl Results {
-    /// Suggests how to get the missing evidence. `None` for other verdicts and for files of other tools.
-    /// `What helps: a longer run (--time-limit), or other faults (--nemesis).`
+    /// Suggests how to get the missing evidence: `What helps: a longer run (--time-limit), or other faults
+    /// (--nemesis).` Returns `None` for other verdicts and for histories from other tools.
     pub fn remedy(&self) -> Option<String> {
         if self.verdict != Outcome::Unknown {
             return None;
@@ -58,7 +58,7 @@ impl Results {
         Some(format!("What helps: {remedy}."))
     }
 
-    /// The remedy for a known cause, which neither a longer run nor more time would remove.
+    /// The remedy for a known cause that a longer run or a longer timeout would not fix.
     fn remedy_for_cause(&self, observations: &Observations) -> Option<String> {
         if self
             .reason

@@ -1,23 +1,23 @@
-//! Cells with text of the system under test, written so that no spreadsheet evaluates them.
+//! Escapes cells that contain text from the system under test, so that no spreadsheet evaluates them.
 //!
-//! A spreadsheet treats a cell as a formula if it begins with `=`, `+`, `-` or `@`, even in full
-//! width or after white space (OWASP, *CSV Injection*). A cell may also begin within a field: if a
-//! file is opened with semicolons as separators, `a;=1` becomes two cells. So these signs are
-//! escaped wherever a cell could begin. Plain numbers are harmless and stay as they are.
+//! A spreadsheet treats a cell as a formula if it begins with `=`, `+`, `-` or `@`, even in full-width form
+//! or after whitespace (OWASP, *CSV Injection*). A cell may also begin inside a field: if a file is opened
+//! with semicolons as separators, `a;=1` becomes two cells. So these formula signs are escaped wherever a
+//! cell could begin. Plain numbers are harmless and stay unchanged.
 
 use crate::export::printable_json;
 use crate::text::visible;
 
-/// Longest name or error.
+/// Maximum length of a name or error.
 const TEXT_CHARS_MAX: usize = 2000;
 
-/// Writes a name or an error. An apostrophe before a sign makes it text.
+/// Escapes a name or an error. An apostrophe before a formula sign makes spreadsheets treat the cell as text.
 pub fn text(text: &str) -> String {
     let text = visible(text, TEXT_CHARS_MAX);
     if text.parse::<f64>().is_ok() {
         return text;
     }
-    // An apostrophe of the text itself is doubled, so that it does not look like an added one.
+    // Double a leading apostrophe in the original text, to distinguish it from an added one.
     let guarded = escape_signs(&text, |sign| format!("'{sign}"));
     match guarded.starts_with('\'') && text.starts_with('\'') {
         true => format!("'{guarded}"),
@@ -25,8 +25,8 @@ pub fn text(text: &str) -> String {
     }
 }
 
-/// Writes a value as JSON. Signs within strings become JSON escapes, so the value stays the same.
-/// Outside strings, signs only occur in numbers.
+/// Escapes a JSON value. Formula signs inside strings become JSON escapes, so the value does not change.
+/// Outside strings, signs occur only in numbers.
 pub fn value(json: &str) -> String {
     let json = printable_json(json);
     let mut safe = String::with_capacity(json.len());
@@ -59,7 +59,7 @@ fn end_of_string(text: &str) -> usize {
     text.find(is_end).unwrap_or(text.len())
 }
 
-/// Replaces the signs of a text wherever a cell could begin.
+/// Escapes formula signs wherever a cell could begin.
 fn escape_signs(text: &str, escape: impl Fn(char) -> String) -> String {
     let mut begins_cell = true;
     let mut safe = String::with_capacity(text.len() + 2);
@@ -84,7 +84,7 @@ fn is_separator(c: char) -> bool {
     matches!(c, ',' | ';' | '|' | '\t' | '\n' | '\r')
 }
 
-/// Whether a spreadsheet ignores a character between a separator and a sign.
+/// Whether a spreadsheet ignores this character between a separator and a formula sign.
 fn is_ignored(c: char) -> bool {
     c.is_whitespace() || matches!(c, '"' | '\'')
 }

@@ -7,8 +7,7 @@ use serde_json::json;
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-/// Shortest interval in which operations are counted. In a long run, there are `BINS_MAX`
-/// intervals.
+/// Minimum width of a throughput bin. A long run is divided into `BINS_MAX` bins.
 const BIN_NS_MIN: u64 = 100_000_000;
 const BINS_MAX: u64 = 5000;
 
@@ -58,7 +57,7 @@ fn nodes_up<W: Write>(run: &Run<'_>, trace: &mut Trace<'_, W>) -> io::Result<()>
         }
     }
     changes.sort_unstable();
-    // By node, the number of faults that stop it.
+    // For each node, the number of active faults that stop it.
     let mut stops: HashMap<&str, i64> = HashMap::new();
     put(trace, "nodes up", 0, nodes.len() as f64)?;
     for (at_ns, is_stop, node) in changes {

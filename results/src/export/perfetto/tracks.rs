@@ -1,36 +1,36 @@
-//! Threads of the trace, chosen so that no slices of a thread overlap.
+//! Assigns slices to trace threads so that the slices of one thread never overlap.
 //!
-//! Perfetto draws overlapping slices wrong or not at all. Faults of one kind may overlap, and so
-//! may operations of one logical process if the times in a file are wrong. They get more threads
-//! with the same name.
+//! Perfetto draws overlapping slices incorrectly or not at all. Faults of one kind may overlap, and so may
+//! the operations of one logical process if a file has wrong times. Overlapping slices go to additional
+//! threads with the same name.
 
 use super::write::Trace;
 use std::collections::HashMap;
 use std::io::{self, Write};
 
-/// Largest number of threads with the same name.
+/// Maximum number of threads with the same name.
 const LANES_MAX: usize = 64;
-/// Number of the first thread. A thread with the number of its process has a special meaning, so it
-/// is above all of those.
+/// The first thread id. A thread whose id equals its process id has a special meaning, so thread ids start
+/// above all process ids.
 const FIRST_TID: u32 = 10_000;
 
 #[derive(Default)]
 pub struct Tracks {
-    /// By process and name.
+    /// Lanes by process id and thread name.
     lanes: HashMap<(u32, String), Vec<Lane>>,
     threads: u32,
-    /// Number of slices without a thread.
+    /// Number of slices omitted because no thread was free.
     pub left_out: usize,
 }
 
 struct Lane {
     tid: u32,
-    /// End of its last slice.
+    /// End of the lane's last slice.
     busy_until_ns: u64,
 }
 
 impl<W: Write> Trace<'_, W> {
-    /// Reserves a thread with this name for a slice. `None` if there are too many already.
+    /// Reserves a thread with this name for a slice. Returns `None` if all `LANES_MAX` such threads are busy.
     pub fn reserve(
         &mut self,
         pid: u32,

@@ -7,7 +7,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use std::io::{self, Write};
 
-/// Latest time in a trace: 146 years. Perfetto stores nanoseconds in a signed integer of 64 bits.
+/// The latest representable time: 146 years. Perfetto stores nanoseconds in a signed 64-bit integer.
 const LAST_NS: u64 = 1 << 62;
 
 #[derive(Serialize)]
@@ -23,13 +23,13 @@ pub struct Event<'a> {
     /// Duration in microseconds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub dur: Option<f64>,
-    /// Number of the flow.
+    /// The flow id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub id: Option<u32>,
-    /// `e` if a flow ends at the slice around it.
+    /// Binding point: `e` if a flow ends at the enclosing slice.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bp: Option<&'static str>,
-    /// `t` for an instant of a thread.
+    /// Scope: `t` for a thread-scoped instant.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub s: Option<&'static str>,
     /// Further fields.
@@ -105,13 +105,13 @@ impl<'w, W: Write> Trace<'w, W> {
         Ok(())
     }
 
-    /// Names a process, and sets its position among the others.
+    /// Names a process, and sets its sort position.
     pub fn process(&mut self, pid: u32, name: &str, sort: i64) -> io::Result<()> {
         self.metadata("process_name", (pid, 0), json!({"name": name}))?;
         self.metadata("process_sort_index", (pid, 0), json!({"sort_index": sort}))
     }
 
-    /// Names a thread, and sets its position in its process.
+    /// Names a thread, and sets its sort position within its process.
     pub fn thread(&mut self, thread: (u32, u32), name: &str, sort: i64) -> io::Result<()> {
         self.metadata("thread_name", thread, json!({"name": name}))?;
         self.metadata("thread_sort_index", thread, json!({"sort_index": sort}))

@@ -1,7 +1,7 @@
-//! Excerpts of the logs of programs that run beside the nodes: `[[node.also]]` in a descriptor.
+//! Log excerpts of companion programs, which run beside the nodes (`[[node.also]]` in a descriptor).
 //!
-//! Such a program, like Redis's Sentinel, rarely names an object. So all lines between the operations
-//! of the violation are relevant.
+//! A companion, such as Redis Sentinel, rarely names an object. So all of its lines between the operations of
+//! the violation are relevant.
 
 use super::read::{EntryKind, node_directory, read_log};
 use super::select::select_lines;
@@ -10,13 +10,13 @@ use crate::report::Run;
 use crate::text::counted;
 use std::path::Path;
 
-/// Maximum number of lines of a log.
+/// Maximum number of lines per log.
 const LINES_MAX: usize = 24;
 const LOGS_MAX: usize = 9;
-/// What follows the name of the program in the name of its log. Many servers log to stdout.
+/// The suffixes of a companion's log files. Many servers log to stdout.
 const SUFFIXES: [&str; 2] = [".stderr.log", ".stdout.log"];
 
-/// The logs of such programs that have lines in a window, in the order of the nodes.
+/// The companion logs that have lines in a window, in node order.
 pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName<'_>) -> Vec<NodeLog> {
     let whole_window = Window {
         around: vec![(window.from, window.to)],
@@ -47,7 +47,7 @@ pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName
     logs
 }
 
-/// The programs beside a node, with the names of their logs.
+/// The companion programs of a node, with the names of their log files.
 fn files(directory: &Path, node: &str) -> Vec<(String, String)> {
     let entries = node_directory(directory, node).and_then(|folder| folder.read_dir().ok());
     let names = entries.into_iter().flatten().flatten();

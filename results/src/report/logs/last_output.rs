@@ -6,27 +6,27 @@ use std::collections::VecDeque;
 use std::io::BufRead;
 use std::path::Path;
 
-/// Maximum number of lines that are kept, enough for the traces of some threads.
+/// Maximum number of lines kept, enough for the stack traces of several threads.
 const LINES_MAX: usize = 300;
-/// How the harness notes the start and the end of a program in its log.
+/// The markers that the harness writes to a program's log when the program starts and ends.
 const STARTED: &str = "[harness] started";
 const ENDED: &str = "[harness] ended";
 
-/// An end of a program.
+/// A program exit.
 pub struct End<'a> {
     pub node: &'a str,
-    /// The program beside the node; `None` for the node's own.
+    /// The companion program; `None` for the node's main program.
     pub program: Option<&'a str>,
-    /// When it ended, in nanoseconds on the run's clock.
+    /// The time of the exit, in nanoseconds on the run's clock.
     pub at_ns: u64,
-    /// Whether stdout may have its log. That of a Maelstrom node has its messages.
+    /// Whether stdout may contain log output. A Maelstrom node uses stdout for protocol messages.
     pub logs_to_stdout: bool,
 }
 
-/// The last lines that the program wrote to stderr, or to stdout if there are none. Empty if the logs
-/// cannot be read. `directory` is that of the run.
+/// The last lines that the program wrote to stderr, or to stdout if stderr has none. Empty if the logs cannot
+/// be read. `directory` is the run's directory.
 pub fn last_output(directory: &Path, end: &End<'_>, redaction: &Redaction) -> Vec<String> {
-    // Names come from a history file and must not lead out of the directory.
+    // Names come from a history file, so guard against path traversal.
     let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '-');
     let prefix = match end.program {
         Some(program) if is_name(program) => format!("{program}."),
@@ -46,7 +46,7 @@ pub fn last_output(directory: &Path, end: &End<'_>, redaction: &Redaction) -> Ve
     output.lines.iter().map(shown).collect()
 }
 
-/// What a program wrote between a start and its end.
+/// The output of a program between one start and its end.
 #[derive(Default)]
 struct Output {
     started_ns: u64,
@@ -81,8 +81,7 @@ impl Output {
                 output.lines.pop_front();
             }
         }
-        // The program may have been started again before its end was recorded. The log of stdout has no
-        // notes.
+        // The program may have been restarted before its exit was recorded. The stdout log has no markers.
         ended.unwrap_or(output)
     }
 }
@@ -112,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_lines_of_the_life_that_ended_count() {
+    fn only_lines_of_the_exited_process_are_returned() {
         assert_eq!(lines(None, 1), ["old"]);
         assert_eq!(lines(None, 2), ["███ is wrong"]);
         assert_eq!(lines(None, 9), ["███ is wrong"], "it was started again");

@@ -1,7 +1,7 @@
 //! Reads a node's log file into printable lines.
 //!
-//! A log may contain any bytes and lines of any length. Each line begins with the time at which the
-//! harness received it. The text is cut and made printable.
+//! A log may contain arbitrary bytes and lines of any length. Each line begins with the time when the harness
+//! received it. The text is truncated and made printable.
 
 use super::Window;
 use crate::redaction::Redaction;
@@ -12,53 +12,54 @@ use std::fs::File;
 use std::io::{BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
-/// The logs of the node's own program.
+/// The log files of the node's main program.
 pub const OWN_LOG: &str = "stderr.log";
 pub const OWN_STDOUT: &str = "stdout.log";
-/// Maximum part of a file that is read.
+/// Maximum number of bytes read from a file.
 const BYTES_MAX: u64 = 512 << 20;
 const LINE_BYTES_MAX: usize = 16 * 1024;
-/// Longer lines are cut.
+/// Longer lines are truncated.
 const LINE_CHARS_MAX: usize = 220;
 /// Maximum number of entries to select from.
 const ENTRIES_MAX: usize = 20_000;
-/// Number of relevant lines after a restart.
+/// Number of lines after a restart that count as relevant.
 const AFTER_RESTART: usize = 3;
-/// The prefix of the harness's own lines in a node's log.
+/// The prefix of the lines that the harness writes to a node's log.
 pub const HARNESS_PREFIX: &str = "[harness] ";
 
 /// The relevance of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum EntryKind {
-    /// A line of the harness: the node was started, or ended.
+    /// A line from the harness: the node started or ended.
     Harness,
-    /// It tells of a change of the primary.
+    /// A line that reports a change of primary.
     Primary,
     Mention,
     AfterRestart,
-    /// A line of a log that never mentions the object, such as that of a program beside the node.
+    /// A line from a log that never mentions the object, such as a companion program's log.
     Companion,
-    /// Any other line near a core operation.
+    /// Any other line near an operation of the counterexample.
     Other,
 }
 
 /// A line of a node's log.
 #[derive(Debug)]
 pub struct Entry {
-    /// The number in the file, from 1.
+    /// The line number in the file, from 1.
     pub number: usize,
     /// Whether the file is [`OWN_STDOUT`].
     pub is_stdout: bool,
-    /// When the harness received it, in nanoseconds on the run's clock.
+    /// When the harness received the line, in nanoseconds on the run's clock.
     pub at_ns: u64,
-    /// The text, printable.
+    /// The printable text.
     pub text: String,
     pub kind: EntryKind,
-    /// Whether it mentions the object with its noun: `decree=7`, and not only `7`.
+    /// Whether the line mentions the object with its noun: `decree=7` rather than just `7`.
     pub has_noun: bool,
-    /// Whether it came during a core operation, or soon before or after.
+    /// Whether the line was written during an operation of the counterexample, or shortly before or after
+    /// one.
     pub is_near_operation: bool,
-    /// Number of lines since the previous entry that are left out.
+    /// Number of lines omitted since the previous entry.
     pub skipped_before: usize,
 }
 
@@ -75,7 +76,7 @@ pub fn read_log(
     reader.map_or_else(Vec::new, |reader| entries(reader, window, object, redaction))
 }
 
-/// The entries of a node's stderr and stdout in a window, in the order of time.
+/// The entries of a node's stderr and stdout within a window, in time order.
 pub fn read_own_logs(
     directory: &Path,
     node: &str,
@@ -85,7 +86,7 @@ pub fn read_own_logs(
 ) -> Vec<Entry> {
     let read = |log| read_log(directory, node, log, window, object, redaction);
     let mut entries = read(OWN_LOG);
-    // The stdout of a Maelstrom node has its messages.
+    // A Maelstrom node uses stdout for protocol messages.
     if RunDir::at(directory)
         .info()
         .is_none_or(|run| run.environment.network != "messages")
@@ -99,19 +100,19 @@ pub fn read_own_logs(
     entries
 }
 
-/// Opens one of a node's logs. `directory` is that of the run.
+/// Opens one of a node's logs. `directory` is the run's directory.
 pub fn open(directory: &Path, node: &str, log: &str) -> Option<impl BufRead + use<>> {
     let file = File::open(node_directory(directory, node)?.join(log)).ok()?;
     Some(BufReader::with_capacity(1 << 20, file.take(BYTES_MAX)))
 }
 
-/// Makes a line printable. It is redacted before it is cut, so that no part of a secret remains.
+/// Makes a line printable. Redaction comes before truncation, so that no part of a secret remains.
 pub fn printable(line: &str, redaction: &Redaction) -> String {
     visible(&redaction.apply(&without_colours(line)), LINE_CHARS_MAX)
 }
 
-/// The directory with the logs of a node. Names of nodes come from a history file and must not lead
-/// out of the run's directory.
+/// The directory with a node's logs. Node names come from a history file, so this rejects names that could
+/// escape the run's directory.
 pub fn node_directory(directory: &Path, node: &str) -> Option<PathBuf> {
     let is_safe = !node.is_empty() && !node.contains(['/', '\\', '\0']) && !node.starts_with('.');
     is_safe.then(|| directory.join("nodes").join(node))
@@ -176,7 +177,7 @@ fn entries(
     without_false_mentions(entries)
 }
 
-/// If the log mentions the object with its noun, a bare number or word is something else.
+/// If the log mentions the object with its noun, treats bare occurrences of the key as unrelated.
 fn without_false_mentions(mut entries: Vec<Entry>) -> Vec<Entry> {
     if !entries.iter().any(|entry| entry.has_noun) {
         return entries;
@@ -196,11 +197,11 @@ fn without_false_mentions(mut entries: Vec<Entry>) -> Vec<Entry> {
     entries
 }
 
-/// Reads the next line and keeps its beginning, since it may be as long as the file. Returns false
-/// at the end.
+/// Reads the next line but keeps only its beginning, because a line may be as long as the file. Returns false
+/// at the end of the file.
 pub fn read_line(reader: &mut impl BufRead, line: &mut Vec<u8>) -> bool {
     line.clear();
-    // An error ends the log like the end of the file.
+    // Treat a read error as the end of the file.
     let _ = reader
         .by_ref()
         .take(LINE_BYTES_MAX as u64)
@@ -219,8 +220,8 @@ pub fn parse_line(line: &[u8]) -> Option<(u64, String)> {
     (time_s.is_finite() && time_s >= 0.0).then(|| ((time_s * 1e9) as u64, text.to_owned()))
 }
 
-/// The text of a log line that was noted in the history, as the excerpts of the log have it. Notes
-/// have visible escapes instead of control characters.
+/// Formats a log line that was recorded in the history the way log excerpts show it. The history has visible
+/// escapes in place of control characters.
 pub fn noted_line(line: &str) -> String {
     printable(&line.replace(r"\u{1b}", "\u{1b}"), &Redaction::default())
 }
@@ -316,7 +317,7 @@ mod tests {
     }
 
     #[test]
-    fn bare_numbers_are_no_mentions_in_a_log_that_uses_the_noun() {
+    fn bare_keys_are_ignored_if_the_log_labels_its_objects() {
         let second = |s: u64| s * 1_000_000_000;
         let window = Window {
             around: vec![(0, second(2))],
@@ -363,7 +364,7 @@ mod tests {
     }
 
     #[test]
-    fn the_name_of_a_node_does_not_lead_out_of_the_directory() {
+    fn node_names_cannot_escape_the_run_directory() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir_all(folder.path().join("nodes/x")).unwrap();
         std::fs::write(folder.path().join("stderr.log"), "1.0 secret 7\n").unwrap();

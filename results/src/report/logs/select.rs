@@ -1,4 +1,4 @@
-//! Selects the lines of a node's log to show, and counts the others in place.
+//! Selects the log lines to show, and replaces omitted lines with a count.
 
 use super::read::{Entry, EntryKind};
 use super::{KEY_CLASS, LogLine};
@@ -8,10 +8,10 @@ use crate::text::seconds;
 
 /// Number of neighbours that are shown before and after a relevant line.
 const NEIGHBOURS: usize = 1;
-/// A shorter gap would take as much space as its lines.
+/// Minimum number of lines to omit, because the gap marker itself takes one line.
 const GAP_MIN: usize = 2;
 
-/// Selects relevant lines and their neighbours. `words` are highlighted, each with its class.
+/// Selects relevant lines and their neighbours. `words` are highlighted, each with its CSS class.
 pub fn select_lines(
     entries: Vec<Entry>,
     words: &[(String, String)],
@@ -19,7 +19,7 @@ pub fn select_lines(
     lines_max: usize,
 ) -> Vec<(u64, LogLine)> {
     let has_nouns = entries.iter().any(|entry| entry.has_noun);
-    // In `decree=5 value=5` the first 5 is not the value, and the second not the decree.
+    // In `decree=5 value=5`, the first 5 is only the decree, and the second only the value.
     let is_match = |text: &str, index: usize, class: &str| match class {
         KEY_CLASS => !has_nouns || has_label(text, index, noun),
         _ => !has_label(text, index, noun),
@@ -66,9 +66,9 @@ pub fn select_lines(
     lines
 }
 
-/// Decides for each line whether it is shown. If an object was busy for long, its log has too many
-/// relevant lines. Rare ones, those with a value of the violation and those near core operations
-/// come first.
+/// Decides which lines to show. An object that was busy for a long time has too many relevant lines, so the
+/// priority is: rare kinds of line, lines with a value from the violation, then lines near the
+/// counterexample's operations.
 fn lines_to_keep(entries: &[Entry], contains_value: impl Fn(&Entry) -> bool, lines_max: usize) -> Vec<bool> {
     let is_relevant: Vec<bool> = entries
         .iter()

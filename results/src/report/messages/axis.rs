@@ -1,26 +1,26 @@
-//! The time axis of the diagram. It is not to scale: every message has a position of its own.
+//! The time axis of the message diagram. It is not to scale: every message gets a separate position.
 //!
-//! Messages come in bursts of microseconds with idle milliseconds between them, so a burst would be
-//! a single line on an axis to scale. Here each moment is at least one slot after the previous one,
-//! and idle time is a few slots wide, however long it was.
+//! Messages come in microsecond bursts separated by idle milliseconds, so on a linear axis a burst would
+//! collapse into one line. Here each moment is at least one slot after the previous moment, and idle time is
+//! a few slots wide regardless of its length.
 
 /// Width of idle time, in slots.
 const IDLE_SLOTS: f64 = 6.0;
-/// A gap is idle time if it is this many times as long as the median gap,
+/// To count as idle time, a gap must be at least this many times as long as the median gap.
 const IDLE_FACTOR: u64 = 8;
-/// and not shorter than the whole divided by this.
+/// To count as idle time, a gap must also be at least as long as the whole time range divided by this.
 const IDLE_SHARE: u64 = 25;
 
 /// Moments with their positions, in pixels.
 pub struct MessageAxis {
-    /// In the order of time.
+    /// Sorted by time.
     positions: Vec<(u64, f64)>,
     /// Idle time as (left, right, nanoseconds).
     idle: Vec<(f64, f64, u64)>,
 }
 
 impl MessageAxis {
-    /// Spreads moments from `left` to `right`. Equal moments have a slot each.
+    /// Spreads moments from `left` to `right`. Equal moments get separate slots.
     pub fn new(mut moments: Vec<u64>, left: f64, right: f64) -> MessageAxis {
         moments.sort_unstable();
         let gaps: Vec<u64> = moments.windows(2).map(|pair| pair[1] - pair[0]).collect();
@@ -54,7 +54,7 @@ impl MessageAxis {
         MessageAxis { positions, idle }
     }
 
-    /// The position of a moment, interpolated between known ones.
+    /// The position of a moment, interpolated between the known moments.
     pub fn x(&self, moment: u64) -> f64 {
         let after = self.positions.partition_point(|(known, _)| *known < moment);
         match (
@@ -71,8 +71,8 @@ impl MessageAxis {
         }
     }
 
-    /// The positions of messages by their arrival, in the order of time. Equal moments get their
-    /// own slots one after the other.
+    /// The positions of messages, given their arrival times in ascending order. Equal times get consecutive
+    /// slots.
     pub fn arrivals(&self, moments: impl IntoIterator<Item = u64>) -> Vec<f64> {
         let mut next = 0;
         let position = |moment: u64| {

@@ -1,8 +1,8 @@
-//! The space-time diagram: hosts as lanes, time to the right, messages as arrows from sender to
-//! receiver.
+//! The space-time diagram: endpoints are lanes, time runs to the right, and messages are arrows from sender
+//! to receiver.
 //!
-//! An arrow slants by the delay that rules added. Messages without one are vertical, since their
-//! way through the switch takes only microseconds. A dropped message ends halfway with a cross.
+//! An arrow slants by the delay that network rules added. Undelayed messages are vertical, because crossing
+//! the switch takes only microseconds. A dropped message ends halfway with a cross.
 
 use super::axis::MessageAxis;
 use super::read::{Capture, Message};
@@ -17,19 +17,19 @@ const TOP: f64 = 30.0;
 const LANE: f64 = 52.0;
 
 pub fn draw(capture: &Capture, selected: &[&Message], row: &ViolationRow, (from, to): (u64, u64)) -> String {
-    let hosts = hosts(capture, selected);
-    let bottom = TOP + LANE * hosts.len() as f64;
+    let endpoints = endpoints(capture, selected);
+    let bottom = TOP + LANE * endpoints.len() as f64;
     let mut svg = Svg::new(WIDTH, bottom + 42.0);
     let spans: Vec<(u64, u64)> = row.core.iter().map(CoreRow::span_ns).collect();
     let arrivals = selected.iter().map(|message| message.at_ns);
     let moments = arrivals.chain(spans.iter().flat_map(|(start, end)| [*start, *end]));
     let axis = MessageAxis::new(moments.collect(), LEFT + 12.0, RIGHT - 12.0);
-    for (index, host) in hosts.iter().enumerate() {
+    for (index, endpoint) in endpoints.iter().enumerate() {
         let class = if index % 2 == 0 { "lane even" } else { "lane odd" };
         let top = TOP + LANE * index as f64;
         svg.rect(class, [LEFT, top, RIGHT - LEFT, LANE], "");
         let middle = top + LANE / 2.0;
-        svg.text("lane-name", "start", [10.0, middle + 4.5], &capture.hosts[*host]);
+        svg.text("lane-name", "start", [10.0, middle + 4.5], &capture.endpoints[*endpoint]);
         svg.line("lifeline", [LEFT, middle, RIGHT, middle]);
     }
     for (member, (start, end)) in row.core.iter().zip(&spans) {
@@ -45,8 +45,8 @@ pub fn draw(capture: &Capture, selected: &[&Message], row: &ViolationRow, (from,
     }
     time_axis(&mut svg, &axis, bottom);
     let y = |address| {
-        let host = capture.host(address)?;
-        let index = hosts.iter().position(|known| *known == host)?;
+        let endpoint = capture.endpoint(address)?;
+        let index = endpoints.iter().position(|known| *known == endpoint)?;
         Some(TOP + LANE * (index as f64 + 0.5))
     };
     let xs = axis.arrivals(selected.iter().map(|message| message.at_ns));
@@ -72,13 +72,13 @@ pub fn draw(capture: &Capture, selected: &[&Message], row: &ViolationRow, (from,
     )
 }
 
-/// The hosts that sent or received the messages, in the order of the file.
-fn hosts(capture: &Capture, selected: &[&Message]) -> Vec<usize> {
+/// The endpoints that sent or received the messages, in file order.
+fn endpoints(capture: &Capture, selected: &[&Message]) -> Vec<usize> {
     let addresses = selected.iter().flat_map(|message| [message.from, message.to]);
-    let mut hosts: Vec<usize> = addresses.filter_map(|address| capture.host(address)).collect();
-    hosts.sort_unstable();
-    hosts.dedup();
-    hosts
+    let mut endpoints: Vec<usize> = addresses.filter_map(|address| capture.endpoint(address)).collect();
+    endpoints.sort_unstable();
+    endpoints.dedup();
+    endpoints
 }
 
 fn time_axis(svg: &mut Svg, axis: &MessageAxis, bottom: f64) {
@@ -90,7 +90,7 @@ fn time_axis(svg: &mut Svg, axis: &MessageAxis, bottom: f64) {
         let center = (left + right) / 2.0;
         let text = format!("// {duration}");
         let half = text_width(&text, 11.0) / 2.0 + 3.0;
-        // Of two that are close together the second has its duration on hover only.
+        // If two idle periods are close together, the second shows its duration only on hover.
         if center - half >= labelled_to && center + half <= WIDTH {
             svg.text("break-text", "middle", [center, bottom + 34.0], &text);
             labelled_to = center + half;

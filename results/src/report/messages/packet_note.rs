@@ -1,5 +1,5 @@
-//! The comments of a captured packet: one in prose for people, and a note for programs about what
-//! the rules of the network did to it.
+//! The comments on a captured packet, which say how network rules affected it: one in prose, and one
+//! machine-readable note.
 
 use serde::Deserialize;
 
@@ -7,13 +7,13 @@ use serde::Deserialize;
 const NOTE_PREFIX: &str = "harness:";
 
 pub struct PacketComments {
-    /// What rules did, in prose. Empty if no rule touched the packet.
+    /// The effects of the rules, in prose. Empty if no rule touched the packet.
     pub prose: String,
-    /// The same for programs.
+    /// The same effects in machine-readable form.
     pub note: PacketNote,
 }
 
-/// What rules did to a packet, in total.
+/// The combined effect of all rules on a packet.
 #[derive(Debug, PartialEq, Eq, Deserialize)]
 pub struct PacketNote {
     pub dropped: bool,
@@ -22,7 +22,7 @@ pub struct PacketNote {
 }
 
 impl PacketComments {
-    /// Tells the comments apart. Packets without a note are read by [`note_from_v1_prose`].
+    /// Separates the prose from the note. For packets without a note, falls back to [`note_from_v1_prose`].
     pub fn new(comments: impl Iterator<Item = String>) -> PacketComments {
         let mut prose = None;
         let mut note = None;
@@ -40,8 +40,8 @@ impl PacketComments {
     }
 }
 
-/// Reads the prose of stored runs of format version 1, whose captures have no notes:
-/// `delayed 12.5ms by rule 3; dropped by rule 4`.
+/// Parses the prose in captures of format version 1, which have no notes: `delayed 12.5ms by rule 3; dropped
+/// by rule 4`.
 fn note_from_v1_prose(prose: &str) -> PacketNote {
     let delays = prose
         .split("; ")
@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn the_note_counts_and_the_prose_is_for_people() {
+    fn the_note_takes_precedence_over_the_prose() {
         let prose = "delayed 1s by rule 3";
         let note = r#"harness:{"dropped":false,"delay_ns":12500000}"#;
         let expected = (prose.to_owned(), false, 12_500_000);

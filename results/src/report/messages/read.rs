@@ -1,8 +1,8 @@
-//! Reads the messages of a time window from a capture: pcapng with IPv4 packets.
+//! Reads the messages in a time window from a capture (pcapng with IPv4 packets).
 //!
-//! The harness writes a packet at the end of its way, on the interface of the host where that was.
-//! So the address of a host is the destination of packets that it received, or the source of
-//! packets that were dropped.
+//! The harness records a packet where its path ends: on the receiver's interface, or on the sender's if it
+//! was dropped. So an endpoint's address is the destination of the packets that it received, or the source of
+//! its dropped packets.
 
 use super::packet_note::PacketComments;
 use crate::report::mentions::ObjectName;
@@ -14,20 +14,19 @@ use std::fs::File;
 use std::io::Read;
 use std::net::Ipv4Addr;
 
-/// Maximum part of a file that is read.
+/// Maximum number of bytes read from a file.
 const BYTES_MAX: u64 = 8 << 30;
 /// Maximum size of a block. Packets are smaller than 64 KiB.
 const BLOCK_BYTES_MAX: usize = 1 << 20;
-const HOSTS_MAX: usize = 200;
+const ENDPOINTS_MAX: usize = 200;
 /// Maximum number of messages to select from.
 const MESSAGES_MAX: usize = 50_000;
-/// The part of a payload that is searched for the object.
+/// How much of a payload is searched for the object.
 const PAYLOAD_BYTES: usize = 16 * 1024;
-/// Length of an excerpt in front of the object's name.
+/// Number of characters that an excerpt includes before the object's name.
 const BEFORE_CHARS: usize = 60;
 const EXCERPT_CHARS_MAX: usize = 240;
-/// Packets are only roughly in the order of time, so reading continues for this long after the
-/// window.
+/// Packets are only roughly in time order, so reading continues for this long after the window.
 const AFTER_NS: u64 = 200_000_000;
 
 pub struct Query<'a> {
@@ -42,50 +41,50 @@ pub struct Query<'a> {
 /// A segment or datagram with a payload.
 #[derive(Debug)]
 pub struct Message {
-    /// When it arrived or was dropped, in nanoseconds on the run's clock.
+    /// When the message arrived or was dropped, in nanoseconds on the run's clock.
     pub at_ns: u64,
-    /// How long rules delayed it.
+    /// The delay that network rules added.
     pub delay_ns: u64,
     pub from: Ipv4Addr,
     pub to: Ipv4Addr,
-    /// Length of its payload.
+    /// Length of the payload.
     pub bytes: usize,
-    /// Part of the payload as text: around the object's name, or the beginning.
+    /// Part of the payload as text: the part around the object's name, or else the beginning.
     pub excerpt: String,
-    /// What rules did to it, in prose. Empty for nothing.
+    /// How network rules affected the message, in prose. Empty if they did not.
     pub faults: String,
     pub is_dropped: bool,
-    /// Whether it, or the request that it responds to, mentions the object.
+    /// Whether the message, or the request that it responds to, mentions the object.
     pub mentions_object: bool,
-    /// Whether that mention has the object's noun: `"decree":7`, and not only `7`.
+    /// Whether that mention includes the object's noun: `"decree":7` rather than just `7`.
     pub has_noun: bool,
 }
 
 /// The content of a capture in a time window.
 #[derive(Debug, Default)]
 pub struct Capture {
-    /// The hosts, in the order of the file.
-    pub hosts: Vec<String>,
-    /// The messages, in the order of the file.
+    /// The endpoint names, in file order.
+    pub endpoints: Vec<String>,
+    /// The messages, in file order.
     pub messages: Vec<Message>,
     /// Number of all messages, including those beyond the maximum.
     pub total: usize,
-    /// Whether the file is longer than what was read.
+    /// Whether the file was too large to read completely.
     pub is_truncated: bool,
     addresses: FxHashMap<Ipv4Addr, usize>,
-    /// Connections on which a request mentioned the object, by the direction of the response. The
-    /// value is [`Message::has_noun`] of the request.
+    /// Connections on which a request mentioned the object, keyed by the flow of the response. The value is
+    /// the request's [`Message::has_noun`].
     requests: FxHashMap<Flow, bool>,
 }
 
 /// Source and destination of a connection in one direction.
 type Flow = (Ipv4Addr, u16, Ipv4Addr, u16);
 
-/// Reads a capture. `None` if the file is not one. A capture that ends within a block, as a killed
-/// run leaves it, is read up to there.
+/// Reads a capture. Returns `None` if the file is not a capture. A capture that ends inside a block, as after
+/// a killed run, is read up to that point.
 pub fn read(file: File, query: &Query<'_>) -> Option<Capture> {
     let mut capture = read_blocks(file, query)?;
-    // If any message mentions the object with its noun, a bare number or word is something else.
+    // If any message mentions the object with its noun, treat bare occurrences of the key as unrelated.
     if capture.messages.iter().any(|message| message.has_noun) {
         for message in &mut capture.messages {
             message.mentions_object &= message.has_noun;
@@ -102,11 +101,11 @@ fn read_blocks(file: File, query: &Query<'_>) -> Option<Capture> {
         match reader.next() {
             Ok((bytes, PcapBlockOwned::NG(block))) => {
                 match block {
-                    Block::InterfaceDescription(interface) if capture.hosts.len() < HOSTS_MAX => {
+                    Block::InterfaceDescription(interface) if capture.endpoints.len() < ENDPOINTS_MAX => {
                         let mut options = interface.options.iter();
                         let name = options.find(|option| option.code == OptionCode::IfName);
                         let name = name.and_then(|name| name.as_bytes().ok()).unwrap_or_default();
-                        capture.hosts.push(crate::text::visible(&text(name), 14));
+                        capture.endpoints.push(crate::text::visible(&text(name), 14));
                     }
                     Block::EnhancedPacket(packet) => {
                         let unix_ns = (u64::from(packet.ts_high) << 32) | u64::from(packet.ts_low);
@@ -130,27 +129,27 @@ fn read_blocks(file: File, query: &Query<'_>) -> Option<Capture> {
             // The end of the file, or a block that is torn or invalid.
             Err(_) => {
                 capture.is_truncated = read_bytes + (BLOCK_BYTES_MAX as u64) >= BYTES_MAX;
-                return (!capture.hosts.is_empty()).then_some(capture);
+                return (!capture.endpoints.is_empty()).then_some(capture);
             }
         }
     }
 }
 
 impl Capture {
-    pub fn host(&self, address: Ipv4Addr) -> Option<usize> {
+    pub fn endpoint(&self, address: Ipv4Addr) -> Option<usize> {
         self.addresses.get(&address).copied()
     }
 
     /// Sender and receiver: `n1 → n2`.
     pub fn route(&self, message: &Message) -> String {
-        let name = |address: Ipv4Addr| match self.host(address) {
-            Some(host) => self.hosts[host].clone(),
+        let name = |address: Ipv4Addr| match self.endpoint(address) {
+            Some(endpoint) => self.endpoints[endpoint].clone(),
             None => address.to_string(),
         };
         format!("{} → {}", name(message.from), name(message.to))
     }
 
-    /// Learns the address of a host from a packet, and keeps its message if it is in the window.
+    /// Learns an endpoint's address from a packet, and keeps the packet's message if it is in the window.
     fn add(&mut self, packet: &EnhancedPacketBlock<'_>, at_ns: u64, query: &Query<'_>) {
         let Ok(sliced) = SlicedPacket::from_ip(packet.packet_data()) else {
             return;
@@ -159,10 +158,10 @@ impl Capture {
             return;
         };
         let (source, destination) = (ip.header().source_addr(), ip.header().destination_addr());
-        let host = packet.if_id as usize;
-        if host < self.hosts.len() {
+        let endpoint = packet.if_id as usize;
+        if endpoint < self.endpoints.len() {
             let own_address = if is_inbound(packet) { destination } else { source };
-            self.addresses.entry(own_address).or_insert(host);
+            self.addresses.entry(own_address).or_insert(endpoint);
         }
         let (flow, payload) = match &sliced.transport {
             Some(TransportSlice::Tcp(tcp)) => (
@@ -233,13 +232,14 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into_owned()
 }
 
-/// The line that mentions the object, from shortly before the mention; else the beginning.
+/// The line that mentions the object, starting shortly before the mention. Without a mention, the beginning
+/// of the text.
 fn excerpt(text: &str, mention: Option<usize>) -> String {
     let mention = mention.unwrap_or(0);
     let line = text[..mention].rfind('\n').map_or(0, |index| index + 1);
     let before = text[line..mention].char_indices().rev().nth(BEFORE_CHARS - 1);
     let from = before.map_or(line, |(index, _)| line + index);
-    // A single sign for the end of a line keeps text protocols readable.
+    // Showing each line break as one symbol keeps text protocols readable.
     let text = text[from..].trim_end().replace('\r', "").replace('\n', "⏎");
     text.chars().take(EXCERPT_CHARS_MAX).collect()
 }

@@ -1,5 +1,5 @@
-//! Selects the messages to draw: those that mention the object, else those nearest to the
-//! violation. If there are too many, each core operation gets an equal share.
+//! Selects the messages to draw: messages that mention the object or, if there are none, the messages nearest
+//! to the violation. If there are too many, each operation of the counterexample gets an equal share.
 
 use super::read::{Capture, Message};
 use crate::document::{CoreRow, ViolationRow};
@@ -7,7 +7,7 @@ use crate::document::{CoreRow, ViolationRow};
 /// Maximum number of messages; more are not readable.
 const SHOWN_MAX: usize = 120;
 
-/// The messages to draw, in the order of their arrival.
+/// The messages to draw, in arrival order.
 pub fn select<'a>(capture: &'a Capture, row: &ViolationRow) -> Vec<&'a Message> {
     let mut selected: Vec<&Message> = capture
         .messages
@@ -25,9 +25,9 @@ pub fn select<'a>(capture: &'a Capture, row: &ViolationRow) -> Vec<&'a Message> 
     selected
 }
 
-/// Lets the operations take turns, each taking its nearest message: first those during the
-/// operation, the last of them first since they led to the response, then those before and after
-/// it.
+/// Assigns messages to the operations round-robin, each operation taking its nearest remaining message.
+/// Messages during the operation come first (latest first, because they led to the response), then messages
+/// before and after it.
 fn share_equally<'a>(messages: &[&'a Message], spans: &[(u64, u64)]) -> Vec<&'a Message> {
     let by_distance = |(start_ns, end_ns): &(u64, u64)| {
         let (start_ns, end_ns) = (*start_ns, *end_ns);

@@ -1,5 +1,5 @@
-//! Operations as columns of numbers. Each number is a difference to a likely value, so that the
-//! columns compress well.
+//! Encodes operations as columns of numbers. Most numbers are deltas from a likely value, so that the columns
+//! compress well.
 
 use super::strings::{StringTable, zigzag};
 use history::holds::holds;
@@ -7,7 +7,7 @@ use history::{History, Operation, Value};
 use indexmap::IndexSet;
 use rustc_hash::{FxBuildHasher, FxHashMap};
 
-/// Maximum time in microseconds (142 years). JavaScript has no larger exact integers.
+/// Maximum time in microseconds (142 years), within the range that JavaScript numbers represent exactly.
 const TIME_MAX_US: u64 = 1 << 52;
 
 /// One number for each operation.
@@ -47,7 +47,7 @@ const NAMES: [&str; 12] = [
 ];
 const HELD: &str = "held";
 
-/// Encodes operations, which are in the order of their start.
+/// Encodes operations, which must be sorted by start time.
 pub fn columns(history: &History, numbers: &[u32], line_of: &[u16], strings: &mut StringTable) -> Columns {
     let mut columns = NAMES.map(|name| Column {
         name,
@@ -77,12 +77,12 @@ pub fn columns(history: &History, numbers: &[u32], line_of: &[u16], strings: &mu
     }
 }
 
-/// Converts to the unit of the page.
+/// Converts nanoseconds to microseconds, the unit of the embedded data.
 pub fn microseconds(time_ns: u64) -> u64 {
     (time_ns / 1000).min(TIME_MAX_US)
 }
 
-/// The previous values, which the next operation is compared with.
+/// The previous values, against which the next operation is delta-encoded.
 #[derive(Default)]
 struct Previous {
     start_us: u64,

@@ -1,5 +1,5 @@
-//! Assigns operations to lines of the drawing: one per client, or shared lines if there are too
-//! many.
+//! Assigns operations to the lines of the drawing: one line per client, or shared lines if there are too many
+//! clients.
 
 use history::History;
 use rustc_hash::FxHashMap;
@@ -7,19 +7,19 @@ use rustc_hash::FxHashMap;
 pub const LINES_MAX: usize = 120;
 
 pub struct Lines {
-    /// The name of each line, and its node if all its operations went to the same one.
+    /// The name of each line, and its node if all of the line's operations went to one node.
     pub names: Vec<(String, Option<u16>)>,
     pub line_of: Vec<u16>,
 }
 
-/// Assigns operations, which are in the order of their start.
+/// Assigns operations to lines. The operations must be sorted by start time.
 pub fn lines(history: &History, numbers: &[u32]) -> Lines {
     let clients = history.header.as_ref().map_or(0, |header| header.clients) as usize;
     if clients == 0 || clients > LINES_MAX {
         return shared_lines(history, numbers);
     }
     let operations = numbers.iter().map(|number| &history.operations[*number as usize]);
-    // By client: no node yet, one (possibly unknown), or several.
+    // Per client: `None` before its first operation, `Some(None)` if its node is unknown or varies.
     let mut nodes: Vec<Option<Option<u16>>> = vec![None; clients];
     for operation in operations.clone() {
         let seen = &mut nodes[history.client(operation) as usize];
@@ -44,8 +44,8 @@ pub fn lines(history: &History, numbers: &[u32]) -> Lines {
     }
 }
 
-/// Puts each operation on the line of its process if that is free, else on the first free line. If
-/// all are occupied, takes the one that is free next.
+/// Puts each operation on its process's line if that line is free, otherwise on the first free line. If all
+/// lines are occupied, uses the line that becomes free first.
 fn shared_lines(history: &History, numbers: &[u32]) -> Lines {
     let mut free_ns: Vec<u64> = Vec::new();
     let mut last_line: FxHashMap<u32, usize> = FxHashMap::default();

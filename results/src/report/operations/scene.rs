@@ -1,11 +1,11 @@
-//! The JSON of the embedded block: names, strings, faults and violations. `templates/run/decode.js`
+//! The JSON header of the embedded block: names, strings, faults and violations. `templates/run/decode.js`
 //! reads it.
 
 use super::columns::{Columns, microseconds};
 use super::lines::Lines;
 use super::selection::Selection;
 use super::strings::StringTable;
-use super::{EmbeddedViolation, Surroundings};
+use super::{EmbeddedViolation, ViewContext};
 use crate::text::visible;
 use history::History;
 use history::timeline::phases;
@@ -16,12 +16,12 @@ const LIST_MAX: usize = 20_000;
 /// Minimum time shown before and after a violation when the page opens.
 const MARGIN_MIN_US: u64 = 20_000;
 
-/// Everything but the operations. Strings are printable, and the reader inserts them as text only.
+/// All data except the operations. Strings are printable, and the script inserts them only as text.
 pub fn scene(
     history: &History,
     selection: &Selection,
     lines: &Lines,
-    surroundings: &Surroundings<'_>,
+    view_context: &ViewContext<'_>,
     mut strings: StringTable,
     columns: &Columns,
 ) -> Value {
@@ -32,7 +32,7 @@ pub fn scene(
             .map(|(start, end)| [microseconds(*start), microseconds(*end)])
             .collect()
     };
-    let lanes = surroundings.lanes.iter().zip(0..).flat_map(|(lane, node)| {
+    let lanes = view_context.lanes.iter().zip(0..).flat_map(|(lane, node)| {
         let span = move |span: &super::LaneSpan| {
             json!([
                 node,
@@ -65,15 +65,15 @@ pub fn scene(
         "timeout": header.map_or(0, |header| microseconds(header.client_timeout_ns)),
         "nothing": crate::text::nothing(history),
         "span": time_range(history),
-        "window": window(history, surroundings),
+        "window": window(history, view_context),
         "nodes": history.nodes.iter().map(name).collect::<Vec<_>>(),
         "functions": history.functions.iter().map(name).collect::<Vec<_>>(),
         "lines": lines.names.iter().map(|(name, node)| json!([name, node])).collect::<Vec<_>>(),
         "phases": phases(history).iter().take(LIST_MAX).map(|(phase, start, end)| json!([phase.name(), microseconds(*start), microseconds(*end)])).collect::<Vec<_>>(),
         "lanes": lanes.take(LIST_MAX).collect::<Vec<_>>(),
-        "noQuorum": spans(surroundings.no_quorum),
-        "onAndOff": spans(surroundings.on_and_off),
-        "violations": surroundings.violations.iter().map(violation).collect::<Vec<_>>(),
+        "noQuorum": spans(view_context.no_quorum),
+        "onAndOff": spans(view_context.on_and_off),
+        "violations": view_context.violations.iter().map(violation).collect::<Vec<_>>(),
         "keys": keys,
         "texts": strings.into_list(),
         "columns": columns.columns.iter().map(|column| json!([column.name, column.bytes.len()])).collect::<Vec<_>>(),
@@ -89,8 +89,8 @@ fn time_range(history: &History) -> [u64; 2] {
 }
 
 /// The time range in view when the page opens: the first violation with a margin, or the whole run.
-fn window(history: &History, surroundings: &Surroundings<'_>) -> [u64; 2] {
-    let core = surroundings
+fn window(history: &History, view_context: &ViewContext<'_>) -> [u64; 2] {
+    let core = view_context
         .violations
         .first()
         .map_or(&[][..], |violation| &violation.core);

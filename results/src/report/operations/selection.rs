@@ -1,24 +1,25 @@
-//! Selects the operations to embed: all, or for a very long run those around the violations.
+//! Selects the operations to embed: all of them or, for a very long run, the operations around the
+//! violations.
 
-use super::Surroundings;
+use super::ViewContext;
 use crate::text::{count, seconds};
 use history::History;
 
-/// Default maximum: what browsers can hold and draw.
+/// The default maximum, which browsers can still hold and draw.
 pub const OPERATIONS_MAX: usize = 1_000_000;
-/// Time before and after a violation that is kept.
+/// The time kept before and after a violation.
 const MARGIN_NS: u64 = 5_000_000_000;
 
 pub struct Selection {
-    /// Their numbers, in the order of their start.
+    /// The indices of the selected operations, sorted by start time.
     pub numbers: Vec<u32>,
-    /// Describes the operations that are left out. Empty if there are none.
+    /// A sentence about the omitted operations. Empty if nothing was omitted.
     pub left_out: String,
 }
 
-/// Selects all operations if there are at most `ops_max`. Otherwise selects those on the objects of
-/// the violations, then those around the violations; without violations the first ones.
-pub fn select(history: &History, surroundings: &Surroundings<'_>, ops_max: usize) -> Selection {
+/// Selects all operations if there are at most `ops_max`. Otherwise prefers operations on the violated
+/// objects, then operations near the violations in time. Without violations, selects the first operations.
+pub fn select(history: &History, view_context: &ViewContext<'_>, ops_max: usize) -> Selection {
     let operations = &history.operations;
     let mut numbers: Vec<u32> = (0..operations.len() as u32).collect();
     numbers.sort_by_key(|number| operations[*number as usize].start_ns);
@@ -28,7 +29,7 @@ pub fn select(history: &History, surroundings: &Surroundings<'_>, ops_max: usize
             left_out: String::new(),
         };
     }
-    let violations = surroundings.violations;
+    let violations = view_context.violations;
     let is_on_violated_object = |number: &u32| {
         let key = operations[*number as usize].key;
         violations.iter().any(|violation| violation.key == key)
@@ -44,7 +45,7 @@ pub fn select(history: &History, surroundings: &Surroundings<'_>, ops_max: usize
         });
     }
     if numbers.len() > ops_max {
-        // The violated objects have priority, whenever their operations were.
+        // Operations on the violated objects have priority, regardless of their time.
         numbers.sort_by_cached_key(|number| !is_on_violated_object(number));
         numbers.truncate(ops_max);
         numbers.sort_by_key(|number| (operations[*number as usize].start_ns, *number));
@@ -73,7 +74,7 @@ mod tests {
     use super::*;
     use history::{Operation, Outcome, Value};
 
-    /// One operation per second, each on its own key.
+    /// One operation per second, each on a different key.
     fn history(length: u32) -> History {
         let operation = |number: u32| Operation {
             input: Value::NULL,
@@ -94,8 +95,8 @@ mod tests {
         }
     }
 
-    fn surroundings(violations: &[EmbeddedViolation]) -> Surroundings<'_> {
-        Surroundings {
+    fn view_context(violations: &[EmbeddedViolation]) -> ViewContext<'_> {
+        ViewContext {
             lanes: &[],
             no_quorum: &[],
             on_and_off: &[],
@@ -105,7 +106,7 @@ mod tests {
 
     #[test]
     fn a_history_within_the_limit_is_embedded_whole() {
-        let selection = select(&history(50), &surroundings(&[]), 50);
+        let selection = select(&history(50), &view_context(&[]), 50);
         assert_eq!((selection.numbers.len(), selection.left_out.as_str()), (50, ""));
     }
 
@@ -116,7 +117,7 @@ mod tests {
             span: (20_000_000_000, 21_000_000_000),
             core: vec![("A".to_owned(), 3)],
         }];
-        let selection = select(&history(50), &surroundings(&violations), 40);
+        let selection = select(&history(50), &view_context(&violations), 40);
         assert_eq!(
             selection.numbers,
             [3].into_iter().chain(15..=26).collect::<Vec<_>>()
@@ -128,7 +129,7 @@ mod tests {
             "{}",
             selection.left_out
         );
-        let selection = select(&history(50), &surroundings(&violations), 4);
+        let selection = select(&history(50), &view_context(&violations), 4);
         assert_eq!(
             selection.numbers,
             [3, 15, 16, 17],
@@ -138,7 +139,7 @@ mod tests {
 
     #[test]
     fn without_a_violation_the_first_operations_are_kept() {
-        let selection = select(&history(50), &surroundings(&[]), 10);
+        let selection = select(&history(50), &view_context(&[]), 10);
         assert_eq!(selection.numbers, (0..10).collect::<Vec<_>>());
         assert!(
             selection

@@ -5,13 +5,13 @@ use crate::text::visible;
 use history::{Value, Values};
 use indexmap::IndexSet;
 
-/// Longer strings are cut.
+/// Longer strings are truncated.
 const CHARS_MAX: usize = 160;
 /// Maximum size of the table.
 const BYTES_MAX: usize = 3_000_000;
 /// Maximum integer that JavaScript can still represent exactly after [`StringTable::code`].
 const INTEGER_MAX: i64 = 1 << 50;
-/// Replaces the strings beyond the maximum size.
+/// The placeholder for strings that no longer fit into the table.
 const OMITTED: &str = "… (in history.jsonl)";
 
 #[derive(Default)]
@@ -30,7 +30,7 @@ impl StringTable {
         }
     }
 
-    /// The index of a string, which is made printable.
+    /// Makes a string printable, interns it, and returns its index.
     pub fn index(&mut self, text: &str) -> usize {
         let mut shown = visible(text, CHARS_MAX);
         if let Some(index) = self.strings.get_index_of(&shown) {

@@ -1,8 +1,8 @@
 //! The faults of the whole run, one lane per node.
 //!
-//! Partitions are coloured by the side that a node is on, and stopped nodes cover them. Faults of
-//! packets, disks and clocks are a thin stripe at the bottom. One at the top marks the primary, and
-//! upright ones the log lines about it. Read next: `legend`.
+//! Partitions are coloured by the side that a node is on, and stopped periods are drawn over them. Packet,
+//! disk and clock faults are a thin stripe at the bottom of a lane. A stripe at the top marks the primary,
+//! and vertical marks show log lines about primary changes. Read next: `legend`.
 
 use super::{LANE, LEFT, RIGHT, TimeScale};
 use crate::report::logs::noted_line;
@@ -13,7 +13,7 @@ use evidence::coverage::quorum::reached;
 use history::timeline::{FaultSpan, PrimaryClaim, exits};
 use history::{Fault, History, Note, Outcome};
 
-/// Height of the stripe for faults of packets, disks and clocks.
+/// Height of the stripe for packet, disk and clock faults.
 pub const STRIPE: f64 = 4.0;
 pub const PRIMARY_STRIPE: f64 = 3.0;
 /// Width of the mark of a log line.
@@ -25,24 +25,24 @@ const LABEL_SIZE: f64 = 9.5;
 /// A fault on one node's lane.
 #[derive(Clone, Debug)]
 pub struct LaneSpan {
-    /// The style: `cut-minority` (the node reaches no majority), `cut-majority`, `down`, `paused`
-    /// or `disturbed`.
+    /// The CSS class: `cut-minority` (the node reaches no majority), `cut-majority`, `down`, `paused` or
+    /// `disturbed`.
     pub class: &'static str,
-    /// The kind of fault, as in `--nemesis`.
+    /// The fault kind, as in `--nemesis`.
     pub kind: &'static str,
-    /// Whether it switched on and off while it was active.
+    /// Whether the fault toggled on and off while it was active.
     pub flaps: bool,
-    /// Its confirmed start, in nanoseconds.
+    /// The confirmed start, in nanoseconds.
     pub start_ns: u64,
     pub end_ns: u64,
-    /// The description on hover.
+    /// The tooltip.
     pub title: String,
-    /// The label, if there is space for it: the nodes that this one is cut off from.
+    /// The label, shown if there is space: the peers that the node is cut off from.
     pub label: String,
 }
 
-/// The faults on each node, in drawing order: first partitions, then stopped nodes, whose links
-/// matter less, then disturbances.
+/// The faults on each node, in drawing order: partitions, then stopped periods (when the node's links matter
+/// less), then disturbances.
 pub fn lanes(history: &History, coverage: &Coverage) -> Vec<Vec<LaneSpan>> {
     history
         .nodes
@@ -75,7 +75,7 @@ fn lane(history: &History, coverage: &Coverage, node: &str) -> Vec<LaneSpan> {
     lane
 }
 
-/// The times in which a node was down because it had exited by itself. It is up again when it answers.
+/// A node's downtimes after crashes. A downtime ends with the node's next successful operation.
 fn crashes(history: &History, node: &str, end_ns: u64) -> Vec<LaneSpan> {
     let mut spans = Vec::new();
     for (start_ns, _, status) in exits(history).filter(|(_, exited, _)| *exited == node) {

@@ -1,4 +1,4 @@
-//! The legend of the overview. It explains only what occurred in the run.
+//! The legend of the overview. It lists only styles that occur in the run.
 
 use super::lanes::{BASELINE, LaneSpan, PRIMARY_STRIPE, STRIPE};
 use super::versions::BAND;
@@ -7,22 +7,22 @@ use crate::report::svg::{Svg, text_width};
 use crate::text::listed;
 use history::fault::KINDS;
 
-/// Width of a sample and the gap behind it.
+/// Width of a swatch and the gap after it.
 const SAMPLE: f64 = 18.0;
 const GAP: f64 = 14.0;
 
-/// An explained style.
+/// One legend entry.
 struct Entry {
-    /// The classes of its sample, bottom layer first.
+    /// The CSS classes of the swatch, bottom layer first.
     classes: Vec<&'static str>,
     text: String,
 }
 
-/// What the overview shows beside the lanes.
+/// Which elements the overview shows in addition to the fault lanes.
 pub struct Extras {
-    /// Time without a quorum.
+    /// Periods without a quorum.
     pub no_quorum: bool,
-    /// Time with a quorum on and off.
+    /// Periods with an intermittent quorum.
     pub on_and_off: bool,
     pub main_end: bool,
     pub primary: bool,
@@ -34,7 +34,7 @@ pub fn draw(svg: &mut Svg, lanes: &[Vec<LaneSpan>], extras: &Extras) {
     let mut x = LEFT;
     for entry in entries(lanes, extras) {
         let width = SAMPLE + text_width(&entry.text, 11.0);
-        // The estimated widths could exceed the drawing with another font.
+        // Stop before the entries overflow the drawing.
         if x + width > RIGHT {
             break;
         }
@@ -74,7 +74,7 @@ fn entries(lanes: &[Vec<LaneSpan>], extras: &Extras) -> Vec<Entry> {
             add(&[class], text);
         }
     }
-    // One sample is enough for all faults that switch on and off.
+    // One entry is enough for all flapping faults.
     let flapping = NODE_CLASSES
         .into_iter()
         .find(|(class, _)| has(&|span| span.flaps && span.class == *class));
@@ -93,7 +93,7 @@ fn entries(lanes: &[Vec<LaneSpan>], extras: &Extras) -> Vec<Entry> {
         (extras.no_quorum, "no-quorum", "no quorum"),
         (extras.on_and_off, "on-and-off", "quorum on and off"),
         (extras.main_end, "phase", "main phase ends"),
-        // Late, because beside all others there may be no space for it.
+        // Listed last, because there may be no space left if all other entries are present.
         (extras.primary, "primary", "primary"),
     ] {
         if occurred {

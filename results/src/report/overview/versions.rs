@@ -8,7 +8,7 @@ use evidence::coverage::Coverage;
 use history::History;
 use indexmap::IndexSet;
 
-/// The styles of versions, in the order of their first use. Further ones begin again.
+/// The CSS classes for versions, assigned in order of first use. They repeat if there are more versions.
 const CLASSES: [&str; 4] = ["version-0", "version-1", "version-2", "version-3"];
 /// Height of a band, which fits between two lanes.
 pub const BAND: f64 = 2.5;
@@ -16,7 +16,7 @@ pub const BAND: f64 = 2.5;
 pub struct Versions {
     /// The spans of each node. Empty without upgrades.
     nodes: Vec<Vec<VersionSpan>>,
-    /// The names, in the order of their first use.
+    /// The version names, in order of first use.
     names: IndexSet<String>,
 }
 

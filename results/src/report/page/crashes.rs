@@ -1,13 +1,13 @@
-//! The section of the nodes that exited by themselves.
+//! The report section for nodes that exited unexpectedly.
 
 use crate::document::{CrashRow, Results};
 use crate::text::{line, visible};
 
 pub struct CrashView {
     pub sentence: String,
-    /// Last lines of its log.
+    /// The last lines of the node's log.
     pub log: Vec<String>,
-    /// The log, relative to the run's directory. Empty for a history file.
+    /// The path of the log, relative to the run's directory. Empty for a history file.
     pub file: String,
 }
 

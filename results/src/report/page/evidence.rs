@@ -1,5 +1,5 @@
-//! The section of a run without a violation: the faults, the system's behaviour under them, and the
-//! rules that decide whether this is enough to call the run valid.
+//! The report section for a run without a violation: the faults, the system's behaviour under them, and the
+//! rules that decide whether that is enough to call the run valid.
 
 use crate::document::{Outcome, Results};
 use crate::report::Run;
@@ -16,24 +16,25 @@ pub struct EvidenceView {
     pub faults: Vec<FaultKindView>,
     /// Names and values.
     pub behaviour: Vec<(&'static str, String)>,
-    /// Counts of operations in which a defect could have shown.
+    /// Counts of the operations that were most likely to expose a defect.
     pub critical: Vec<String>,
     pub rules: Vec<RuleView>,
-    /// What would have shown more.
+    /// A suggestion for getting the missing evidence.
     pub remedy: Option<String>,
-    /// When most operations were concurrent on one object. Empty without operations.
+    /// The moment of peak concurrency on one object. Empty without operations.
     pub peak: String,
     /// A link to that moment in the interactive view.
     pub peak_in_run: String,
     pub witness: Option<WitnessView>,
-    /// The file with a legal order of each object. Empty if there is none.
+    /// The file with a legal order of each object. Empty if the file does not exist.
     pub witness_file: String,
 }
 
 pub struct FaultKindView {
     pub name: String,
     pub value: String,
-    /// Percentage of the main phase in which one was active. `None` if there was none.
+    /// Percentage of the main phase in which a fault of this kind was active. `None` if there was no such
+    /// fault.
     pub share: Option<f64>,
 }
 
@@ -41,7 +42,7 @@ pub struct FaultKindView {
 pub struct WitnessView {
     pub object: String,
     pub beginning: String,
-    /// The folded rest. May be empty.
+    /// The collapsed remainder of the order. May be empty.
     pub rest: String,
 }
 
@@ -149,9 +150,9 @@ fn behaviour(coverage: &Coverage) -> Vec<(&'static str, String)> {
     rows
 }
 
-/// The moment with most concurrent operations on one object, as text, and a link to it.
+/// Describes the moment with the most concurrent operations on one object, and returns a link to it.
 fn peak(history: &History, coverage: &Coverage) -> (String, String) {
-    /// Time before and after it that the link shows.
+    /// How much time the link shows before and after the moment.
     const MARGIN_NS: u64 = 100_000_000;
     let mut best: Option<(usize, u64, u32)> = None;
     let mut open: BTreeMap<u32, Vec<u64>> = BTreeMap::new();

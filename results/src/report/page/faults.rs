@@ -1,4 +1,4 @@
-//! The panel of faults: which ones were in force during a violation, beside its operations.
+//! The faults panel: the faults that were active during a violation, interleaved with its operations.
 
 use super::tables::swatch;
 use super::violation::time_range;
@@ -10,34 +10,35 @@ use crate::text::{count, listed, stretch};
 use checker::Violation;
 use history::timeline::FaultSpan;
 
-/// Maximum number of core operations that are listed. Of more, only the first and the last are.
+/// Maximum number of counterexample operations listed. If there are more, only the first and the last are
+/// listed.
 const OPERATIONS_MAX: usize = 6;
 
 pub struct FaultsPanel {
     pub title: String,
-    /// Events in the order of time.
+    /// Events in time order.
     pub rows: Vec<EventRow>,
-    /// What the rows do and do not prove.
+    /// A caveat on what the rows prove.
     pub note: &'static str,
 }
 
-/// The start or end of a fault or of a core operation.
+/// The start or end of a fault, or of an operation of the counterexample.
 pub struct EventRow {
-    /// Time since the first core operation started.
+    /// Time since the counterexample's first operation started.
     pub at: String,
-    /// The style of the fault. Empty for operations.
+    /// The fault's CSS class. Empty for operations.
     pub swatch: &'static str,
     pub event: Vec<StyledSpan>,
 }
 
-/// A change at a moment in nanoseconds.
+/// An event and its time in nanoseconds.
 struct Event {
     at_ns: u64,
     swatch: &'static str,
     text: Vec<StyledSpan>,
 }
 
-/// Lists the faults that were in force during a violation: the same as on the terminal.
+/// Lists the faults that were active during a violation, the same ones as in the terminal summary.
 pub fn faults_panel(
     data: &Run<'_>,
     results: &Results,
@@ -102,7 +103,7 @@ fn title(row: &ViolationRow) -> String {
     }
 }
 
-/// The beginning or end of a fault, as seen by its nodes.
+/// The start or end of a fault, as seen by its nodes.
 fn event(span: &FaultSpan, change: &ChangeRow, swatch: &'static str) -> Option<Event> {
     let (start_ns, end_ns) = span.active_ns(u64::MAX)?;
     let (start, end) = crate::text::fault::turns(&span.fault);
@@ -117,7 +118,7 @@ fn event(span: &FaultSpan, change: &ChangeRow, swatch: &'static str) -> Option<E
     })
 }
 
-/// The starts and ends of the core operations.
+/// The starts and ends of the counterexample's operations.
 fn operation_events(row: &ViolationRow) -> Vec<Event> {
     let palette = Palette::new(row);
     let last = row.core.len() - 1;

@@ -1,4 +1,4 @@
-//! The glossary at the end of the page: the terms of the manual's `docs/reference/glossary.md` that the page uses.
+//! The glossary at the end of the page: the terms from `docs/reference/glossary.md` that the page uses.
 
 use crate::document::Results;
 use crate::text;
@@ -24,7 +24,7 @@ fn meaning(term: &str) -> &'static str {
         .unwrap_or_else(|| panic!("docs/reference/glossary.md lacks `{term}`"))
 }
 
-/// The terms of the manual that a page may use, and whether this one does.
+/// The glossary terms that a report may use, and whether this report uses each.
 fn terms(results: &Results, coverage: &Coverage) -> [(&'static str, bool); 12] {
     let model = Model::from_name(&results.model);
     let has_faults = !coverage.faults.is_empty();

@@ -128,7 +128,7 @@ fn faults(data: &Run<'_>) -> Tile {
         .collect();
     let note = match (installed, kinds.is_empty()) {
         (0, true) => String::new(),
-        (0, false) => "none was in force".to_owned(),
+        (0, false) => "none was active".to_owned(),
         _ => kinds.join(" · "),
     };
     Tile::new("Faults", count(installed), note)

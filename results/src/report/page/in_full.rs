@@ -1,7 +1,7 @@
-//! The panel of operations with many values: the steps of transactions, or the balances of accounts.
-//! The drawing has no space for them.
+//! The panel for operations with many values, such as the steps of a transaction or account balances, which
+//! do not fit into the drawing.
 //!
-//! It takes the place of `outputs`, which compares single values.
+//! This panel replaces `outputs`, which compares single values.
 
 use crate::document::{CoreRow, ViolationRow};
 use crate::report::palette::Palette;
@@ -9,7 +9,7 @@ use crate::report::span::StyledSpan;
 use crate::text::{count, transaction, visible};
 use serde_json::Value;
 
-/// Maximum number of lines of an operation.
+/// Maximum number of lines per operation.
 const LINES_MAX: usize = 24;
 const LINE_CHARS_MAX: usize = 300;
 
@@ -83,7 +83,7 @@ mod tests {
     }
 
     #[test]
-    fn single_values_are_left_to_the_outputs_by_node() {
+    fn single_values_get_no_full_operation_panel() {
         for output in [json!(7), json!([1, 2]), json!([]), json!(null)] {
             assert_eq!(lines_of([json!([["r", 1, 5]]), output.clone()]), None, "{output}");
         }

@@ -1,4 +1,4 @@
-//! The panel of outputs: the values that each node returned for the object of a violation.
+//! The outputs panel: the values that each node returned for the object of a violation.
 
 use super::violation::VALUE_STYLE;
 use crate::report::palette::{Palette, value_class};
@@ -8,13 +8,14 @@ use history::{History, Operation, Outcome};
 /// The outputs that a node returned for the object.
 pub struct OutputRow {
     pub node: String,
-    /// Signs and their classes, in the order of time.
+    /// One symbol and CSS class per output, in time order.
     pub marks: Vec<(&'static str, String)>,
     /// Values, how often they were returned, and their classes.
     pub sums: Vec<(String, usize, String)>,
 }
 
-/// The outputs for the object by node. The sign tells the value without colour.
+/// The outputs for the object by node. Each value has a distinct symbol, so the panel does not rely on
+/// colour.
 pub fn outputs(history: &History, on_object: &[&Operation], palette: &Palette<'_>) -> Vec<OutputRow> {
     let values: Vec<String> = palette.values().iter().map(ToString::to_string).collect();
     let nodes = history.nodes.iter().enumerate();
@@ -31,10 +32,10 @@ pub fn outputs(history: &History, on_object: &[&Operation], palette: &Palette<'_
         .collect()
 }
 
-/// An output, compared with the values of the core.
+/// An output, classified by the values in the counterexample.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Output {
-    /// A value of the core, by its index.
+    /// A value from the counterexample, by index.
     Core(usize),
     /// Null, which means that there was no value.
     Nothing,

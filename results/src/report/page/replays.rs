@@ -1,4 +1,4 @@
-//! The replays of a run, beside its command: how often the violation occurred again.
+//! The replay results shown beside a run's command: how often the violation recurred.
 
 use crate::document::{Outcome, Results};
 use crate::replays::Replays;
@@ -11,7 +11,7 @@ pub struct ReplaysView {
     /// The class of each square: `hit`, `miss`, or `none` for a replay without a verdict.
     pub squares: Vec<&'static str>,
     pub sentence: String,
-    /// The command that replays the run, if nobody did; else empty.
+    /// The command that replays the run. Empty if the run has already been replayed.
     pub command: String,
 }
 
@@ -39,7 +39,7 @@ pub fn replays(results: &Results) -> Option<ReplaysView> {
 fn sentence(results: &Results, replays: &Replays) -> String {
     match results.verdict {
         Outcome::Invalid => replays.sentence(),
-        // The run itself had no violation that could occur again.
+        // The original run had no violation to reproduce.
         _ => format!(
             "{} of {} had a violation.",
             count(replays.invalid),

@@ -1,26 +1,27 @@
-//! Groups violations by shape, to show one of each in full.
+//! Groups violations by shape, so that the report can show one of each shape in full.
 //!
-//! Violations have the same shape if their kind, the functions and outcomes of their operations,
-//! and the reasons between these are the same. A reader who understands one understands the others.
+//! Violations have the same shape if they agree in their kind, the functions and outcomes of their
+//! operations, and the ordering constraints between the operations. A reader who understands one of them
+//! understands the others.
 
 use crate::document::ViolationRow;
 use indexmap::IndexSet;
 
-/// Maximum number of violations with a section of their own.
+/// Maximum number of violations that get a full section.
 const SHOWN_MAX: usize = 4;
 
 /// Violations by shape, as indices of the rows in `results.json`.
 pub struct Shapes {
-    /// Those with a section of their own, in order.
+    /// The violations that get a full section, in order.
     pub shown: Vec<usize>,
-    /// The others.
+    /// The remaining violations.
     pub others: Vec<usize>,
     /// The shape of each violation, as a number.
     shape_of: Vec<usize>,
 }
 
 impl Shapes {
-    /// Selects the first violation of each shape, then further ones up to the maximum.
+    /// Selects the first violation of each shape, then further violations up to the maximum.
     pub fn new(rows: &[ViolationRow]) -> Shapes {
         let mut shapes: IndexSet<String> = IndexSet::new();
         let mut firsts = Vec::new();

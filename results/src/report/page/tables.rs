@@ -16,7 +16,7 @@ pub struct KindView {
     pub active: String,
     /// Operations that started during that time.
     pub started: Tally,
-    /// The class of its style in the drawings.
+    /// The CSS class of the fault kind in the drawings.
     pub swatch: &'static str,
     /// Percentage of the main phase's operations.
     pub share: f64,
@@ -30,7 +30,7 @@ pub struct CheckView {
     pub took: String,
 }
 
-/// The class that a kind of fault has in the drawings.
+/// The CSS class that a fault kind has in the drawings.
 pub fn swatch(kind: &str) -> &'static str {
     match kind {
         "partition" => "partition",
@@ -165,7 +165,7 @@ pub fn checks(results: &Results) -> Vec<CheckView> {
     results.checks.iter().map(view).collect()
 }
 
-/// Whether separate code verified the proof of the verdict. Single anomalies need no proof.
+/// Whether an independent checker verified the verdict's proof. Individual anomalies need no proof.
 pub fn is_verified(analysis: &Analysis) -> bool {
     !analysis.model.has_anomalies() || analysis.isolation.is_some()
 }
@@ -256,7 +256,7 @@ fn harness(machine: &Environment, seed: u64) -> String {
     format!("{}{commit} · seed {seed}", machine.harness)
 }
 
-/// How the nodes were connected, and what that limits.
+/// Describes how the nodes were connected, and the limitations of that backend.
 fn network(backend: &str) -> String {
     match backend {
         "messages" => {
@@ -270,7 +270,7 @@ fn network(backend: &str) -> String {
                 .to_owned()
         }
         "hosts" => {
-            "that between the machines of the nodes, whose kernels drop the packets of faults".to_owned()
+            "hosts: the real network between the hosts; faults drop packets in their kernels".to_owned()
         }
         switch => format!(
             "{}: a namespace and an address per node; every packet passes through the harness",
@@ -279,8 +279,7 @@ fn network(backend: &str) -> String {
     }
 }
 
-/// The files beside the page with their descriptions. Files that do not exist are left out if the
-/// directory is known.
+/// The run's files with their descriptions. If the directory is known, files that do not exist are omitted.
 pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String)> {
     let describe = |name: &str| match name {
         "report" => "this page; needs no network",
@@ -303,7 +302,7 @@ pub fn files(results: &Results, directory: Option<&Path>) -> Vec<(String, String
     let mut files = Vec::new();
     for (name, file) in &results.files {
         if name == "report" {
-            // The page is being written, so an existing file is an older version.
+            // Omit the size: the report is still being written, so an existing file is an older version.
             files.push((file.clone(), describe(name).to_owned()));
         } else if directory.is_none_or(|directory| directory.join(file).exists()) {
             files.push((file.clone(), format!("{}{}", describe(name), size(file))));

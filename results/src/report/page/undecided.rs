@@ -1,5 +1,5 @@
-//! The section of a run that the checker could not decide: its progress, the operations that made
-//! the search hard, and possible remedies.
+//! The report section for a run that the checker could not decide: the search's progress, the operations that
+//! made it hard, and possible remedies.
 
 use crate::document::{LimitsRow, Results, SuspectRow, UndecidedRow};
 use crate::report::operations::link_to_key;
@@ -26,7 +26,7 @@ pub struct ObjectView {
     pub suspects: Vec<SuspectView>,
     /// Plots of the search against time.
     pub profile: Vec<String>,
-    /// A link to its operations in the interactive view. May be empty.
+    /// A link to the object's operations in the interactive view. May be empty.
     pub in_run: String,
 }
 

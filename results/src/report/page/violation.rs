@@ -1,6 +1,7 @@
-//! The section of a violation: the drawing, why no order works, and the panels below.
+//! The report section for a violation: the drawing, why no order is legal, and the panels below.
 //!
-//! Read next: [`super::outputs`] and [`super::faults`] for the panels.
+//! Read next: [`super::outputs`] and [`super::faults`] for the panels. The *core* is the set of operations in
+//! the counterexample.
 
 use super::faults::{FaultsPanel, faults_panel};
 use super::in_full::{FullOperation, in_full};
@@ -20,18 +21,19 @@ use crate::text::{self, count, counted, listed, seconds, visible};
 use checker::Violation;
 use history::{History, Operation, Outcome};
 
-/// The class of values within sentences.
+/// The CSS class for values within sentences.
 pub const VALUE_STYLE: &str = "value-chip";
 
 pub struct ViolationView {
-    /// Its size, and the number of similar violations.
+    /// The size of the counterexample, and the number of similar violations.
     pub tab_note: String,
     pub title: String,
     pub subtitle: String,
     pub timeline: Timeline,
-    /// Classes and names of the choices of context. Empty if only the core can be drawn.
+    /// CSS classes and labels of the options for how much context to draw. Empty if only the core can be
+    /// drawn.
     pub contexts: Vec<(&'static str, String)>,
-    /// The drawing with all operations on the object. `None` if the other one has them already.
+    /// The drawing with all operations on the object. `None` if `timeline` already has them all.
     pub timeline_of_all: Option<Timeline>,
     pub cycle: String,
     pub reasons: Vec<ReasonView>,
@@ -42,26 +44,27 @@ pub struct ViolationView {
     pub longest_prefix: Vec<StyledSpan>,
     /// The steps of that prefix, and the state of the object after each.
     pub steps: Vec<(StyledSpan, String)>,
-    /// What is wrong, if there are neither reasons nor orders; else empty.
+    /// A description of the problem. Empty if there are reasons or orders to show instead.
     pub sentence: Vec<StyledSpan>,
     pub claim: String,
     /// The possible states before the core, and the updates since then. May be empty.
     pub possible_states: String,
-    /// What a subscription received, if the violation is about its events.
+    /// The events that a subscription received, if the violation is about them.
     pub stream: Option<StreamRow>,
     pub outputs: Vec<OutputRow>,
-    /// The operations with all their steps. Empty if they have single values, and `outputs` is shown.
+    /// The operations with all their steps. Empty if the operations have single values; `outputs` is shown
+    /// then.
     pub in_full: Vec<FullOperation>,
     pub key_name: String,
     pub faults: FaultsPanel,
-    /// Operations on the object, counted.
+    /// Statistics of the operations on the object.
     pub counts: Vec<(&'static str, String)>,
     /// A link to all operations on the object in the interactive view.
     pub in_run: String,
     pub logs: Logs,
-    /// The lines that are highlighted in the logs; empty if nothing there can name the object.
+    /// A note on which log lines are highlighted. Empty if the object has no name to search for.
     pub highlighted: String,
-    /// The messages around it, if the run was captured.
+    /// The messages around the violation, if the run has a packet capture.
     pub messages: Option<MessagesView>,
 }
 
@@ -90,7 +93,7 @@ pub fn core_spans(history: &History, violation: &Violation) -> Vec<(u64, u64)> {
         .collect()
 }
 
-/// The letter and the number of each core operation.
+/// The letter and the index of each core operation.
 pub fn core_letters(violation: &Violation) -> Vec<(String, u32)> {
     let members = violation.core.iter();
     members
@@ -178,8 +181,8 @@ fn subtitle(history: &History, ops: &VisibleOps<'_>, key_name: &str) -> String {
     format!("{times}{key_name} · {hidden}a lane per node, a row per client")
 }
 
-/// The choices of operations to draw beside the core. `others` is the number of all operations on
-/// the object that are not in the core; `all` of them can be drawn.
+/// The options for which operations to draw beside the core. `others` is the number of operations on the
+/// object outside the core, and `all` is how many of them can be drawn.
 fn contexts(
     core: usize,
     nearby: usize,
@@ -208,7 +211,7 @@ fn contexts(
     }
 }
 
-/// The problem in a sentence, where nothing else explains it.
+/// The problem in one sentence, if there are no reasons or orders to explain it.
 fn sentence(row: &ViolationRow, palette: &Palette<'_>) -> Vec<StyledSpan> {
     if !row.edges.is_empty() || !row.orders.is_empty() {
         return Vec::new();
@@ -261,7 +264,8 @@ fn longest_prefix(row: &ViolationRow, palette: &Palette<'_>) -> Vec<StyledSpan> 
     }
 }
 
-/// The steps of the longest legal prefix after which the state of the object is known.
+/// The steps of the longest legal prefix, each with the resulting state. Steps with an unknown state are
+/// skipped.
 fn steps(row: &ViolationRow, palette: &Palette<'_>) -> Vec<(StyledSpan, String)> {
     let Some(frontier) = &row.frontier else {
         return Vec::new();
@@ -292,13 +296,13 @@ fn possible_states(possible: &PossibleStatesRow) -> String {
     )
 }
 
-/// What the counterexample proves.
+/// States what the counterexample proves.
 fn claim(results: &Results, row: &ViolationRow) -> String {
     if let Some(possible) = &row.possible_states {
         return visible(&possible.sentence, 400);
     }
     if row.is_about_events() {
-        return crate::block::REVISIONS_DECIDE.to_owned();
+        return crate::block::REVISIONS_CLAIM.to_owned();
     }
     let labels = row.labels();
     let of_core = match labels.as_slice() {

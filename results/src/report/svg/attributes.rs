@@ -1,8 +1,8 @@
 //! Presentation attributes for SVG elements, for viewers that ignore style sheets.
 //!
-//! Jenkins serves published pages with a policy that blocks inline styles, and some SVG viewers do
-//! not support CSS; shapes would be black there. The attributes are derived from the page's style
-//! sheets, so there is one source. Where the style sheets apply, they override the attributes.
+//! Jenkins serves published pages with a policy that blocks inline styles, and some SVG viewers do not
+//! support CSS, so shapes would be black there. The attributes are derived from the page's style sheets,
+//! which remain the single source of truth. Where the style sheets apply, they override the attributes.
 
 use super::theme::{Theme, with_colours};
 use std::collections::HashMap;
@@ -48,8 +48,8 @@ static CASCADE: LazyLock<Vec<Rule>> = LazyLock::new(|| {
     rules
 });
 
-/// Adds presentation attributes to every element of a drawing. Its texts are escaped, so `<` and
-/// `>` only occur as delimiters of elements.
+/// Adds presentation attributes to every element of a drawing. The drawing's text is escaped, so `<` and `>`
+/// occur only as tag delimiters.
 pub fn with_attributes(markup: &str) -> String {
     let mut styles: HashMap<(&str, &str), Vec<(&str, &str)>> = HashMap::new();
     let mut text = String::with_capacity(markup.len() * 3 / 2);

@@ -2,7 +2,8 @@
 
 const COLORS: &str = include_str!("../../../templates/colors.css");
 
-/// A theme, as the number of its `:root` rule. Between them is the one for a dark preference.
+/// A theme, numbered by the position of its `:root` rule in `colors.css`. Rule 2 is for
+/// `prefers-color-scheme: dark`.
 #[derive(Clone, Copy)]
 pub enum Theme {
     Light = 1,

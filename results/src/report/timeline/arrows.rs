@@ -1,5 +1,5 @@
-//! The reasons for the order as numbered arrows, from the earlier to the later operation: solid for
-//! real time, dashed for values.
+//! Draws ordering constraints as numbered arrows from the earlier to the later operation: solid for real
+//! time, dashed for values.
 
 use super::label_space::Area;
 use super::{BAR, Drawing, LEFT, RIGHT};
@@ -20,7 +20,7 @@ pub struct Pill {
     pub label: String,
 }
 
-/// The position of a reason among those by value between the same two operations.
+/// The position of a value constraint among all value constraints between the same two operations.
 struct Rank {
     index: usize,
     count: usize,
@@ -53,8 +53,8 @@ impl Drawing<'_> {
                     arcs += 1;
                     let candidates = if are_stacked(&from, &to) {
                         let (x, on_line) = self.straight_between(&from, &to, &rank(violation, reason));
-                        // There is no space for text between the bars, so the arrow has the number
-                        // and the text is above.
+                        // There is no space for text between the bars, so put only the number on the arrow,
+                        // and the text above.
                         pills.push(Pill {
                             class: "pill-value",
                             candidates: on_line,
@@ -163,8 +163,8 @@ impl Drawing<'_> {
         along.into_iter().chain(beside).collect()
     }
 
-    /// An arrow between bars that follow each other closely. Its label has this width and is on the
-    /// line or right of it.
+    /// An arrow between bars that follow each other closely. Its label is `width` wide, and goes on the line
+    /// or to its right.
     fn straight_down(&mut self, [x1, y1]: [f64; 2], [x2, y2]: [f64; 2], width: f64) -> Vec<(f64, f64)> {
         let down = if y2 > y1 { 1.0 } else { -1.0 };
         let (start, end) = (y1 + down * BAR / 2.0, y2 - down * (BAR / 2.0 + 2.0));
@@ -180,8 +180,8 @@ impl Drawing<'_> {
         on.into_iter().chain(right).collect()
     }
 
-    /// Draws an arc over all bars and returns the candidates for its label, which has this width.
-    /// `risers` are the vertical parts of the arcs above this one.
+    /// Draws an arc over all bars, and returns the candidate positions for its label, which is `width` wide.
+    /// `risers` are the vertical parts of the higher arcs.
     fn value(
         &mut self,
         from: &Area,
@@ -211,7 +211,7 @@ impl Drawing<'_> {
         self.busy_line([x2, top, x2, to.y]);
         let (left, right) = (x1.min(x2), x1.max(x2));
         let middle = (left + right) / 2.0;
-        // The label is on the line if that is long enough, else beside one of its ends.
+        // The label goes on the line if the line is long enough, otherwise beside one of its ends.
         let beside = width / 2.0 + 6.0;
         let is_long = right - left >= width;
         let fits = |x: &f64| x - width / 2.0 >= LEFT && x + width / 2.0 <= RIGHT;
@@ -230,7 +230,7 @@ impl Drawing<'_> {
             .mark_busy(Area::new(x1.min(x2) - 2.0, y1.min(y2) - 2.0, width, height));
     }
 
-    /// Places a label on the candidate where it covers least.
+    /// Places a label at the candidate position with the least overlap.
     pub(super) fn pill(&mut self, class: &str, candidates: &[(f64, f64)], label: &str) {
         let width = pill_width(label);
         let area = |(x, y): &(f64, f64)| {
@@ -245,7 +245,7 @@ impl Drawing<'_> {
     }
 }
 
-/// The horizontal range that both bars cover. It ends before it begins if there is none.
+/// The horizontal range that both bars cover. The range is inverted if they do not overlap.
 fn shared_range(one: &Area, other: &Area) -> (f64, f64) {
     let right = |area: &Area| area.x + area.width;
     (one.x.max(other.x), right(one).min(right(other)))

@@ -8,11 +8,11 @@ use crate::text::moment;
 use checker::{Label, Violation};
 use history::{Operation, Outcome};
 
-/// The letter of a narrower bar is in front of its label.
+/// Minimum width of a bar that contains its letter. A narrower bar has the letter in front of its label.
 const LETTER_WIDTH: f64 = 16.0;
 
 impl Drawing<'_> {
-    /// Draws all bars. They have to be known before labels are placed.
+    /// Draws all bars. This must happen before labels are placed.
     pub(super) fn bars(&mut self, violation: &Violation, others: &[u32]) {
         let history = self.history;
         for number in others {
@@ -66,9 +66,8 @@ impl Drawing<'_> {
         self.space.occupy(area);
     }
 
-    /// Places the label of an operation right or left of its bar; for the core also above or below.
-    /// Without space for the whole call only the result is shown, or nothing but the title on
-    /// hover.
+    /// Places an operation's label to the right or left of its bar, or, for core operations, also above or
+    /// below. If the whole call does not fit, shows only the result, or else only the tooltip.
     pub(super) fn label(&mut self, operation: &Operation, letter: Option<Label>) {
         let Some(bar) = self.bar_area(operation) else {
             return;

@@ -1,8 +1,8 @@
-//! The faults behind the operations: dark blocks where a node was down, hatches and a wall where
-//! the network was partitioned, a grey background without a quorum.
+//! The faults drawn behind the operations: dark blocks where a node was down, hatching and a wall where the
+//! network was partitioned, and a grey background where there was no quorum.
 //!
-//! Each is drawn from its confirmed start to its confirmed end. Faults without an observed effect
-//! are outlines, and their labels end with a question mark.
+//! Each fault is drawn from its confirmed start to its confirmed end. Faults without an observed effect are
+//! outlines, and their labels end with a question mark.
 
 use super::label_space::Area;
 use super::{Drawing, LANE_GAP};
@@ -13,7 +13,7 @@ use evidence::coverage::quorum::reached;
 use history::Fault;
 use history::timeline::FaultSpan;
 
-/// Narrower partitions have their label on hover only.
+/// Narrower partitions show their label only on hover.
 const PARTITION_LABEL_MIN: f64 = 40.0;
 
 /// A fault within the time range of the drawing.
@@ -30,13 +30,13 @@ impl VisibleFault<'_> {
         matches!(self.fault, Fault::Pause { .. })
     }
 
-    /// Whether it impairs links, disks or clocks without stopping a node.
+    /// Whether the fault impairs links, disks or clocks without stopping a node.
     fn is_disturbance(&self) -> bool {
         let is_partition = matches!(self.fault, Fault::Partition { .. });
         !is_partition && !self.fault.is_of_clients() && self.fault.stopped().is_empty()
     }
 
-    /// The class of a shape: an outline if no effect was observed.
+    /// The CSS class of a shape, which is drawn as an outline if no effect was observed.
     fn class(&self, class: &str) -> String {
         match self.span.confirmed() {
             true => class.to_owned(),
@@ -44,12 +44,12 @@ impl VisibleFault<'_> {
         }
     }
 
-    /// The end of its label.
+    /// The label suffix for a fault without an observed effect.
     fn question_mark(&self) -> &'static str {
         if self.span.confirmed() { "" } else { " ?" }
     }
 
-    /// The title on hover.
+    /// The tooltip.
     fn title(&self, description: &str) -> String {
         match self.span.confirmed() {
             true => description.to_owned(),
@@ -92,10 +92,10 @@ fn duration(fault: &Fault, start_ns: u64, end_ns: u64) -> String {
 }
 
 impl Drawing<'_> {
-    /// Draws the shapes of all faults. Their labels follow when the free space is known.
+    /// Draws the shapes of all faults. Their labels are placed later, when the free space is known.
     pub(super) fn faults(&mut self, coverage: &Coverage) {
         let faults = self.visible_faults(coverage);
-        // Stopped nodes cover partitions: the links of a dead node matter less.
+        // Stopped nodes are drawn over partitions, because a dead node's links matter less.
         for fault in &faults {
             if let Fault::Partition { sides, .. } = fault.fault {
                 self.partition(sides, fault);
@@ -170,7 +170,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// The same fault on one of the nodes that it stopped, which may be back before the others.
+    /// The fault as seen on one of the nodes that it stopped. That node may have come back before the others.
     fn on_node<'c>(&self, node: &str, fault: &VisibleFault<'c>) -> VisibleFault<'c> {
         let stopped = fault.span.stopped_ns(self.history, node, u64::MAX);
         self.visible_fault(fault.span, stopped.expect("visible faults were active"))
@@ -263,7 +263,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// Places a note on the first quiet one of some areas. The baseline is relative to its top.
+    /// Places a note in the first quiet area. `baseline` is relative to the top of the area.
     fn lane_note<const N: usize>(&mut self, note: &str, areas: [Area; N], baseline: f64) {
         let quiet = areas.into_iter().find(|area| self.space.is_quiet(area));
         if let Some(area) = quiet {
@@ -273,8 +273,8 @@ impl Drawing<'_> {
         }
     }
 
-    /// Hatches the lanes of both sides, with a wall between them and edges in time. Where each node is on
-    /// a side of its own, there are no groups to distinguish.
+    /// Hatches the lanes of both sides, with a wall between the sides and edges at the start and end. If
+    /// every side is a single node, there are no groups to distinguish.
     fn partition(&mut self, sides: &[Vec<String>], fault: &VisibleFault<'_>) {
         let width = fault.right - fault.left;
         let title = fault.title(&crate::text::fault(fault.fault));

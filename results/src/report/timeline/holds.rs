@@ -1,17 +1,17 @@
-//! Holds of locks as thin bars, from the answer to an acquire to the start of its release. So a reader
-//! sees who used the lock while others waited for it.
+//! Draws lock holds as thin bars, from the response to an acquire until the start of the release. This shows
+//! who held the lock while other clients waited.
 
 use super::label_space::Area;
 use super::{BAR, Drawing};
 use crate::text::stretch;
 use history::holds::{Hold, HoldEnd, holds};
 
-/// Height of the bar of a hold. It is at the lower edge of the bars of operations.
+/// Height of a hold's bar, which is aligned with the bottom edge of the operation bars.
 const HEIGHT: f64 = 5.0;
 
 impl Drawing<'_> {
-    /// Draws the holds that the core and the other shown operations on a lock began. Returns whether
-    /// there are any.
+    /// Draws the holds that begin with a core operation or another shown operation. Returns whether there are
+    /// any.
     pub(super) fn holds(&mut self, key: u32, core: &[u32], others: &[u32]) -> bool {
         let mut has_holds = false;
         for hold in holds(self.history, Some(key)) {
@@ -59,7 +59,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// When the lease of a hold ended, if that was before the hold did.
+    /// When a hold's lease expired, if that was before the hold ended.
     fn lease_end(&self, hold: &Hold) -> Option<u64> {
         let lease_ns = self.history.promises.lease_ns.filter(|lease_ns| *lease_ns > 0)?;
         let acquire = &self.history.operations[hold.acquire as usize];

@@ -43,8 +43,8 @@ impl LabelSpace {
         self.occupied.push(area);
     }
 
-    /// Keeps the labels of operations out of an area. Others, like that of a fault in its own
-    /// block, may still be placed there.
+    /// Keeps operation labels out of an area. Other labels, such as a fault's label inside its block, may
+    /// still go there.
     pub fn mark_busy(&mut self, area: Area) {
         self.busy.push(area);
     }
@@ -66,7 +66,7 @@ impl LabelSpace {
         outside + occupied.sum::<f64>()
     }
 
-    /// The candidate that covers least; of equal ones the first.
+    /// The candidate with the least overlap. Ties go to the first candidate.
     pub fn least_covered(&self, candidates: impl IntoIterator<Item = Area>) -> Option<Area> {
         let by_cover = candidates.into_iter().map(|area| (self.covered(&area), area));
         by_cover.min_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, area)| area)

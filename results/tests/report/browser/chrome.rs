@@ -1,6 +1,7 @@
-//! A browser, driven over the DevTools protocol: commands are answered, events are kept.
+//! Drives a browser over the DevTools protocol: sends commands, waits for responses, and collects events.
 //!
-//! The crates that wrap the whole protocol are tens of thousands of generated lines; the few commands here are JSON.
+//! Crates that wrap the whole protocol have tens of thousands of generated lines, so the few commands needed
+//! here are plain JSON.
 
 use base64::Engine;
 use serde_json::{Value, json};
@@ -22,10 +23,11 @@ struct Browser {
     folder: tempfile::TempDir,
 }
 
-/// The browsers of all tests. Starting one takes longer than most tests, so each test reuses that of an earlier one.
+/// The browser pool that all tests share. Starting a browser takes longer than most tests, so tests reuse
+/// browsers.
 struct Browsers {
     idle: Vec<Browser>,
-    /// Number of running tests that use a browser. The last one closes them all.
+    /// Number of running tests that use a browser. The last test closes all browsers.
     users: usize,
 }
 
@@ -38,14 +40,14 @@ fn browsers() -> MutexGuard<'static, Browsers> {
     BROWSERS.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A browser with a page of its own, which is closed on drop.
+/// A browser with a dedicated page, which is closed on drop.
 pub struct Chrome {
-    /// `None` until it has started.
+    /// `None` until the browser has started.
     browser: Option<Browser>,
     /// ID of the page.
     target: Value,
     session: String,
-    /// What the page asked for and said since it was last opened.
+    /// The DevTools events, such as requests and console messages, since the page was last loaded.
     events: Vec<Value>,
 }
 
@@ -91,7 +93,7 @@ impl Browser {
             .map(|line| line.unwrap())
             .find_map(|line| Some(line.split_once("listening on ")?.1.to_owned()))
             .expect("the browser says where it listens");
-        // What it says later has to go somewhere, or it would stop at a full pipe.
+        // Keep draining stderr, or the browser would block on a full pipe.
         std::thread::spawn(move || log.for_each(drop));
         let host = address.trim_start_matches("ws://").split('/').next().unwrap();
         let stream = TcpStream::connect(host).unwrap();
@@ -106,15 +108,15 @@ impl Browser {
     }
 }
 
-/// Shortens the timers of the page but keeps their order. It writes its address 200 ms after a change, and each key press of
-/// a test would wait for that.
-const HURRY: &str = "{
+/// Shortens the page's timers but keeps their order. The page updates its URL 200 ms after a change, and
+/// every key press in a test would otherwise wait for that.
+const SHORTEN_TIMERS: &str = "{
   const later = window.setTimeout.bind(window);
   window.setTimeout = (run, ms) => later(run, Math.min(ms, 10));
 }";
 
 impl Chrome {
-    /// Takes an idle browser, if there is one. Opens no page yet.
+    /// Takes an idle browser from the pool, if there is one. Does not open a page yet.
     fn waiting() -> Chrome {
         let mut browsers = browsers();
         browsers.users += 1;
@@ -140,7 +142,7 @@ impl Chrome {
             self.call(&format!("{domain}.enable"), json!({}));
         }
         self.call("Page.setLifecycleEventsEnabled", json!({"enabled": true}));
-        self.call("Page.addScriptToEvaluateOnNewDocument", json!({"source": HURRY}));
+        self.call("Page.addScriptToEvaluateOnNewDocument", json!({"source": SHORTEN_TIMERS}));
         self.resize(1300, 1000);
     }
 
@@ -150,7 +152,7 @@ impl Chrome {
         self.call("Target.closeTarget", json!({"targetId": self.target}));
     }
 
-    /// Sends a command and waits for its answer.
+    /// Sends a command and waits for its response.
     pub fn call(&mut self, method: &str, params: Value) -> Value {
         let session = self.session.clone();
         let browser = self.browser();
@@ -167,7 +169,8 @@ impl Chrome {
         }
     }
 
-    /// Reads on: the answer to the last command, or nothing, when it was an event, which is kept.
+    /// Reads the next message. Returns it if it is the response to the last command; stores an event and
+    /// returns `None`.
     fn read(&mut self) -> Option<Value> {
         let browser = self.browser();
         let Message::Text(text) = browser.socket.read().unwrap() else {
@@ -181,7 +184,7 @@ impl Chrome {
         None
     }
 
-    /// What an expression is in the page; a promise is waited for.
+    /// Evaluates an expression in the page, awaiting it if it is a promise.
     pub fn evaluate(&mut self, expression: &str) -> Value {
         let params = json!({"expression": expression, "awaitPromise": true, "returnByValue": true});
         let mut answer = self.call("Runtime.evaluate", params);
@@ -193,7 +196,7 @@ impl Chrome {
         answer["result"]["value"].take()
     }
 
-    /// The text of the element that a selector finds first.
+    /// The text of the first element that matches a selector.
     pub fn text(&mut self, selector: &str) -> String {
         let text = self.evaluate(&format!(
             "document.querySelector({}).textContent",
@@ -202,13 +205,14 @@ impl Chrome {
         text.as_str().unwrap().to_owned()
     }
 
-    /// How large the page's window is.
+    /// Sets the viewport size.
     pub fn resize(&mut self, width: u32, height: u32) {
         let size = json!({"width": width, "height": height, "deviceScaleFactor": 1, "mobile": false});
         self.call("Emulation.setDeviceMetricsOverride", size);
     }
 
-    /// Writes a page into a file, opens it with something after its path, and waits until its picture is drawn.
+    /// Writes a page to a file, opens it with `after` appended to the URL, and waits until the interactive
+    /// view is drawn.
     pub fn open(&mut self, page: &str, after: &str) {
         let path = self.browser().folder.path().join("report.html");
         std::fs::write(&path, page).unwrap();
@@ -218,18 +222,18 @@ impl Chrome {
         );
     }
 
-    /// Opens a file, whatever it does then.
+    /// Opens a file without waiting for the interactive view.
     pub fn go_to(&mut self, path: &Path, after: &str) {
         self.load(&format!("file://{}{after}", path.display()));
     }
 
-    /// Opens an address, and waits until it is loaded.
+    /// Opens a URL, and waits until it has loaded.
     pub fn load(&mut self, url: &str) {
-        // Another fragment alone would not load the page again.
+        // Changing only the fragment would not reload the page.
         self.call("Page.navigate", json!({"url": "about:blank"}));
         self.events.clear();
         let loader = self.call("Page.navigate", json!({"url": url}))["loaderId"].take();
-        // Not asked of the page, whose scripts may be off.
+        // Wait for the lifecycle event instead of querying the page, whose scripts may be disabled.
         let is_loaded = |event: &Value| {
             let is_load = event["method"] == "Page.lifecycleEvent" && event["params"]["name"] == "load";
             is_load && event["params"]["loaderId"] == loader
@@ -239,7 +243,7 @@ impl Chrome {
         }
     }
 
-    /// Presses a key, as a keyboard does. Names of more than one letter are those of keys: `Tab`, `Escape`.
+    /// Presses and releases a key. Strings longer than one character are key names: `Tab`, `Escape`.
     pub fn press(&mut self, key: &str) {
         let (text, code) = match key {
             "Tab" => ("", 9),
@@ -256,13 +260,13 @@ impl Chrome {
         self.settle();
     }
 
-    /// Waits until what was asked for is drawn, and the address is written: after the timers of the page, of which a search
-    /// starts two in turn.
+    /// Waits until pending drawing and URL updates are done. That takes several rounds of timers, because a
+    /// search starts two timers in sequence.
     pub fn settle(&mut self) {
         self.evaluate("new Promise((done) => setTimeout(() => setTimeout(() => setTimeout(() => requestAnimationFrame(() => requestAnimationFrame(done)), 10), 10), 10)).then(() => 0)");
     }
 
-    /// What the page asked the network for, itself left out.
+    /// The URLs that the page requested, excluding the page itself.
     pub fn requests(&self) -> Vec<String> {
         let of = |event: &Value| {
             let is_request =
@@ -273,7 +277,7 @@ impl Chrome {
         self.events.iter().filter_map(of).collect()
     }
 
-    /// What is on the console.
+    /// The console messages.
     pub fn console(&self) -> Vec<String> {
         let methods = [
             "Runtime.consoleAPICalled",
@@ -288,7 +292,7 @@ impl Chrome {
             .collect()
     }
 
-    /// The whole page as a PNG, at a scale.
+    /// A screenshot of the whole page as PNG.
     pub fn picture(&mut self, scale: f64) -> Vec<u8> {
         let size = self.call("Page.getLayoutMetrics", json!({}))["cssContentSize"].take();
         let clip = json!({"x": 0, "y": 0, "width": size["width"], "height": size["height"], "scale": scale});
@@ -314,7 +318,7 @@ impl Drop for Chrome {
 
 impl Drop for Browser {
     fn drop(&mut self) {
-        // It takes its own children with it when it is asked; what is left then has gone already.
+        // `Browser.close` also ends the child processes. Errors mean that the browser is already gone.
         let close = json!({"id": 0, "method": "Browser.close"});
         if self.socket.send(Message::text(close.to_string())).is_ok() {
             while self.socket.read().is_ok() {}

@@ -1,13 +1,13 @@
-//! What was put into the page comes out of it: values, times, clients, in the panel and in the table.
+//! The embedded data round-trips: the details panel and the table show the right values, times and clients.
 
 use super::chrome::{Chrome, chrome};
 use super::runs::{busy, page};
-use crate::script::{Script, told, told_within};
+use crate::script::{Script, render, render_within};
 use checker::{Limits, Model};
 use history::{History, Outcome};
 use serde_json::json;
 
-/// What the panel says of an operation, as (name, value).
+/// The details panel's (name, value) pairs for an operation.
 fn panel(chrome: &mut Chrome, event: u32) -> Vec<(String, String)> {
     chrome.evaluate(&format!("location.hash = '#op={event}'"));
     chrome.settle();
@@ -15,8 +15,8 @@ fn panel(chrome: &mut Chrome, event: u32) -> Vec<(String, String)> {
     serde_json::from_value(pairs).unwrap()
 }
 
-/// What it has to say.
-fn told_of(history: &History, number: u32) -> Vec<(String, String)> {
+/// The (name, value) pairs that the panel should show.
+fn expected_panel(history: &History, number: u32) -> Vec<(String, String)> {
     let operation = &history.operations[number as usize];
     let value = |value: history::Value| match value.is_null() {
         true => "undecided".to_owned(),
@@ -32,7 +32,7 @@ fn told_of(history: &History, number: u32) -> Vec<(String, String)> {
         Outcome::Fail => (" failed".to_owned(), "failed"),
         Outcome::Info => (" → ?".to_owned(), "unknown"),
     };
-    let mut told = vec![
+    let mut expected = vec![
         (
             "Began",
             format!("{:.6} s", (operation.start_ns / 1000) as f64 / 1e6),
@@ -56,19 +56,19 @@ fn told_of(history: &History, number: u32) -> Vec<(String, String)> {
         ("Process", operation.process.to_string()),
         ("Event", operation.invoke.to_string()),
     ];
-    told.retain(|(_, value)| !value.is_empty() && value != "null");
-    told.into_iter()
+    expected.retain(|(_, value)| !value.is_empty() && value != "null");
+    expected.into_iter()
         .map(|(name, value)| (name.to_owned(), value))
         .collect()
 }
 
-fn is_told(chrome: &mut Chrome, history: &History) {
+fn assert_panels_match(chrome: &mut Chrome, history: &History) {
     let step = history.operations.len().div_ceil(25);
     for number in (0..history.operations.len()).step_by(step) {
         let mut said = panel(chrome, history.operations[number].invoke);
         let took = said.iter().position(|(name, _)| name == "Took").unwrap();
         let took = said.remove(took).1;
-        assert_eq!(said, told_of(history, number as u32));
+        assert_eq!(said, expected_panel(history, number as u32));
         assert_eq!(
             took == "never answered",
             history.operations[number].end_ns == u64::MAX,
@@ -79,17 +79,17 @@ fn is_told(chrome: &mut Chrome, history: &History) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn every_operation_is_told_as_it_was() {
+fn the_panel_shows_operations_as_recorded() {
     let mut chrome = chrome();
     let history = busy(5_000);
     chrome.open(&page(&history), "");
     assert_eq!(chrome.text("#found"), "5,000 operations");
-    is_told(&mut chrome, &history);
+    assert_panels_match(&mut chrome, &history);
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn values_of_every_kind_are_told_as_they_were() {
+fn the_panel_shows_values_of_every_json_type() {
     let mut chrome = chrome();
     let mut script = Script::new(&[]);
     script.phase(0, "run");
@@ -106,7 +106,8 @@ fn values_of_every_kind_are_told_as_they_were() {
     for (number, value) in (0..).zip(&values) {
         script.op(number, "propose", value, value, 10 + number, 20 + number);
     }
-    // One that was never answered, one at no node, one of a client that came back as another process.
+    // Edge cases: an operation without a response, one without a node, and one from a client that continued
+    // as a new process.
     script.line(
         40,
         json!({"process": 3, "type": "invoke", "f": "propose", "key": 1, "value": 1, "node": "n4"}),
@@ -125,21 +126,21 @@ fn values_of_every_kind_are_told_as_they_were() {
         json!({"process": 14, "type": "ok", "f": "read", "key": "k", "value": -7, "node": "n5"}),
     );
     let history = script.history();
-    let (_, _, page) = told(&history);
+    let (_, _, page) = render(&history);
     chrome.open(&page, "#q=");
-    is_told(&mut chrome, &history);
+    assert_panels_match(&mut chrome, &history);
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn an_acquire_says_how_long_its_lock_was_held() {
+fn an_acquire_shows_how_long_its_lock_was_held() {
     let mut chrome = chrome();
     let mut script = Script::new(&[]);
     script.header("model", json!("lock")).phase(0, "run");
     script.op(0, "acquire", &json!("a"), &json!("a"), 10, 20);
     script.op(0, "release", &json!("a"), &json!("a"), 70, 80);
     let history = script.history();
-    let (_, _, page) = told_within(&history, Model::OwnedMutex, &Limits::default());
+    let (_, _, page) = render_within(&history, Model::OwnedMutex, &Limits::default());
     chrome.open(&page, "");
     let mut held = |number: usize| {
         let panel = panel(&mut chrome, history.operations[number].invoke);

@@ -1,12 +1,12 @@
-//! The page without a mouse: letters, arrows, the focus, and what is read aloud.
+//! Keyboard use: shortcuts, arrow keys, focus order, and screen reader announcements.
 
 use super::chrome::{Chrome, chrome};
 use super::runs::{busy, page};
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use history::Outcome;
 use serde_json::json;
 
-/// What is in view, in seconds, as the address says; the whole run when it says nothing.
+/// The visible time range in seconds, from the URL. `None` means the whole run.
 fn view(chrome: &mut Chrome) -> Option<(f64, f64)> {
     let hash = chrome.evaluate("location.hash");
     let (_, after) = hash.as_str()?.split_once("t=")?;
@@ -16,7 +16,7 @@ fn view(chrome: &mut Chrome) -> Option<(f64, f64)> {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn letters_zoom_move_and_find() {
+fn letter_keys_zoom_pan_and_search() {
     let mut chrome = chrome();
     let history = busy(3_000);
     chrome.open(&page(&history), "");
@@ -37,7 +37,7 @@ fn letters_zoom_move_and_find() {
     );
     chrome.press("0");
     assert_eq!(view(&mut chrome), None, "the whole run again");
-    // Into the search field, a search, and from one that was found to the next, around the end.
+    // Focus the search field, search, and step through the matches, wrapping around at the end.
     chrome.press("/");
     assert_eq!(chrome.evaluate("document.activeElement.id"), "query");
     for key in "key:3".chars() {
@@ -66,7 +66,7 @@ fn letters_zoom_move_and_find() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn arrows_walk_from_operation_to_operation_and_each_is_read_aloud() {
+fn arrow_keys_select_and_announce_operations() {
     let mut chrome = chrome();
     let history = busy(1_000);
     chrome.open(&page(&history), "");
@@ -110,7 +110,7 @@ fn arrows_walk_from_operation_to_operation_and_each_is_read_aloud() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_contradiction_and_a_fault_are_one_key_away() {
+fn shortcuts_jump_to_violations_and_faults() {
     let mut chrome = chrome();
     let mut script = Script::new(&["kill"]);
     script.phase(0, "run");
@@ -119,9 +119,9 @@ fn a_contradiction_and_a_fault_are_one_key_away() {
     script
         .kill(1, "n3", 31_418, 31_655)
         .op(1, "read", &json!(null), &json!(42), 60_000, 60_010);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     chrome.open(&page, "");
-    // It opens on the contradiction, with the operations on its object found.
+    // The page opens on the violation, with a search for the operations on its object.
     assert_eq!(chrome.text("#found"), "3 of 3");
     assert!(
         chrome
@@ -146,11 +146,11 @@ fn a_contradiction_and_a_fault_are_one_key_away() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_list_of_keys_opens_closes_and_turns_them_off() {
+fn the_help_dialog_can_disable_shortcuts() {
     let mut chrome = chrome();
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     chrome.open(&page, "");
     chrome.press("?");
     assert_eq!(chrome.evaluate("document.querySelector('#help').open"), true);
@@ -163,7 +163,7 @@ fn the_list_of_keys_opens_closes_and_turns_them_off() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn everything_that_can_be_pressed_is_reached_in_the_order_of_the_page_and_seen() {
+fn tab_reaches_every_control_in_page_order_with_visible_focus() {
     let mut chrome = chrome();
     let history = busy(500);
     assert!(history.operations.iter().any(|it| it.outcome == Outcome::Info));
@@ -184,10 +184,11 @@ fn everything_that_can_be_pressed_is_reached_in_the_order_of_the_page_and_seen()
         let name = here[0].as_str().unwrap().to_owned();
         assert!(
             here[1] == true && here[3] == true,
-            "{name} has the focus and is not seen to"
+            "{name} has no visible focus indicator"
         );
         let top = here[2].as_f64().unwrap();
-        // The sticky bar is at the top wherever the page is; two columns are read one after the other.
+        // Allow some upward movement: the sticky bar is always at the top, and two columns are traversed one
+        // after the other.
         assert!(
             top > before.0 - 1_200.0,
             "the focus jumps up from {} to {name}",

@@ -1,22 +1,25 @@
-//! Pictures of whole pages: a failing, a passing, two undecided runs and one without a verdict, light and dark, and as somebody
-//! sees the failing one who does not see all colours; compared with those in the repository. `UPDATE_PICTURES=1 cargo test -p results --test report pictures -- --ignored` draws them again; look at them then.
+//! Compares screenshots of whole pages with the images in the repository: a failing run, a passing run, two
+//! undecided runs and a run without a verdict, in light and dark themes, and the failing run with simulated
+//! colour blindness. `UPDATE_PICTURES=1 cargo test -p results --test report pictures -- --ignored`
+//! regenerates the images; review them afterwards.
 //!
-//! Browsers and fonts differ a little, so squares are compared, not pixels: few may differ, and none of them much.
+//! Browsers and fonts differ slightly, so the test compares blocks of pixels, and allows a few blocks to
+//! differ.
 
 use super::chrome::{Chrome, chrome};
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use crate::undecided::narrow;
 use base64::Engine;
 use history::History;
 use serde_json::json;
 use std::path::PathBuf;
 
-/// How large the pictures are, against the page.
+/// The scale of the screenshots relative to the page.
 const SCALE: f64 = 0.5;
-/// How many squares of a hundred may differ, and the height of two pages.
+/// The tolerance in percent, both for differing blocks and for the page height.
 const DIFFERENT_PERCENT: f64 = 6.0;
 
-/// Work on many decrees by clients of all nodes, before, during and after a cut and a kill.
+/// Operations on many decrees from clients of all nodes, before, during and after a partition and a kill.
 fn work(script: &mut Script, until_ms: u64) -> &mut Script {
     script.phase(0, "set-up").phase(10, "run");
     let mut at_ms = 20;
@@ -94,7 +97,8 @@ pub fn error() -> String {
     results::report_html(&results, &history, None, &coverage, None).unwrap()
 }
 
-/// The share of squares of 8 by 8 pixels that differ, and that of the height; computed by the browser, which knows PNG.
+/// The percentage of 8×8 pixel blocks that differ, and the height difference in percent. The browser computes
+/// both, because it can decode PNG.
 fn difference(chrome: &mut Chrome, one: &[u8], other: &[u8]) -> (f64, f64) {
     let url = |png: &[u8]| {
         format!(
@@ -128,7 +132,7 @@ fn difference(chrome: &mut Chrome, one: &[u8], other: &[u8]) -> (f64, f64) {
     serde_json::from_value(chrome.evaluate(&compare)).unwrap()
 }
 
-/// How somebody sees who does not see all colours: the browser's own imitation of it.
+/// Colour vision deficiencies, as the file name suffix and the name of the browser's emulation.
 const VISIONS: [(&str, &str); 2] = [("deuteranopia", "deuteranopia"), ("greyscale", "achromatopsia")];
 
 fn look(chrome: &mut Chrome, page: &str, theme: &str, vision: &str) -> Vec<u8> {
@@ -141,7 +145,7 @@ fn look(chrome: &mut Chrome, page: &str, theme: &str, vision: &str) -> Vec<u8> {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn pages_look_as_they_did_when_somebody_looked() {
+fn pages_match_the_reference_screenshots() {
     let mut chrome = chrome();
     let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/report/pictures");
     let is_update = std::env::var_os("UPDATE_PICTURES").is_some();
@@ -151,7 +155,7 @@ fn pages_look_as_they_did_when_somebody_looked() {
         ("passing", passing()),
         ("unknown", unknown()),
     ] {
-        let (_, _, page) = told(&history);
+        let (_, _, page) = render(&history);
         for theme in ["light", "dark"] {
             all.push((format!("{name}-{theme}"), look(&mut chrome, &page, theme, "none")));
         }
@@ -165,7 +169,7 @@ fn pages_look_as_they_did_when_somebody_looked() {
         "error-light".to_owned(),
         look(&mut chrome, &error(), "light", "none"),
     ));
-    let (_, _, page) = told(&failing());
+    let (_, _, page) = render(&failing());
     for (name, vision) in VISIONS {
         all.push((
             format!("failing-{name}"),
@@ -199,7 +203,7 @@ fn pages_look_as_they_did_when_somebody_looked() {
             );
         }
     }
-    // And the comparison can say no: light is not dark, and a failing run not a passing one.
+    // Negative control: the comparison tells light from dark, and a failing run from a passing run.
     for (one, other) in [(0, 1), (0, 2), (2, 4)] {
         let (different, height) = difference(&mut chrome, &all[one].1, &all[other].1);
         assert!(

@@ -1,19 +1,19 @@
-//! Runs with many operations, made without a system: as large as a test needs them, the same every time.
+//! Deterministic synthetic histories of any size, generated without a system.
 
 use checker::Model;
 use evidence::coverage::Coverage;
 use history::{Header, History, NEVER, Operation, Outcome, SCHEMA, Value};
 use results::{Results, report_html};
 
-/// How many clients there are, eight on each of five nodes.
+/// The number of clients: eight on each of five nodes.
 pub const CLIENTS: u32 = 40;
-/// How many operations there are on a key.
+/// The number of operations per key.
 const PER_KEY: usize = 20;
 
-/// Numbers that look random, from a multiplicative generator (MMIX's).
-struct Dice(u64);
+/// A linear congruential random number generator, with the constants from Knuth's MMIX.
+struct Lcg(u64);
 
-impl Dice {
+impl Lcg {
     fn below(&mut self, bound: u64) -> u64 {
         self.0 = self
             .0
@@ -23,7 +23,7 @@ impl Dice {
     }
 }
 
-/// A history of so many operations of clients that are always busy: 95 % ok, 3 % failed, 2 % unknown.
+/// A history of `length` operations from clients that are always busy: 95 % ok, 3 % failed, 2 % unknown.
 pub fn busy(length: usize) -> History {
     let mut history = History {
         header: Some(Header {
@@ -49,8 +49,8 @@ pub fn busy(length: usize) -> History {
         .as_ref()
         .map(|it| it.nodes.clone())
         .unwrap_or_default();
-    let mut dice = Dice(17);
-    // When each client is free, and the process that it is.
+    let mut rng = Lcg(17);
+    // For each client, when it becomes free, and its current process number.
     let mut clients: Vec<(u64, u32)> = (0..CLIENTS)
         .map(|client| (1_000_000 + u64::from(client) * 7_000, client))
         .collect();
@@ -66,17 +66,17 @@ pub fn busy(length: usize) -> History {
             .min_by_key(|client| clients[*client].0)
             .unwrap();
         let (start_ns, process) = clients[client];
-        let input = match dice.below(2) {
+        let input = match rng.below(2) {
             0 => Value::NULL,
-            _ => Value::integer(dice.below(10 * length as u64) as i64).unwrap(),
+            _ => Value::integer(rng.below(10 * length as u64) as i64).unwrap(),
         };
-        let (outcome, took_ns) = match dice.below(100) {
-            0..3 => (Outcome::Fail, 1_000_000 + dice.below(50_000_000)),
+        let (outcome, took_ns) = match rng.below(100) {
+            0..3 => (Outcome::Fail, 1_000_000 + rng.below(50_000_000)),
             3..5 => (Outcome::Info, 1_000_000_000),
-            // Mostly a few milliseconds, now and then a hundred times as long.
+            // Usually a few milliseconds, occasionally a hundred times as long.
             _ => (
                 Outcome::Ok,
-                (200_000 + dice.below(4_000_000)) * if dice.below(50) == 0 { 100 } else { 1 },
+                (200_000 + rng.below(4_000_000)) * if rng.below(50) == 0 { 100 } else { 1 },
             ),
         };
         if outcome == Outcome::Ok && decided.is_null() {
@@ -119,7 +119,7 @@ pub fn busy(length: usize) -> History {
         } else {
             process
         };
-        clients[client] = (start_ns + took_ns + 1_000 + dice.below(500_000), next);
+        clients[client] = (start_ns + took_ns + 1_000 + rng.below(500_000), next);
     }
     history.events = length * 2;
     history

@@ -1,10 +1,10 @@
-//! Searches and filters find what they say, and say what they cannot understand.
+//! Searches and filters find the right operations, and report invalid queries.
 
 use super::chrome::{Chrome, chrome};
 use super::runs::{busy, page};
 use history::{History, Operation, Outcome};
 
-/// How many operations a search finds, and what is said of it.
+/// Runs a search, and returns the match count and the error message.
 fn search(chrome: &mut Chrome, query: &str) -> (String, String) {
     chrome.evaluate(&format!(
         "(() => {{ const field = document.querySelector('#query'); field.value = {}; field.dispatchEvent(new Event('input', {{ bubbles: true }})); }})()",
@@ -16,7 +16,7 @@ fn search(chrome: &mut Chrome, query: &str) -> (String, String) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_search_finds_exactly_what_it_says() {
+fn a_search_finds_exactly_the_matching_operations() {
     let mut chrome = chrome();
     let history = busy(4_000);
     chrome.open(&page(&history), "");
@@ -76,7 +76,7 @@ fn a_search_finds_exactly_what_it_says() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn what_cannot_be_understood_is_said_with_what_can() {
+fn an_invalid_query_gets_an_error_with_the_valid_choices() {
     let mut chrome = chrome();
     chrome.open(&page(&busy(100)), "");
     for (query, complaint) in [
@@ -105,7 +105,7 @@ fn what_cannot_be_understood_is_said_with_what_can() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn filters_hide_and_a_link_shows_the_same_again() {
+fn filters_apply_and_are_restored_from_the_url() {
     let mut chrome = chrome();
     let history: History = busy(2_000);
     let page = page(&history);

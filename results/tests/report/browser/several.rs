@@ -1,17 +1,17 @@
-//! From one contradiction to the next: by a click, by a key, by an address, and without the page's script.
+//! Navigation between violations: by click, by key, by URL, and without scripts.
 
 use super::chrome::{Chrome, chrome};
-use crate::script::told;
+use crate::script::render;
 use crate::several::several;
 use serde_json::json;
 
-/// Which titles of contradictions are seen.
+/// The titles of the visible violations.
 fn seen(chrome: &mut Chrome) -> Vec<String> {
     let all = "[...document.querySelectorAll('#counterexample h2')].filter((it) => it.checkVisibility()).map((it) => it.textContent.split(' · ')[1])";
     serde_json::from_value(chrome.evaluate(all)).unwrap()
 }
 
-/// Where the middle of the picture of the run is, in seconds.
+/// The centre of the interactive view's time range, in seconds.
 fn middle(chrome: &mut Chrome) -> f64 {
     let stretch = chrome.text("#stretch");
     let (from, rest) = stretch.split_once(" – ").unwrap();
@@ -21,9 +21,9 @@ fn middle(chrome: &mut Chrome) -> f64 {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_choice_shows_another_contradiction_and_its_operations_in_the_run() {
+fn selecting_a_tab_shows_that_violation_and_its_operations() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&several(5));
+    let (_, _, page) = render(&several(5));
     chrome.open(&page, "");
     assert_eq!(seen(&mut chrome), ["decree 200"]);
     chrome.evaluate("document.querySelector('#violation-2').click()");
@@ -39,13 +39,13 @@ fn a_choice_shows_another_contradiction_and_its_operations_in_the_run() {
         "{}",
         middle(&mut chrome)
     );
-    // Its values have the colours now.
+    // The legend now shows this violation's values.
     assert!(
         chrome.text("#legend").starts_with("1011undecided"),
         "{}",
         chrome.text("#legend")
     );
-    // The address leads there again.
+    // The URL restores the selection.
     let link = chrome.evaluate("location.hash");
     assert!(link.as_str().unwrap().contains("violation=2"), "{link}");
     chrome.open(&page, "#violation=3");
@@ -55,9 +55,9 @@ fn a_choice_shows_another_contradiction_and_its_operations_in_the_run() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_key_leads_through_all_of_them_and_back_to_the_first() {
+fn the_v_key_cycles_through_all_violations() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&several(5));
+    let (_, _, page) = render(&several(5));
     chrome.open(&page, "");
     let mut been = Vec::new();
     for _ in 0..7 {
@@ -78,10 +78,10 @@ fn the_key_leads_through_all_of_them_and_back_to_the_first() {
     assert_eq!(
         been[4].1,
         ["decree 900"],
-        "what is not told in full leaves the page as it is"
+        "a violation without a full section does not change the tab"
     );
     assert_eq!(been[6].1, ["decree 200"]);
-    // What a reader has searched for stays.
+    // The key does not overwrite the user's search.
     chrome.evaluate("location.hash = '#q=f:read'");
     chrome.settle();
     chrome.press("v");
@@ -94,12 +94,12 @@ fn the_key_leads_through_all_of_them_and_back_to_the_first() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn without_scripts_one_is_seen_and_the_others_can_be_chosen() {
+fn violation_tabs_work_without_scripts() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&several(3));
+    let (_, _, page) = render(&several(3));
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.html");
-    // The browser's tools run in the page whether its own scripts do or not.
+    // Disable only the page's scripts, so that DevTools can still evaluate expressions.
     let scripts = page.split("<script").count();
     let dead = page.replace("<script>", "<script type=\"text/none\">");
     assert!(scripts > 2 && !dead.contains("<script>"));
@@ -114,7 +114,8 @@ fn without_scripts_one_is_seen_and_the_others_can_be_chosen() {
         );
     }
     assert_eq!(seen(&mut chrome), ["decree 202"]);
-    // Hatches and arrow heads are there although the first drawing, which has them too, is not seen.
+    // Hatch patterns and arrow heads still work, although the first drawing, which also defines them, is
+    // hidden.
     let heads = "document.querySelector('#arrow').closest('svg').checkVisibility()";
     assert_eq!(chrome.evaluate(heads), true);
     assert_eq!(

@@ -1,5 +1,5 @@
-//! How large a page is and how fast it is there, and that what is drawn fast is drawn where it belongs. Sizes are asserted;
-//! times are printed, for they are the machine's.
+//! Page size and rendering speed, and the accuracy of the fast drawing path. Sizes are asserted; times are
+//! only printed, because they depend on the machine.
 //!
 //! `cargo test --release -p results --test report -- --ignored --nocapture speed` prints them.
 
@@ -7,8 +7,8 @@ use super::chrome::{Chrome, chrome};
 use super::runs::{busy, page};
 use history::{History, Outcome};
 
-/// Tells when the picture is ready, and how long each frame takes with its pixels drawn.
-const WATCH: &str = "
+/// Records when the view is ready, and how long each frame takes, including rasterisation.
+const FRAME_TIMING: &str = "
   window.frames_ms = [];
   const request = window.requestAnimationFrame.bind(window);
   window.requestAnimationFrame = (callback) => request((time) => {
@@ -39,7 +39,7 @@ fn measure(chrome: &mut Chrome, history: &History, most_bytes: usize) {
         "{operations} operations: {:.2} MB, there after {ready:.0} ms",
         page.len() as f64 / 1e6
     );
-    // These take a minute, and are only printed.
+    // Frame times take a minute to measure, and are only printed.
     if std::env::args().any(|argument| argument == "--nocapture") {
         print_frames(chrome);
     }
@@ -55,7 +55,7 @@ fn print_frames(chrome: &mut Chrome) {
             chrome.press(key);
         }
         let mut frames: Vec<f64> = serde_json::from_value(chrome.evaluate("window.frames_ms")).unwrap();
-        // Frames of this test's own waiting draw nothing.
+        // Drop the empty frames that the test's waiting causes.
         frames.retain(|ms| *ms > 1.0);
         frames.sort_by(f64::total_cmp);
         let (least, median, most) = (frames[0], frames[frames.len() / 2], frames[frames.len() - 1]);
@@ -72,13 +72,13 @@ fn a_hundred_thousand_operations_are_less_than_three_megabytes() {
     let mut chrome = chrome();
     chrome.call(
         "Page.addScriptToEvaluateOnNewDocument",
-        serde_json::json!({"source": WATCH}),
+        serde_json::json!({"source": FRAME_TIMING}),
     );
     measure(&mut chrome, &busy(100_000), 3_000_000);
 }
 
-/// The columns of the canvas in which some operation has the full colour of an ok one, below the latencies. While something
-/// is searched for these are the ones that were found.
+/// The canvas columns, below the latency plot, that contain a pixel in the full "ok" colour. During a search,
+/// only matching operations have that colour.
 const COLOURED: &str = "(() => {
   const canvas = document.querySelector('#operations'), context = canvas.getContext('2d');
   const top = 190, { data } = context.getImageData(0, top, canvas.width, canvas.height - top);
@@ -89,7 +89,7 @@ const COLOURED: &str = "(() => {
   return [...columns].sort((a, b) => a - b);
 })()";
 
-/// Whether every one of so many places has a column beside it, and every column a place, a pixel apart at most.
+/// Whether every expected position has a coloured column within one pixel, and vice versa.
 fn agree(places: &[f64], columns: &[f64]) -> bool {
     let all_near = |some: &[f64], others: &[f64]| {
         let is_near = |one: &f64| others.iter().any(|other| (one - other).abs() <= 1.0);
@@ -98,11 +98,12 @@ fn agree(places: &[f64], columns: &[f64]) -> bool {
     all_near(places, columns) && all_near(columns, places)
 }
 
-/// A few of a million operations, each of which shares its pixel with others, are found where they began.
-fn few_among_many(chrome: &mut Chrome, history: &History) {
+/// Checks that a few out of a million operations, each sharing its pixel with others, are drawn at their
+/// start times.
+fn assert_matches_are_drawn_in_place(chrome: &mut Chrome, history: &History) {
     let is_few = |it: &&history::Operation| it.outcome == Outcome::Ok && it.end_ns - it.start_ns < 5_000_000;
     let every = history.operations.len() / 20;
-    // Not the first, whose pixel the edge cuts in two.
+    // Skip the first operation, whose pixel straddles the edge.
     let some = history.operations.iter().step_by(every).skip(1);
     let few: Vec<&history::Operation> = some.filter(is_few).collect();
     assert!(few.len() > 10);
@@ -120,27 +121,27 @@ fn few_among_many(chrome: &mut Chrome, history: &History) {
         .evaluate("document.querySelector('#operations').clientWidth")
         .as_f64()
         .unwrap();
-    // The margins of the drawing above it, in whose units they are said: `run/layout.js`.
+    // The margins, in the units of the overview above the canvas; see `run/layout.js`.
     let (left, right) = (64.0 / 1240.0 * width, 1206.0 / 1240.0 * width);
     let place = |it: &&history::Operation| {
         left + (it.start_ns as f64 / 1e9 - from_s) / (to_s - from_s) * (right - left) - 0.5
     };
     let places: Vec<f64> = few.iter().map(place).collect();
     assert!(agree(&places, &columns), "{places:?} {columns:?}");
-    // And this can say no.
+    // Negative control: shifted or missing positions do not agree.
     let moved: Vec<f64> = places.iter().map(|place| place + 3.0).collect();
     assert!(!agree(&moved, &columns) && !agree(&places[1..], &columns) && !agree(&places, &columns[1..]));
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_million_operations_are_less_than_fifteen_megabytes_and_each_is_where_it_began() {
+fn a_million_operations_fit_in_fifteen_megabytes_and_are_drawn_in_place() {
     let mut chrome = chrome();
     chrome.call(
         "Page.addScriptToEvaluateOnNewDocument",
-        serde_json::json!({"source": WATCH}),
+        serde_json::json!({"source": FRAME_TIMING}),
     );
     let history = busy(1_000_000);
     measure(&mut chrome, &history, 15_000_000);
-    few_among_many(&mut chrome, &history);
+    assert_matches_are_drawn_in_place(&mut chrome, &history);
 }

@@ -1,17 +1,17 @@
-//! What the page must not do: ask for anything, complain, or need its scripts for more than one picture.
+//! The page must not make requests, log errors, or need scripts for anything but the interactive view.
 
 use super::chrome::chrome;
 use super::pictures::failing;
 use super::runs::{busy, page};
 use crate::hostile::hostile;
-use crate::script::{Script, told};
+use crate::script::{Script, render};
 use serde_json::json;
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_page_asks_for_nothing_and_the_console_stays_silent() {
+fn the_page_makes_no_requests_and_logs_nothing() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&hostile());
+    let (_, _, page) = render(&hostile());
     for after in [
         "",
         "?theme=dark",
@@ -26,7 +26,7 @@ fn the_page_asks_for_nothing_and_the_console_stays_silent() {
         assert_eq!(chrome.requests(), Vec::<String>::new());
         assert_eq!(chrome.console(), Vec::<String>::new());
     }
-    // And this check can say no: whatever a page asks for is refused by its own policy, and the refusal is told.
+    // Negative control: the page's policy blocks a planted request, and the console reports it.
     let asking = page.replace("</main>", r#"<img src="https://127.0.0.1:9/x.png"></main>"#);
     chrome.open(&asking, "");
     assert!(chrome.console().iter().any(|line| line.contains("127.0.0.1:9")));
@@ -34,9 +34,9 @@ fn the_page_asks_for_nothing_and_the_console_stays_silent() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn texts_of_the_system_stay_texts_in_the_picture_too() {
+fn the_interactive_view_escapes_hostile_text() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&hostile());
+    let (_, _, page) = render(&hostile());
     chrome.open(&page, "#q=&op=2");
     let pinned = chrome.text("#pinned");
     assert!(
@@ -61,7 +61,7 @@ fn texts_of_the_system_stay_texts_in_the_picture_too() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_page_that_was_damaged_says_so_and_shows_the_rest() {
+fn corrupt_embedded_data_is_reported_without_breaking_the_page() {
     let mut chrome = chrome();
     let whole = page(&busy(200));
     let data = whole.split_once(r#"type="application/octet-stream">"#).unwrap().1;
@@ -77,7 +77,7 @@ fn a_page_that_was_damaged_says_so_and_shows_the_rest() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn without_scripts_everything_but_the_operations_is_there() {
+fn only_the_interactive_view_needs_scripts() {
     let mut chrome = chrome();
     let folder = tempfile::tempdir().unwrap();
     let path = folder.path().join("report.html");
@@ -119,7 +119,7 @@ fn without_scripts_everything_but_the_operations_is_there() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn what_else_happened_can_be_left_out_of_the_drawing_or_all_of_it_drawn_and_the_core_is_always_there() {
+fn context_operations_can_be_toggled_and_the_core_is_always_drawn() {
     let mut chrome = chrome();
     // Two operations are near, one is far away.
     let mut script = Script::new(&[]);
@@ -129,7 +129,7 @@ fn what_else_happened_can_be_left_out_of_the_drawing_or_all_of_it_drawn_and_the_
     script.op(3, "propose", &json!(42), &json!(42), 4_792, 4_871);
     script.op(4, "read", &json!(null), &json!(42), 4_880, 4_890);
     script.op(1, "read", &json!(null), &json!(42), 60_000, 60_010);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     chrome.open(&page, "");
     let choices = "[...document.querySelectorAll('.reach label')].map((it) => it.textContent)";
     assert_eq!(
@@ -145,14 +145,14 @@ fn what_else_happened_can_be_left_out_of_the_drawing_or_all_of_it_drawn_and_the_
             assert_eq!(chrome.evaluate(&all), seen, "{choice} {what}");
         }
     }
-    // Where nothing is far away there is nothing more to draw.
-    let (_, _, page) = told(&failing());
+    // Without distant operations, the "all" option is not offered.
+    let (_, _, page) = render(&failing());
     assert!(!page.contains("class=\"all\""));
 }
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_run_that_never_began_has_no_empty_pictures() {
+fn a_run_that_failed_to_start_hides_empty_sections() {
     let mut chrome = chrome();
     let history = history::History::default();
     let why = "Failed to start n1: exit status 1.".to_owned();

@@ -1,14 +1,14 @@
-//! Names, roles and contrast, in both themes and on a narrow page. Where AXE_CORE names a copy of axe-core's script, its
-//! rules are asked too.
+//! Accessible names, roles and contrast, in both themes and on a narrow page. If `AXE_CORE` is the path of
+//! axe-core's script, its rules are checked too.
 
 use super::chrome::{Chrome, chrome};
 use super::pictures::{failing, passing, unknown};
-use crate::script::told;
+use crate::script::render;
 use crate::several::several;
 use crate::undecided::narrow;
 use serde_json::{Value, json};
 
-/// Texts with too little contrast to what is behind them: 4.5 to 1, large ones 3 to 1 (WCAG 2.2, 1.4.3).
+/// Finds text whose contrast with its background is below 4.5:1, or 3:1 for large text (WCAG 2.2, 1.4.3).
 const CONTRAST: &str = r"(() => {
   const parse = (colour) => { const n = colour.match(/[\d.]+/g).map(Number); return n.length < 4 ? [...n, 1] : n; };
   const over = (top, under) => under.map((part, place) => (place < 3 ? top[place] * top[3] + part * (1 - top[3]) : 1));
@@ -32,8 +32,8 @@ const CONTRAST: &str = r"(() => {
   return bad;
 })()";
 
-/// What can be used or looked at and has no name.
-fn nameless(chrome: &mut Chrome) -> Vec<String> {
+/// The roles of controls and images that have no accessible name.
+fn unnamed_elements(chrome: &mut Chrome) -> Vec<String> {
     const NAMED: [&str; 12] = [
         "button",
         "link",
@@ -66,33 +66,33 @@ fn nameless(chrome: &mut Chrome) -> Vec<String> {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn everything_has_a_name_and_every_text_can_be_read() {
+fn elements_have_accessible_names_and_enough_contrast() {
     let mut chrome = chrome();
     let narrow = narrow(&json!(0));
     for (name, page) in [
-        ("failing", told(&failing()).2),
-        ("several", told(&several(3)).2),
-        ("passing", told(&passing()).2),
-        ("unknown", told(&unknown()).2),
+        ("failing", render(&failing()).2),
+        ("several", render(&several(3)).2),
+        ("passing", render(&passing()).2),
+        ("unknown", render(&unknown()).2),
         ("undecided", narrow.2),
     ] {
         for theme in ["light", "dark"] {
             chrome.open(&page, &format!("?theme={theme}#op=0"));
             chrome.evaluate("document.querySelector('#as-table').click()");
-            assert_eq!(nameless(&mut chrome), Vec::<String>::new(), "{name} {theme}");
+            assert_eq!(unnamed_elements(&mut chrome), Vec::<String>::new(), "{name} {theme}");
             let bad = chrome.evaluate(CONTRAST);
             assert_eq!(bad, json!([]), "{name} {theme}");
             let headings = chrome.evaluate("[...document.querySelectorAll('h1, h2, h3')].filter((it) => it.checkVisibility()).map((it) => Number(it.tagName[1]))");
             let headings: Vec<u64> = serde_json::from_value(headings).unwrap();
             assert_eq!(headings.iter().filter(|level| **level == 1).count(), 1);
             let twice = chrome.evaluate("[...document.querySelectorAll('[id]')].map((it) => it.id).filter((id, place, all) => all.indexOf(id) !== place && !document.querySelector(`svg [id=${id}]`))");
-            assert_eq!(twice, json!([]), "an id stands for one thing");
+            assert_eq!(twice, json!([]), "ids are unique");
             axe(&mut chrome, name, theme);
         }
     }
-    // And these checks can say no.
+    // Negative control: both checks detect a planted defect.
     chrome.evaluate("document.querySelector('main').insertAdjacentHTML('beforeend', '<button></button><p style=\"color:#999;background:#aaa\">pale</p>')");
-    assert_eq!(nameless(&mut chrome), ["\"button\""]);
+    assert_eq!(unnamed_elements(&mut chrome), ["\"button\""]);
     assert_eq!(
         chrome.evaluate(CONTRAST)[0]
             .as_str()
@@ -104,7 +104,7 @@ fn everything_has_a_name_and_every_text_can_be_read() {
     );
 }
 
-/// Asks axe-core, where there is one, for serious findings.
+/// Runs axe-core, if it is available, and asserts that it has no serious findings.
 fn axe(chrome: &mut Chrome, name: &str, theme: &str) {
     let Some(path) = std::env::var_os("AXE_CORE") else {
         return;
@@ -117,14 +117,14 @@ fn axe(chrome: &mut Chrome, name: &str, theme: &str) {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_page_fits_a_telephone_and_moves_sideways_only_within_its_cards() {
+fn the_page_fits_a_phone_without_horizontal_scrolling() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&failing());
+    let (_, _, page) = render(&failing());
     for (page, width) in [
         (&page, 360),
         (&page, 820),
         (&page, 1300),
-        (&told(&several(5)).2, 360),
+        (&render(&several(5)).2, 360),
     ] {
         chrome.resize(width, 800);
         chrome.open(page, "");
@@ -134,7 +134,7 @@ fn the_page_fits_a_telephone_and_moves_sideways_only_within_its_cards() {
             "{width}"
         );
     }
-    // Printed, it is the drawing of the whole run, without the tools and without the canvas.
+    // In print, the overview is visible, but the toolbar and the canvas are not.
     chrome.call("Emulation.setEmulatedMedia", json!({"media": "print"}));
     let shown = "['#tools', '#window', 'svg.whole-run'].map((name) => document.querySelector(name).checkVisibility())";
     assert_eq!(chrome.evaluate(shown), json!([false, false, true]));
@@ -142,9 +142,10 @@ fn the_page_fits_a_telephone_and_moves_sideways_only_within_its_cards() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_names_of_the_lanes_stay_while_the_drawing_moves_sideways() {
+fn lane_names_stay_visible_while_the_drawing_scrolls() {
     let mut chrome = chrome();
-    // For each name of the drawing that is shown: how far its copy is from it in height, and whether that is in the card.
+    // For each name in the visible drawing: whether its sticky copy is vertically aligned with it, whether
+    // the copy is inside the card, and whether the original is still in view.
     const NAMES: &str = "(() => {
       const card = document.querySelector('.picture').getBoundingClientRect();
       const scroll = [...document.querySelectorAll('.picture .scroll')].find((it) => it.checkVisibility());
@@ -153,7 +154,7 @@ fn the_names_of_the_lanes_stay_while_the_drawing_moves_sideways() {
       const own = boxes('.timeline .lane-name, .timeline .client-name'), copies = boxes('.names .lane-name, .names .client-name');
       return own.map((box, place) => [Math.abs(box.top - copies[place].top) < 1, copies[place].left >= card.left && copies[place].right < card.right, box.right > card.left]);
     })()";
-    let (_, _, page) = told(&failing());
+    let (_, _, page) = render(&failing());
     for reach in ["nearest", "all"] {
         chrome.resize(360, 800);
         chrome.open(&page, "");
@@ -165,13 +166,13 @@ fn the_names_of_the_lanes_stay_while_the_drawing_moves_sideways() {
             "{reach}: {names:?}"
         );
     }
-    // And this check can say no.
+    // Negative control: the check fails without sticky positioning.
     chrome.evaluate(
         "document.querySelectorAll('svg.names').forEach((it) => { it.style.position = 'static'; })",
     );
     let names: Vec<[bool; 3]> = serde_json::from_value(chrome.evaluate(NAMES)).unwrap();
     assert!(names.iter().all(|it| !it[1]), "{names:?}");
-    // Where all of the drawing is seen they are not needed.
+    // The copies are hidden when the whole drawing fits.
     chrome.resize(1_400, 800);
     let shown = "[...document.querySelectorAll('svg.names')].some((it) => it.checkVisibility())";
     assert_eq!(chrome.evaluate(shown), false);
@@ -179,9 +180,9 @@ fn the_names_of_the_lanes_stay_while_the_drawing_moves_sideways() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn what_is_printed_is_light_whatever_the_screen_is() {
+fn printing_always_uses_the_light_theme() {
     let mut chrome = chrome();
-    let (_, _, page) = told(&failing());
+    let (_, _, page) = render(&failing());
     let dark = json!([{"name": "prefers-color-scheme", "value": "dark"}]);
     let colours = "(() => { const style = getComputedStyle(document.querySelector('.card')); return [style.backgroundColor, style.color]; })()";
     for (after, features) in [("?theme=dark", json!([])), ("", dark)] {
@@ -203,10 +204,10 @@ fn what_is_printed_is_light_whatever_the_screen_is() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn a_flag_is_in_one_line_however_narrow_the_page_is() {
+fn flags_never_wrap_at_any_page_width() {
     let mut chrome = chrome();
     let history = failing();
-    let (mut results, ..) = told(&history);
+    let (mut results, ..) = render(&history);
     let mut run = crate::ci::info();
     run.node_args = vec!["--bug".to_owned(), "accept-below-promise".to_owned()];
     results.run = Some(run);
@@ -228,7 +229,7 @@ fn a_flag_is_in_one_line_however_narrow_the_page_is() {
             .count()
     };
     assert_eq!(broken(&mut chrome), 0);
-    // And this check can say no.
+    // Negative control: inline flags do wrap.
     chrome.evaluate("document.querySelectorAll('.word').forEach((it) => { it.style.display = 'inline'; })");
     assert!(broken(&mut chrome) > 0);
 }

@@ -1,13 +1,13 @@
-//! A run that did not come to its end is not valid, and says how far it came.
+//! An interrupted run is not valid, and its verdict says how far it got.
 
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use checker::Model;
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
 use results::{Environment, Outcome, Results, RunInfo};
 use serde_json::json;
 
-/// What is known of a run of 30 s, beside these options.
+/// The `RunInfo` of a 30 s run with these additional options.
 fn info(options: serde_json::Value, load_max: Option<f64>) -> RunInfo {
     let mut all = json!({"time_limit_s": 30.0});
     let all = all.as_object_mut().unwrap();
@@ -45,14 +45,14 @@ fn info(options: serde_json::Value, load_max: Option<f64>) -> RunInfo {
     }
 }
 
-/// Operations and a kill, and then these phases, a second each.
+/// Operations and a kill, followed by the `later` phases of one second each.
 fn run(later: &[&str]) -> Script {
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
     for (number, phase) in (4..).zip(later) {
         let at_ms = number * 1_000 + 10;
         script.phase(at_ms, phase);
-        // Every node answers in each.
+        // Every node responds in each phase.
         for client in 0..5 {
             script.op(client, "read", &json!(null), &json!(17), at_ms + 10, at_ms + 20);
         }
@@ -60,7 +60,7 @@ fn run(later: &[&str]) -> Script {
     script
 }
 
-fn judged(script: &Script, info: Option<&RunInfo>, strictness: Strictness, writer: Writer) -> Results {
+fn check_script(script: &Script, info: Option<&RunInfo>, strictness: Strictness, writer: Writer) -> Results {
     let mut history = script.cut_off();
     if let Some(info) = info {
         info.facts().add_last_phase(&mut history);
@@ -71,17 +71,17 @@ fn judged(script: &Script, info: Option<&RunInfo>, strictness: Strictness, write
 }
 
 #[test]
-fn a_run_that_was_cut_off_says_how_far_it_came() {
+fn an_interrupted_run_reports_how_far_it_got() {
     let info = info(json!({}), None);
-    let told = |later: &[&str], writer| {
-        let results = judged(&run(later), Some(&info), Strictness::Strict, writer);
+    let render = |later: &[&str], writer| {
+        let results = check_script(&run(later), Some(&info), Strictness::Strict, writer);
         assert_eq!(results.verdict, Outcome::Unknown, "{later:?}");
         assert_eq!(results.reason.code, "run-finished");
         results.reason.sentence
     };
     let mut cut_off = run(&[]);
     cut_off.op(1, "read", &json!(null), &json!(17), 4_000, 4_110);
-    let results = judged(&cut_off, Some(&info), Strictness::Strict, Writer::Gone);
+    let results = check_script(&cut_off, Some(&info), Strictness::Strict, Writer::Gone);
     assert_eq!(
         (results.exit_code, results.reason.sentence.as_str()),
         (
@@ -90,32 +90,33 @@ fn a_run_that_was_cut_off_says_how_far_it_came() {
         )
     );
     assert_eq!(
-        told(&["heal"], Writer::Gone),
+        render(&["heal"], Writer::Gone),
         "The run was cut off during healing, before its final reads."
     );
     assert_eq!(
-        told(&["heal", "recover"], Writer::Gone),
+        render(&["heal", "recover"], Writer::Gone),
         "The run was cut off during recovery, before its final reads."
     );
     assert_eq!(
-        told(&["heal", "recover", "final"], Writer::Gone),
+        render(&["heal", "recover", "final"], Writer::Gone),
         "The run was cut off during its final reads."
     );
     assert_eq!(
-        told(&["heal", "recover", "final"], Writer::Writing),
+        render(&["heal", "recover", "final"], Writer::Writing),
         "The run was still in progress during its final reads."
     );
 }
 
 #[test]
-fn a_run_that_came_to_its_end_is_valid() {
+fn a_finished_run_is_valid() {
     let info = info(json!({}), None);
     let whole = run(&["heal", "recover", "final", "tear-down"]);
-    let results = judged(&whole, Some(&info), Strictness::Strict, Writer::Writing);
+    let results = check_script(&whole, Some(&info), Strictness::Strict, Writer::Writing);
     assert_eq!(results.verdict, Outcome::Valid, "{:?}", results.reason);
-    // The nodes of another go on running: only its options tell whether its reads came to their end.
+    // With `leave_db_running` there is no tear-down phase, so only `options.json` shows whether the final
+    // reads finished.
     let left = run(&["heal", "recover", "final"]);
-    let verdict = |info: Option<&RunInfo>| judged(&left, info, Strictness::Strict, Writer::Gone).verdict;
+    let verdict = |info: Option<&RunInfo>| check_script(&left, info, Strictness::Strict, Writer::Gone).verdict;
     let leaves = json!({"leave_db_running": true});
     assert_eq!(
         verdict(Some(&self::info(leaves.clone(), Some(1.5)))),
@@ -126,16 +127,16 @@ fn a_run_that_came_to_its_end_is_valid() {
 }
 
 #[test]
-fn a_violation_in_what_there_is_stays_one() {
+fn an_interrupted_run_with_a_violation_is_invalid() {
     let mut script = run(&[]);
     script.op(1, "read", &json!(null), &json!(18), 300, 310);
-    let results = judged(&script, None, Strictness::Strict, Writer::Gone);
+    let results = check_script(&script, None, Strictness::Strict, Writer::Gone);
     assert_eq!(results.verdict, Outcome::Invalid);
 }
 
 #[test]
-fn whoever_asks_only_whether_the_record_is_legal_is_told_that_and_what_is_missing() {
-    let verdict = |strictness| judged(&run(&[]), None, strictness, Writer::Gone);
+fn with_evidence_off_an_interrupted_run_is_valid_with_a_remark() {
+    let verdict = |strictness| check_script(&run(&[]), None, strictness, Writer::Gone);
     assert_eq!(verdict(Strictness::Relaxed).verdict, Outcome::Unknown);
     let off = verdict(Strictness::Off);
     assert_eq!(off.verdict, Outcome::Valid);
@@ -147,10 +148,10 @@ fn whoever_asks_only_whether_the_record_is_legal_is_told_that_and_what_is_missin
 }
 
 #[test]
-fn a_history_without_the_phases_of_a_run_is_not_asked() {
+fn the_run_finished_rule_skips_histories_without_phases() {
     let mut script = Script::new(&[]);
     script.op(0, "propose", &json!(17), &json!(17), 20, 60);
-    let (results, ..) = told(&script.history());
+    let (results, ..) = render(&script.history());
     let mut rules = results.coverage.evidence.iter();
     assert!(rules.all(|rule| rule.rule != "run-finished"));
 }

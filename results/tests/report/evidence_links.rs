@@ -1,7 +1,7 @@
-//! Why a valid run can be believed: what leads from the page to the evidence.
+//! Links from the report of a valid run to its evidence.
 
 use crate::browser::{chrome, passing};
-use crate::script::told;
+use crate::script::render;
 use checker::Model;
 use evidence::coverage::Coverage;
 use history::History;
@@ -11,14 +11,14 @@ use std::path::Path;
 fn page(history: &History, folder: Option<&Path>) -> String {
     let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
-    // Only runs keep their orders.
+    // Only runs store a witness file.
     let run = folder.map(|_| crate::ci::info());
     let results = Results::new(run.as_ref(), history, &analysis, &coverage);
     report_html(&results, history, Some(&analysis), &coverage, folder).unwrap()
 }
 
 #[test]
-fn the_legal_orders_of_all_objects_are_a_click_away_where_they_are_kept() {
+fn the_witness_file_is_linked_only_if_it_exists() {
     let link = "<a href=\"witness.jsonl\"><code>witness.jsonl</code></a></p>";
     let folder = tempfile::tempdir().unwrap();
     assert!(!page(&passing(), Some(folder.path())).contains(link));
@@ -29,7 +29,7 @@ fn the_legal_orders_of_all_objects_are_a_click_away_where_they_are_kept() {
 }
 
 #[test]
-fn a_legal_order_is_there_to_its_end() {
+fn a_legal_order_is_shown_in_full() {
     let mut script = crate::script::Script::new(&[]);
     script.phase(0, "run");
     for number in 0..20 {
@@ -37,7 +37,7 @@ fn a_legal_order_is_there_to_its_end() {
         script.op(number % 5, "read", &().into(), &().into(), at_ms, at_ms + 5);
     }
     script.op(1, "propose", &17.into(), &17.into(), 300, 310);
-    let (_, _, page) = told(&script.history());
+    let (_, _, page) = render(&script.history());
     let order = page.split_once("<b>One legal order</b>").unwrap().1;
     let (beginning, rest) = order.split_once("<summary>The rest</summary>").unwrap();
     assert_eq!(beginning.matches("read → undecided").count(), 14);
@@ -48,7 +48,7 @@ fn a_legal_order_is_there_to_its_end() {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn the_hardest_moment_leads_to_its_place_in_the_run() {
+fn peak_concurrency_links_to_the_interactive_view() {
     let mut chrome = chrome();
     let page = page(&passing(), None);
     let hardest = page.split_once("<b>Peak concurrency</b> ").unwrap().1;

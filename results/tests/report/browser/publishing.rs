@@ -1,8 +1,8 @@
-//! The page where it is published: by a server that blocks scripts and inline styles, as Jenkins does, and on paper.
+//! The published report: on a server that blocks scripts and inline styles, as Jenkins does, and in print.
 
 use super::chrome::{Chrome, chrome};
 use super::pictures::{failing, passing};
-use crate::script::told;
+use crate::script::render;
 use base64::Engine;
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
@@ -11,10 +11,10 @@ use std::path::Path;
 use std::process::Command;
 use test_support::{PDFTOTEXT, require};
 
-/// What Jenkins sends with published pages, unless somebody relaxes it.
+/// The default content security policy that Jenkins sends with published pages.
 const JENKINS: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; style-src 'self';";
 
-/// Serves a folder with that policy to whoever asks, as long as the test process lives. Returns its address.
+/// Serves a directory with that policy until the test process exits. Returns the base URL.
 fn published(folder: &Path) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
@@ -46,13 +46,14 @@ fn answer(folder: &Path, mut stream: TcpStream) {
     let head = format!(
         "HTTP/1.1 {status}\r\nContent-Type: {kind}; charset=utf-8\r\nContent-Length: {length}\r\nContent-Security-Policy: {JENKINS}\r\nConnection: close\r\n\r\n"
     );
-    // A browser that does not want it any more may go.
+    // Ignore errors: the browser may have closed the connection.
     let _ = stream
         .write_all(head.as_bytes())
         .and_then(|()| stream.write_all(&body));
 }
 
-/// A property of the first element that a selector finds, as it is computed. Scripts are blocked, so the page cannot be asked.
+/// A computed style property of the first element that matches a selector. Uses the DevTools CSS domain,
+/// because scripts are blocked.
 fn computed(chrome: &mut Chrome, selector: &str, property: &str) -> String {
     let document = chrome.call("DOM.getDocument", json!({}));
     let query = json!({"nodeId": document["root"]["nodeId"], "selector": selector});
@@ -67,10 +68,10 @@ fn computed(chrome: &mut Chrome, selector: &str, property: &str) -> String {
 
 #[test]
 #[ignore = "needs Chromium"]
-fn in_jenkins_the_drawing_has_its_colours_with_and_without_the_style_sheet_beside_the_page() {
+fn drawings_keep_their_colours_under_the_jenkins_policy() {
     let mut chrome = chrome();
     let folder = tempfile::tempdir().unwrap();
-    let (_, _, page) = told(&failing());
+    let (_, _, page) = render(&failing());
     std::fs::write(folder.path().join("report.html"), &page).unwrap();
     let address = format!("{}/report.html", published(folder.path()));
     for has_sheet in [false, true] {
@@ -86,7 +87,7 @@ fn in_jenkins_the_drawing_has_its_colours_with_and_without_the_style_sheet_besid
         is(".timeline .op.core.value-0", "fill", "rgb(28, 102, 163)");
         is(".timeline .edge", "fill", "none");
         is(".whole-run .bar-ok", "fill", "rgb(93, 131, 168)");
-        // What only a style or a script can use is not there without it.
+        // Elements that need inline styles or scripts stay hidden.
         is("svg.names", "display", "none");
         is(".needs-script", "display", "none");
         is(".all-drawn, #tools", "display", "none");
@@ -129,14 +130,14 @@ fn words(pdf: &Path) -> Vec<Vec<Word>> {
         .collect()
 }
 
-/// Words that lie over each other, by more than the edges of their boxes.
+/// Words that overlap by more than the edges of their boxes.
 fn overlaps(page: &[Word]) -> Vec<String> {
     let mut found = Vec::new();
     for (place, (a, one)) in page.iter().enumerate() {
         for (b, other) in &page[place + 1..] {
             let (width, height) = (a[2].min(b[2]) - a[0].max(b[0]), a[3].min(b[3]) - a[1].max(b[1]));
             let least = (a[3] - a[1]).min(b[3] - b[1]);
-            // An outline is a second text at the same place.
+            // An outline is a second copy of the text at the same position.
             let is_outline = one == other && (a[0] - b[0]).abs() < 0.5;
             if !is_outline && width > 1.0 && height > least * 0.3 {
                 found.push(format!("{one} over {other}"));
@@ -159,11 +160,11 @@ fn printed(chrome: &mut Chrome, page: &str, landscape: bool) -> Vec<Vec<Word>> {
 
 #[test]
 #[ignore = "needs Chromium, pdftotext"]
-fn on_paper_no_text_lies_over_other_text() {
+fn printed_text_does_not_overlap() {
     require(&[PDFTOTEXT]);
     let mut chrome = chrome();
     for history in [failing(), passing()] {
-        let (_, _, page) = told(&history);
+        let (_, _, page) = render(&history);
         for landscape in [false, true] {
             let pages = printed(&mut chrome, &page, landscape);
             assert!(pages.iter().map(Vec::len).sum::<usize>() > 300);
@@ -171,8 +172,8 @@ fn on_paper_no_text_lies_over_other_text() {
             assert_eq!(found, Vec::<String>::new(), "landscape: {landscape}");
         }
     }
-    // And this check can say no.
-    let (_, _, page) = told(&passing());
+    // Negative control: the check detects a planted overlap.
+    let (_, _, page) = render(&passing());
     let page = page.replace(
         "</body>",
         "<div style='position:relative;height:3em'><span style='position:absolute;left:0;top:0'>first</span>\

@@ -1,7 +1,7 @@
-//! The drawing as a file of its own.
+//! The standalone `counterexample.svg`.
 
 use crate::hostile::hostile;
-use crate::script::{Script, told, worked};
+use crate::script::{Script, render, worked};
 use crate::sentences::failing;
 use checker::Model;
 use evidence::coverage::Coverage;
@@ -9,26 +9,26 @@ use history::History;
 use results::counterexample_svg;
 use std::collections::BTreeSet;
 
-fn alone(history: &History) -> Option<String> {
+fn standalone_svg(history: &History) -> Option<String> {
     let analysis = checker::check(history, Model::Decree).unwrap();
-    let (results, ..) = told(history);
+    let (results, ..) = render(history);
     counterexample_svg(&results, history, &analysis, &Coverage::new(history))
 }
 
 #[test]
-fn it_is_the_very_drawing_of_the_report() {
+fn the_svg_matches_the_drawing_in_the_report() {
     let history = failing().history();
-    let svg = alone(&history).unwrap();
+    let svg = standalone_svg(&history).unwrap();
     let (_, drawing) = svg.split_once("?>\n").unwrap();
     let (before, after) = drawing.split_once("<style>").unwrap();
     let (_, after) = after.split_once("</style>").unwrap();
-    let (_, _, page) = told(&history);
+    let (_, _, page) = render(&history);
     assert!(page.contains(&format!("{before}{}", after.trim_end())));
 }
 
 #[test]
-fn it_needs_nothing_and_every_class_has_its_rule() {
-    let svg = alone(&failing().history()).unwrap();
+fn the_svg_is_self_contained_and_styles_every_class() {
+    let svg = standalone_svg(&failing().history()).unwrap();
     let document = roxmltree::Document::parse(&svg).unwrap();
     let elements = || document.descendants().filter(|it| it.is_element());
     assert!(elements().all(|it| !["script", "image", "a", "foreignObject"].contains(&it.tag_name().name())));
@@ -60,8 +60,8 @@ fn it_needs_nothing_and_every_class_has_its_rule() {
 }
 
 #[test]
-fn hostile_values_are_words_in_it_and_a_valid_run_has_none() {
-    let svg = alone(&hostile()).unwrap();
+fn hostile_values_are_escaped_and_a_valid_run_has_no_svg() {
+    let svg = standalone_svg(&hostile()).unwrap();
     assert!(
         !svg.contains(['\u{1b}', '\u{0}', '\u{202e}']) && !svg.contains("<script") && !svg.contains("<img")
     );
@@ -69,5 +69,5 @@ fn hostile_values_are_words_in_it_and_a_valid_run_has_none() {
     assert!(svg.len() < 100_000, "{}", svg.len());
     let mut script = Script::new(&["kill"]);
     worked(&mut script).kill(1, "n3", 100, 200);
-    assert_eq!(alone(&script.history()), None);
+    assert_eq!(standalone_svg(&script.history()), None);
 }
