@@ -172,7 +172,7 @@ impl VersionsRow {
         }
     }
 
-    /// The versions at a time, as a sentence: `Then n1 n3 ran 2.12, and n2 ran 2.10.`
+    /// The versions at a time, as a sentence: `At the violation, n1 n3 ran 2.12, and n2 ran 2.10.`
     pub fn at(&self, nodes: &[String], at_s: f64) -> String {
         let mut by_version: IndexMap<&str, Vec<&String>> = IndexMap::new();
         for node in nodes {
