@@ -1,12 +1,12 @@
-//! What machines and network backends can do. Each of them declares its [`Capabilities`], and
-//! `nemesis::availability` derives from those which faults a run can have.
+//! The capabilities of machines and network backends. Each declares its [`Capabilities`];
+//! `nemesis::availability` uses them to determine the available faults.
 
 use history::fault::PacketEffect;
 
-/// Something that a fault or an option needs from the machines and the network of a run.
+/// A capability that a fault or an option requires of the machines and the network.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub enum Need {
-    /// Packets suffer this effect. A partition drops them.
+    /// The network can apply this effect to packets. A partition needs the drop effect.
     PacketEffect(PacketEffect),
     /// A rule selects packets by their content.
     PacketMatch,
@@ -28,7 +28,7 @@ pub enum Need {
     ClientControl,
     /// The nodes start without data of earlier runs.
     EmptyCluster,
-    /// All nodes can start anew, and nothing from before reaches them.
+    /// All nodes can restart from scratch, with no data or packets left over from before.
     Reset,
     /// The nodes keep running after the run, where the user can reach them.
     LeaveRunning,
@@ -36,13 +36,14 @@ pub enum Need {
 
 /// The limits of one kind of machine or network.
 pub trait Capabilities {
-    /// Why a need cannot be met, with the remedy if there is one. `None` if it can.
+    /// Returns the reason why a need cannot be met, with the fix if there is one. Returns `None` if it can be
+    /// met.
     fn obstacle(&self, need: Need) -> Option<String>;
 
-    /// Where the limits apply, as the end of "is not supported": `with --network proxy`.
+    /// The phrase that follows "is not supported" in an error, such as `with --network proxy`.
     fn scope(&self) -> &'static str;
 
-    /// How to avoid all of these limits: `use --network switch`.
+    /// A hint on how to avoid all of these limits, such as `use --network switch`.
     fn alternative(&self) -> Option<&'static str> {
         None
     }

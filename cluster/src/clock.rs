@@ -1,16 +1,16 @@
-//! Clock faults: offset, jump, strobe and rate, while a node runs.
+//! Clock faults for running nodes: offset, jump, strobe and rate.
 //!
-//! libfaketime reads a control file whenever the node asks for the time of day. The file is
-//! replaced atomically. The monotonic clock stays right, as on a real machine. While the rate is
-//! not 1, libfaketime also scales sleeps and timeouts, as a crystal with the wrong frequency would.
+//! libfaketime reads a control file whenever the node asks for the time of day. The file is replaced
+//! atomically. The monotonic clock is unaffected, as on a real machine. While the rate is not 1, libfaketime
+//! also scales sleeps and timeouts, as a crystal with the wrong frequency would.
 //!
-//! Two observations show that a fault took effect. A program in the node's environment measures how
-//! far off the clock is ([`Clock::measure`]). The kernel reports whether the node has read the
-//! clock at all ([`ClockReading::node_read_clock`]).
+//! Two observations confirm that a fault took effect. A probe program in the node's environment measures the
+//! clock's offset ([`Clock::measure`]), and the kernel reports whether the node has read the clock at all
+//! ([`ClockReading::node_read_clock`]).
 //!
-//! Read next: `setting` for the arithmetic, `library` for what libfaketime needs and how it is
-//! tested, `compatibility` for the programs that it cannot affect, `strobe` for the clock that
-//! jumps to and fro.
+//! Read next: `setting` for the arithmetic, `library` for the setup and self-test of libfaketime,
+//! `compatibility` for the programs that libfaketime cannot affect, `strobe` for a clock that jumps back and
+//! forth.
 
 mod compatibility;
 mod control;
@@ -48,18 +48,18 @@ const CONTROL_IN_IMAGE: &str = "/harness-clock/control";
 pub struct ClockReading {
     /// Offset from the true time in nanoseconds, as seen by a program in the node's environment.
     pub offset_ns: i64,
-    /// Maximum error of the offset in either direction: half the run time of that program, on the
-    /// node's clock.
+    /// Maximum error of the offset in either direction: half the run time of the probe program, on the node's
+    /// clock.
     pub uncertainty_ns: i64,
     /// The offset that was set.
     pub expected_ns: i64,
-    /// Whether a process of the node has read the clock since the last change. If it never does, a
-    /// clock fault has no effect on it, whatever the clock shows.
+    /// Whether a process of the node has read the clock since the last change. A clock fault has no effect on
+    /// a node that never reads its clock.
     pub node_read_clock: bool,
 }
 
 impl ClockReading {
-    /// Whether the offset is the one that was set, within the measurement error. Rarely useful
+    /// Whether the measured offset matches the expected offset, within the measurement error. Rarely useful
     /// during a strobe, because the clock may have jumped since the measurement.
     pub fn as_expected(&self) -> bool {
         (self.offset_ns - self.expected_ns).abs() <= self.uncertainty_ns + NS_IN_MS as i64
@@ -77,8 +77,7 @@ pub fn check_program(argv: &[String]) -> Result<(), Missing> {
     check(argv, Programs::on(&path))
 }
 
-/// Checks a program like [`check_program`], but in an unpacked container image. `path` is the value of `PATH`
-/// there.
+/// Like [`check_program`], for a program in an unpacked container image. `path` is the image's `PATH`.
 ///
 /// # Errors
 /// Names the program, the reason and the remedy.
@@ -95,7 +94,7 @@ fn check(argv: &[String], programs: Programs<'_>) -> Result<(), Missing> {
     compatibility::check_program(argv, programs, &traits)
 }
 
-/// The error of a cluster whose nodes cannot have adjustable clocks.
+/// Builds the error that adjustable clocks are unavailable.
 pub(crate) fn unavailable(missing: Missing) -> Error {
     Error::lacking("give the nodes adjustable clocks", missing)
 }
@@ -123,8 +122,8 @@ impl Clock {
         self.library.check_command(command, image)
     }
 
-    /// Environment variables that make a program of the node use this clock. `image` is the file system of
-    /// its container image.
+    /// Environment variables that make a program of the node use this clock. `image` is the root file system
+    /// of the node's container image.
     pub(crate) fn environment(
         &self,
         command: &CommandLine,
@@ -140,7 +139,7 @@ impl Clock {
         Library::environment_with(&library, &control, &self.control.name, command, image)
     }
 
-    /// The folders that a node in a container image needs for its clock.
+    /// The directories to mount into a container node so that it can use this clock.
     pub(crate) fn folders(&self) -> [SharedFolder; 2] {
         let (library, _) = self.library.moved_to(LIBRARY_IN_IMAGE);
         let control = Path::new(&self.control.file).parent().unwrap_or(Path::new("/"));
@@ -150,13 +149,14 @@ impl Clock {
         ]
     }
 
-    /// Prepares the next start of the node, given the directory of its shared memory.
+    /// Prepares the next start of the node. `shared_memory` is the node's `/dev/shm`.
     pub(crate) fn prepare_start(&self, shared_memory: &Path) -> io::Result<()> {
         self.library.write_shared_files(shared_memory, &self.control.name)
     }
 
-    /// Applies a fault, which replaces the previous one. An offset counts from the true time; a rate
-    /// begins at the time that the clock shows. Returns how often an earlier strobe has jumped.
+    /// Applies a fault, replacing the previous fault. An offset is relative to the true time; a rate change
+    /// starts from the time that the clock currently shows. Returns the number of jumps of the previous
+    /// strobe, or 0 if there was none.
     ///
     /// # Errors
     /// When the control file cannot be replaced.
@@ -189,7 +189,7 @@ impl Clock {
         run_blocking(move || measure(&control, &library)).await
     }
 
-    /// [`Clock::measure`] for callers that may block.
+    /// Blocking version of [`Clock::measure`].
     pub(crate) fn measure_now(&self) -> Result<ClockReading, Error> {
         measure(&self.control, &self.library)
     }
@@ -198,8 +198,8 @@ impl Clock {
 fn measure(control: &Control, library: &Library) -> Result<ClockReading, Error> {
     let node_read_clock = control.node_read_clock();
     let sample = library.sample(&control.file, &format!("{}_probe", control.name));
-    // Discards the read by the probe. A simultaneous read by the node is lost too, which only understates
-    // the effect.
+    // Discard the probe's own read. A simultaneous read by the node is lost too, which only understates the
+    // effect.
     control.watcher.was_read();
     let sample = sample.context(format_args!("cannot read the clock of {}", control.node))?;
     let setting = control.lock().setting;

@@ -1,17 +1,16 @@
 //! The nodes of a run and the network between them.
 //!
-//! A [`Cluster`] starts, kills, pauses and queries its nodes. Several tasks may use it at once. A
-//! node is in one [`NodeState`] at a time, and an operation that its state does not allow returns
-//! an error. The caller decides which node to disturb, and when.
+//! A [`Cluster`] starts, kills, pauses and queries its nodes. Several tasks may use it concurrently. A node
+//! is in one [`NodeState`] at a time, and an operation that the state does not allow returns an error. The
+//! caller decides which node gets a fault, and when.
 //!
-//! A node that exits without having been stopped is reported as an [`UnexpectedExit`]. So is a node
-//! that was killed but ended by something other than that SIGKILL, and one that dies of a segmentation
-//! fault or the like while it restarts.
+//! An [`UnexpectedExit`] is reported if a node exits without having been stopped, if a killed node ends for
+//! another reason than the SIGKILL, or if a node crashes during a restart, for example with a segmentation
+//! fault.
 //!
-//! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the
-//! transitions; `reset` for rounds; `versions` for upgrades;
-//! `primary` and `member` for what nodes are asked; [`crate::machine`] for where
-//! a node runs.
+//! Read next: `lifecycle` for the states of a node; `start`, `stop` and `pause` for the transitions; `reset`
+//! for rounds; `versions` for upgrades; `primary` and `member` for queries to nodes; [`crate::machine`] for
+//! where a node runs.
 
 mod database;
 mod errors;
@@ -66,13 +65,12 @@ pub struct ClusterSpec {
     /// Directory of the run. Each node gets `nodes/<name>/` in it, with `stdout.log`, `stderr.log`,
     /// `command.txt` and `data/`.
     pub dir: PathBuf,
-    /// Mounts a disk that can fail and lose power over each node's `data/`. The seeds of the nodes'
-    /// disks derive from the one given here. While the cluster exists, only the node should use its
-    /// `data/`.
+    /// If set, a disk that can fail and lose power is mounted over each node's `data/`. The seed of each disk
+    /// is derived from the seed given here. While the cluster exists, only the node should use its `data/`.
     pub disks: Option<DiskSpec>,
-    /// Zero of the run's clock.
+    /// Time zero of the run's clock.
     pub epoch: Instant,
-    /// Path of the harness's own program, for `{harness}`.
+    /// Path of the harness executable, for `{harness}`.
     pub harness: PathBuf,
     /// Seed of the random choices in network faults.
     pub seed: u64,
@@ -81,8 +79,8 @@ pub struct ClusterSpec {
     /// Gives each node an adjustable clock; see [`crate::clock`]. Reading the time then costs a
     /// node a few microseconds.
     pub clocks: bool,
-    /// The machines of the nodes, and their network. The caller has entered the sandbox if the site needs it, and
-    /// started the reaper otherwise.
+    /// The machines of the nodes, and their network. The caller must have entered the sandbox if the site
+    /// needs it, or else have started the reaper.
     pub site: Site,
 }
 
@@ -149,11 +147,11 @@ impl Cluster {
         self.start_with(node, None).await
     }
 
-    /// Starts nodes all at once, and waits until they are ready. Returns their names in order, each with
-    /// the result of its start.
+    /// Starts nodes concurrently and waits until they are ready. Returns their names in order, each with the
+    /// result of its start.
     ///
-    /// If one of them exits, all nodes are killed and the results of some are missing: they may need the
-    /// one that has exited, and would use up their time limit.
+    /// If one node exits, all nodes are killed and some results are missing. The other nodes may depend on
+    /// the exited node, and would otherwise wait until their readiness timeout.
     pub async fn start_together(&self, nodes: &[String]) -> Vec<(String, Result<Started, StartError>)> {
         let indices: Vec<usize> = nodes.iter().filter_map(|node| self.index_of(node)).collect();
         let shared = Arc::clone(&self.shared);
@@ -164,29 +162,29 @@ impl Cluster {
         named.collect()
     }
 
-    /// The nodes in the order in which they have to become ready for the first time: those of one group
-    /// start together.
+    /// The start groups, in startup order. The nodes of a group start together, and must be ready before the
+    /// next group starts.
     pub fn start_groups(&self) -> &[Vec<String>] {
         &self.shared.start_groups
     }
 
-    /// The signal with which [`Cluster::terminate`] asks a node to end: `SIGTERM`.
+    /// The name of the signal that [`Cluster::terminate`] sends, such as `SIGTERM`.
     pub fn stop_signal(&self) -> &'static str {
         self.shared.spec.system.node.stop_signal().name()
     }
 
-    /// Executes the `setup` statements of `[node.database]`, each at the first node that accepts it. Does
-    /// nothing if the descriptor has none. Call it once, when all nodes are ready.
+    /// Executes the `setup` statements of `[node.database]`, each on the first node that accepts it. Does
+    /// nothing if the descriptor has none. Call this once, when all nodes are ready.
     ///
     /// # Errors
-    /// If no node accepts them.
+    /// If no node accepts a statement.
     pub async fn set_up_database(&self) -> Result<(), Error> {
         self.shared.set_up_database().await
     }
 
-    /// Starts a node like [`Cluster::start`], but interrupts its startup with SIGSTOP to all of its
-    /// processes. The node may then have loaded half of its data, or listen without answering. The
-    /// time limit for becoming ready begins after the interruption.
+    /// Starts a node like [`Cluster::start`], but interrupts its startup by sending SIGSTOP to all of its
+    /// processes. The node may then have loaded half of its data, or listen without responding. The
+    /// readiness timeout begins after the interruption.
     ///
     /// # Errors
     /// As [`Cluster::start`]. Failing to stop the node is not an error.
@@ -212,34 +210,34 @@ impl Cluster {
     }
 
     /// Simulates a power failure: kills a node like [`Cluster::kill`], then drops unsynced changes
-    /// from its disk as `policy` says. Afterwards the node is down and its disk has power again.
+    /// from its disk according to `policy`. Afterwards the node is down and its disk has power again.
     /// Runs to completion even if the future is dropped.
     ///
     /// # Errors
-    /// - If the node is neither up nor paused, or has no disk. Nothing has happened then.
-    /// - If the node exited before the signal reached it. Its disk has lost power all the same.
-    /// - If the disk does not come back. The node then remains in the state *stopping*.
+    /// - If the node is neither up nor paused, or has no disk. The call then has no effect.
+    /// - If the node exited before the signal reached it. Its disk still loses power.
+    /// - If the disk cannot be restored. The node then remains in the state *stopping*.
     pub async fn lose_power(&self, node: &str, policy: LossPolicy) -> Result<PowerLost, Error> {
         let index = self.index_for("kill", node)?;
         let shared = Arc::clone(&self.shared);
         run_to_completion(async move { shared.lose_power(index, policy).await }).await
     }
 
-    /// Sends SIGTERM, or the `stop_signal` of the descriptor, to a node's process group and waits until
-    /// the node is gone. Kills it after `patience`. Either way, the exit is not unexpected. Runs to
+    /// Sends SIGTERM, or the descriptor's `stop_signal`, to a node's process group and waits until the
+    /// node has exited. Kills the node after `grace_period`. Neither exit is reported as unexpected. Runs to
     /// completion even if the future is dropped.
     ///
     /// # Errors
     /// If the node is not up. A paused node would not handle the signal.
-    pub async fn terminate(&self, node: &str, patience: Duration) -> Result<Terminated, Error> {
+    pub async fn terminate(&self, node: &str, grace_period: Duration) -> Result<Terminated, Error> {
         let index = self.index_for("terminate", node)?;
         let shared = Arc::clone(&self.shared);
-        run_to_completion(async move { shared.terminate(index, patience).await }).await
+        run_to_completion(async move { shared.terminate(index, grace_period).await }).await
     }
 
-    /// Stops every process of a node with SIGSTOP, including those outside its process group, and
-    /// waits until the kernel confirms that none of their threads runs. Connections stay open but
-    /// get no answers. Runs to completion even if the future is dropped.
+    /// Stops every process of a node with SIGSTOP, including processes outside its process group, and
+    /// waits until the kernel confirms that all their threads are stopped. Connections stay open but
+    /// get no responses. Runs to completion even if the future is dropped.
     ///
     /// # Errors
     /// If the node is not up or exits meanwhile. Also if the kernel does not confirm the stop; the
@@ -277,8 +275,8 @@ impl Cluster {
         self.node(node).state()
     }
 
-    /// When a node exited unexpectedly, in nanoseconds on the run's clock. `None` if it did not, or was
-    /// started since.
+    /// The time of the node's unexpected exit, in nanoseconds on the run's clock. `None` if there was no
+    /// such exit since the node's last start.
     ///
     /// # Panics
     /// If there is no such node.
@@ -299,14 +297,13 @@ impl Cluster {
         }
     }
 
-    /// Asks all nodes at once whether they are the primary, as `[node.primary]` of the descriptor
-    /// defines it. Returns one answer for each node; nodes that are not up are not asked.
+    /// Asks all nodes concurrently whether they are the primary, as defined by `[node.primary]` in the
+    /// descriptor. Returns one result per node; nodes that are not up are not queried.
     pub async fn ask_for_primary(&self) -> Vec<PrimaryAnswer> {
         self.shared.ask_for_primary().await
     }
 
-    /// Asks one node whether it is the primary. Returns `None` without an answer; a node that is not up
-    /// is not asked.
+    /// Asks one node whether it is the primary. Returns `None` if the node is not up or does not respond.
     ///
     /// # Panics
     /// If there is no such node.
@@ -318,8 +315,8 @@ impl Cluster {
         }
     }
 
-    /// Asks one node for the members of the system. Returns their names, each with the ID that the
-    /// system uses for that member.
+    /// Queries the node `asked` for the members of the system. Returns a map from node name to the
+    /// system's ID for that member.
     ///
     /// # Errors
     /// If the node is not up or returns no member list, or if the descriptor has no
@@ -328,8 +325,8 @@ impl Cluster {
         self.shared.members(self.known_index(asked)?).await
     }
 
-    /// Asks one node to remove another, whose member ID is `id`. Success means that the node
-    /// accepted the request. Poll [`Cluster::members`] to see the change take effect.
+    /// Asks the node `asked` to remove `node`, which has the member ID `id`. Success only means that the
+    /// request was accepted. Poll [`Cluster::members`] to see the change take effect.
     ///
     /// # Errors
     /// As [`Cluster::members`]. The removal may take effect despite an error.
@@ -339,22 +336,23 @@ impl Cluster {
         self.shared.change_members(asked, node, change).await
     }
 
-    /// The version that a node has, or starts with next. `None` without versions, or such a node.
+    /// The version that a node runs, or will run at its next start. `None` if the descriptor has no versions
+    /// or there is no such node.
     pub fn version(&self, node: &str) -> Option<String> {
         let index = self.shared.nodes[self.index_of(node)?].version();
         Some(self.shared.spec.system.versions.get(index)?.name.clone())
     }
 
-    /// Executes what the descriptor has to be done before the first node changes to a version. Does nothing if
-    /// a node has it already.
+    /// Runs the descriptor's pre-upgrade hook for a version. Does nothing if a node already has that version.
     ///
     /// # Errors
-    /// If there is no such version, or its command keeps failing.
+    /// If there is no such version, or the hook keeps failing.
     pub async fn prepare_version(&self, version: &str) -> Result<(), Error> {
         self.shared.prepare_version(version).await
     }
 
-    /// Executes what the descriptor has to be done once all nodes have a version. Does nothing before that.
+    /// Runs the descriptor's post-upgrade hook for a version. Does nothing unless all nodes have that
+    /// version.
     ///
     /// # Errors
     /// As [`Cluster::prepare_version`].
@@ -362,19 +360,19 @@ impl Cluster {
         self.shared.finish_version(version).await
     }
 
-    /// Lets a node that is down start with another version from now on. Its data remains. Runs to completion
+    /// Sets the version for all later starts of a node that is down. Its data is kept. Runs to completion
     /// even if the future is dropped.
     ///
     /// # Errors
-    /// If the node is not down, there is no such version, or its files cannot be written.
+    /// If the node is not down, there is no such version, or the node's files cannot be written.
     pub async fn change_version(&self, node: &str, version: &str) -> Result<(), Error> {
         let index = self.known_index(node)?;
         let (shared, version) = (Arc::clone(&self.shared), version.to_owned());
         run_to_completion(async move { shared.change_version(index, &version).await }).await
     }
 
-    /// Starts a node, and kills it after this time, ready or not. Runs to completion even if the future is
-    /// dropped.
+    /// Starts a node and kills it after the delay `after`, ready or not. Runs to completion even if the
+    /// future is dropped.
     ///
     /// # Errors
     /// If the node is not down, or cannot be started at all.
@@ -384,7 +382,7 @@ impl Cluster {
         run_to_completion(async move { shared.start_and_kill(index, after).await }).await
     }
 
-    /// Asks one node to add another as a member.
+    /// Asks the node `asked` to add `node` as a member.
     ///
     /// # Errors
     /// As [`Cluster::remove_member`].
@@ -393,8 +391,8 @@ impl Cluster {
         self.shared.change_members(asked, node, MemberChange::Add).await
     }
 
-    /// Counts one more join of a node, for `{joins}`. Call this before adding the node as a new
-    /// member, so that a node that lags behind does not mistake it for the removed one.
+    /// Increments a node's `{joins}` counter. Call this before adding the node as a new member, so that
+    /// a lagging node does not mistake it for the removed member.
     ///
     /// # Panics
     /// If there is no such node.
@@ -402,8 +400,8 @@ impl Cluster {
         self.node(node).count_join();
     }
 
-    /// Sets whether a node may exit by itself without being reported by [`Cluster::exits`]. A node
-    /// may do so when it learns that it is no longer a member.
+    /// Sets whether a node may exit by itself without being reported by [`Cluster::exits`]. Some systems
+    /// exit when they learn that they are no longer a member.
     ///
     /// # Panics
     /// If there is no such node.
@@ -411,8 +409,8 @@ impl Cluster {
         self.node(node).lock().may_exit = is_allowed;
     }
 
-    /// Deletes a node's data. From now on the node starts as a new member, next to `members`, which
-    /// include itself.
+    /// Deletes a node's data. From now on the node starts as a new member of a cluster that consists of
+    /// `members`, which includes the node itself.
     ///
     /// # Errors
     /// If the node is not down, or its data cannot be deleted.
@@ -426,7 +424,7 @@ impl Cluster {
         reset.context(format_args!("{node}"))
     }
 
-    /// The exits that nobody asked for, as they happen.
+    /// Returns the channel on which unexpected exits are reported.
     ///
     /// # Panics
     /// If called twice: there is only one receiver.
@@ -434,7 +432,7 @@ impl Cluster {
         lock(&self.exits).take().expect("exits() is called once")
     }
 
-    /// Watches a node's stdout and stderr for the next line that matches, also across restarts.
+    /// Subscribes to the next matching line on a node's stdout or stderr, also across restarts.
     /// Only the first [`crate::log::LINE_BYTES_MAX`] bytes of a line are searched.
     ///
     /// # Panics
@@ -443,8 +441,7 @@ impl Cluster {
         self.node(node).watches.add(pattern)
     }
 
-    /// Reports all lines of a node that match, like [`Cluster::watch_log`], until the receiver is
-    /// dropped.
+    /// Like [`Cluster::watch_log`], but reports every matching line until the receiver is dropped.
     ///
     /// # Panics
     /// If there is no such node.
@@ -472,7 +469,7 @@ impl Cluster {
     /// If there is no such node.
     pub fn clock(&self, node: &str) -> Result<&dyn NodeClock, Error> {
         let clock = self.node(node).machine.clock();
-        clock.ok_or_else(|| failure!("the nodes of this run have no clocks that could be changed"))
+        clock.ok_or_else(|| failure!("the nodes of this run have no adjustable clocks"))
     }
 
     /// The system under test.
@@ -512,7 +509,7 @@ impl Cluster {
             .context("cannot write to the stdin of the node")
     }
 
-    /// The address at which clients reach a node.
+    /// A node's address as seen by clients.
     ///
     /// # Panics
     /// If there is no such node.
@@ -520,7 +517,7 @@ impl Cluster {
         self.shared.network.ip(node)
     }
 
-    /// The probe that recognizes whether a node is ready.
+    /// The readiness probe for a node's first start.
     ///
     /// # Panics
     /// If there is no such node.
@@ -537,7 +534,7 @@ impl Cluster {
         &self.shared.nodes[index]
     }
 
-    /// The index of a node to which something is to be done.
+    /// Looks up a node's index. `verb` names the operation in the error message.
     fn index_for(&self, verb: &str, node: &str) -> Result<usize, Error> {
         let index = self.index_of(node);
         index.ok_or_else(|| failure!("cannot {verb} {node:?}: there is no node of this name"))

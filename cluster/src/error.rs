@@ -1,5 +1,5 @@
-//! The error of operations whose callers only report it. Where a caller decides by the cause, there is an
-//! enum instead, such as `StartError`.
+//! The general error type, for callers that only report the error. Where a caller needs to match on the
+//! cause, an enum such as `StartError` is used instead.
 
 use std::fmt::{self, Display};
 use std::io;
@@ -8,14 +8,14 @@ use std::sync::Arc;
 
 type Source = dyn std::error::Error + Send + Sync;
 
-/// What failed, where, and how to fix it. The message includes that of its source.
+/// An error that says what failed, where, and how to fix it. The message includes the source's message.
 #[derive(Debug, Clone)]
 pub struct Error {
     message: String,
     source: Option<Arc<Source>>,
 }
 
-/// An [`Error`] without a source, from the arguments of `format!`.
+/// Creates an [`Error`] without a source. Takes the same arguments as `format!`.
 macro_rules! failure {
     ($($arguments:tt)+) => {
         $crate::error::Error::new(format!($($arguments)+))
@@ -31,7 +31,7 @@ impl Error {
         }
     }
 
-    /// The error `{context}: {source}`.
+    /// Creates an error with the message `{context}: {source}`.
     pub(crate) fn caused_by(context: impl Display, source: impl Into<Box<Source>>) -> Error {
         let source = source.into();
         Error {
@@ -40,17 +40,17 @@ impl Error {
         }
     }
 
-    /// The error of a machine that lacks something. `step` is what needs it.
+    /// Creates the error for a missing prerequisite. `step` is the action that needs it.
     pub(crate) fn lacking(step: impl Display, missing: Missing) -> Error {
         Error::caused_by(format_args!("cannot {step}"), missing)
     }
 
-    /// Wraps the error of a directory or file of the run.
+    /// Returns a function that wraps an error in creating a directory or file of the run.
     pub(crate) fn directory(path: &Path) -> impl FnOnce(io::Error) -> Error {
         move |source| Error::caused_by(format_args!("cannot create {}", path.display()), source)
     }
 
-    /// What this machine lacks, if that is the cause.
+    /// The missing prerequisite, if that is the cause of the error.
     pub fn missing(&self) -> Option<&Missing> {
         self.source.as_deref()?.downcast_ref()
     }
@@ -68,7 +68,7 @@ impl std::error::Error for Error {
     }
 }
 
-/// Conversions of errors whose message needs no context.
+/// Implements `From` for errors that need no added context.
 macro_rules! transparent {
     ($($source:ty),+) => {$(
         impl From<$source> for Error {
@@ -108,11 +108,11 @@ impl<T, E: Into<Box<Source>>> Context<T> for Result<T, E> {
     }
 }
 
-/// What is missing, and how to get it.
+/// A prerequisite that this machine lacks, and how to get it.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error, serde::Serialize, serde::Deserialize)]
 #[error("{reason}; {fix}")]
 pub struct Missing {
-    /// What this machine lacks or refuses.
+    /// The problem, such as a missing library or permission.
     pub reason: String,
     /// The remedy, as a command where possible.
     pub fix: String,

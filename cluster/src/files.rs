@@ -7,7 +7,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-/// Deletes everything in a directory and syncs it, so that a power failure does not undo that.
+/// Deletes everything in a directory and syncs it, so that the deletion survives a power failure.
 pub fn clear_dir(dir: &Path) -> io::Result<()> {
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
@@ -19,11 +19,11 @@ pub fn clear_dir(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
 
-/// Writes a file below `data` and syncs it and its directories. It then survives a power failure
-/// before the node's own first sync.
+/// Writes a file below `data` and syncs it and its parent directories, so that it survives a power failure
+/// even if the node never syncs.
 pub fn write_durably(path: &Path, content: &str, data: &Path) -> io::Result<()> {
     let below = path.strip_prefix(data).map_err(io::Error::other)?;
-    // The node may have put links there.
+    // The node may have created symlinks there, which must not lead out of `data`.
     sandbox::write_in(data, &Path::new("/").join(below), content)?;
     let parents = below.ancestors().skip(1);
     parents
@@ -31,7 +31,7 @@ pub fn write_durably(path: &Path, content: &str, data: &Path) -> io::Result<()> 
         .try_for_each(|dir| File::open(dir)?.sync_all())
 }
 
-/// A path as a word of a command.
+/// Converts a path to a string for use in a command.
 pub fn utf8(path: &Path) -> Result<String, Error> {
     let text = path.to_str().map(str::to_owned);
     text.ok_or_else(|| failure!("cannot use {path:?} in a node's command: the path must be UTF-8"))

@@ -2,14 +2,15 @@
 //!
 //! ```text
 //!   harness  --calls-->  ssh db1 sh  -->  agent on db1:  starts, kills and pauses the node,
-//!            <-reports-                                   disturbs packets, its disk and clock
+//!            <-reports-                                   injects network, disk and clock faults
 //! ```
 //!
-//! A [`HostList`] says which hosts there are. [`Hosts::connect`] starts an agent on each, and `machine::remote`
-//! runs a node through it. `network` disturbs the packets. Nothing an agent does outlives its connection.
+//! A [`HostList`] lists the hosts. [`Hosts::connect`] starts an agent on each host, and `machine::remote`
+//! runs a node through that agent. `network` injects packet faults. No effect of an agent outlives its
+//! connection.
 //!
-//! Read next: `file` for the description of hosts, `transport` for the way there, `protocol` for what both
-//! ends say, `agent` for the other end.
+//! Read next: `file` for the hosts file, `transport` for starting an agent, `protocol` for the messages,
+//! `agent` for the remote side.
 
 pub mod agent;
 mod connection;
@@ -43,12 +44,12 @@ use std::net::{Ipv4Addr, UdpSocket};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Version of the agent's program. Both ends have to be the same.
+/// The harness and the agent must have the same version.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
-/// Name of the harness among the hosts.
+/// The name of the harness in the list of a host's peers.
 const CLIENT: &str = crate::network::CLIENT;
-/// Number of questions about the time before a run.
-const CLOCK_QUESTIONS: usize = 5;
+/// Number of pings that measure a host's clock offset before a run.
+const CLOCK_SAMPLES: usize = 5;
 
 /// The hosts of a run, with an agent on each. Dropping it ends the agents, which undo all faults.
 #[derive(Debug)]
@@ -63,12 +64,13 @@ struct Host {
 }
 
 impl Hosts {
-    /// Starts the reaper, and an agent on the host of each node. Changes nothing there yet. Call it before any
-    /// thread exists. `program` is the harness, which is copied to the hosts. `has_devices` lets the nodes that the
-    /// agents start have disks that fail and wrong clocks.
+    /// Starts the reaper, and an agent on each node's host, without injecting any fault. Must be called
+    /// before
+    /// any thread exists. `program` is the harness executable, which is copied to the hosts. `has_devices`
+    /// enables disk and clock faults for nodes that the agents start.
     ///
     /// # Errors
-    /// Every host that cannot take part, with the reason; a line each.
+    /// One line for each unusable host, with the reason.
     pub fn connect(
         list: &HostList,
         nodes: &[String],
@@ -111,7 +113,7 @@ impl Hosts {
             let address = spec.find_address(&list.transport)?;
             let agent = transport::start_agent(list, &spec.name, own, has_devices && spec.service.is_none())?;
             let connection = Connection::new(&spec.node, agent, spec.service.is_some(), epoch);
-            (0..CLOCK_QUESTIONS).try_for_each(|_| connection.ask_time())?;
+            (0..CLOCK_SAMPLES).try_for_each(|_| connection.sample_clock())?;
             Ok(Host {
                 connection: Arc::new(connection),
                 address,
@@ -138,7 +140,7 @@ impl Hosts {
                 .map(|(address, node)| ((*node).to_owned(), *address))
                 .collect();
             others.extend(own_address(member.address).map(|own| (CLIENT.to_owned(), own)));
-            member.connection.done(Call::Join(Membership {
+            member.connection.call_expecting_done(Call::Join(Membership {
                 node: spec.node.clone(),
                 address: member.address,
                 others,
@@ -149,7 +151,7 @@ impl Hosts {
         Ok(hosts)
     }
 
-    /// Refuses this machine, whose own traffic would be cut, and hosts that are the same.
+    /// Rejects duplicate hosts, and a host that is this machine, where faults would hit local traffic.
     fn check_machines(&self) -> Result<(), Error> {
         let this = agent::this_machine();
         let mut known: BTreeMap<&str, &str> = BTreeMap::new();
@@ -160,35 +162,35 @@ impl Hosts {
             );
             if this.as_deref() == Some(machine) {
                 return Err(failure!(
-                    "the host of {node} is this machine, whose own traffic the faults would hit; omit --hosts to test here"
+                    "the host of {node} is this machine, where faults would affect local traffic; omit --hosts to test here"
                 ));
             }
             if let Some(other) = known.insert(machine, node) {
                 return Err(failure!(
-                    "{other} and {node} are on the same host; every node needs one of its own"
+                    "{other} and {node} are on the same host; every node needs a separate host"
                 ));
             }
         }
         Ok(())
     }
 
-    /// What each node's host can do, or why not. `argv` is the command of the nodes, if its program is one of
-    /// the hosts.
+    /// Checks which faults each node's host supports, with a reason for each unsupported fault. `argv` is the
+    /// nodes' command, if its program is installed on the hosts.
     ///
     /// # Errors
-    /// If a host does not answer.
+    /// If a host does not respond.
     pub fn examine(&self, argv: Option<&[String]>) -> Result<Vec<(String, Vec<Ability>)>, Error> {
         in_parallel(&self.members, |member| {
             match member.connection.call(Call::Examine {
                 argv: argv.map(<[String]>::to_vec),
             })? {
                 Answer::Abilities(abilities) => Ok((member.connection.node().to_owned(), abilities)),
-                _ => Err(unexpected_answer()),
+                _ => Err(unexpected_response()),
             }
         })
     }
 
-    /// By how much the times of a node's host may be wrong on the clock of the harness.
+    /// Maximum error of a host's timestamps after conversion to the harness's clock.
     pub fn uncertainty(&self, node: &str) -> Option<Duration> {
         self.connection(node)?.uncertainty()
     }
@@ -211,12 +213,12 @@ impl Hosts {
         member.map(|member| member.address)
     }
 
-    /// Undoes everything that this run did to the hosts. The agents cannot be used any more.
+    /// Undoes all effects of this run on the hosts. The agents cannot be used afterwards.
     pub fn leave(&self) -> Vec<(String, Result<Healed, Error>)> {
         self.heal_by(&Call::Leave)
     }
 
-    /// Undoes everything that any run did to the hosts, and ends runs that still use them.
+    /// Undoes the effects of all runs on the hosts, and ends any run that still uses them.
     pub fn heal(&self) -> Vec<(String, Result<Healed, Error>)> {
         self.heal_by(&Call::Heal)
     }
@@ -225,14 +227,14 @@ impl Hosts {
         threads::in_parallel(&self.members, |member| {
             let healed = match member.connection.call(call.clone()) {
                 Ok(Answer::Healed(healed)) => Ok(healed),
-                Ok(_) => Err(unexpected_answer()),
+                Ok(_) => Err(unexpected_response()),
                 Err(reason) => Err(reason),
             };
             (member.connection.node().to_owned(), healed)
         })
     }
 
-    /// Waits until a connection is lost, and returns which one and why.
+    /// Waits until a connection is lost, and returns a message with the node and the reason.
     pub async fn lost(&self) -> String {
         let lost = self.members.iter().map(|member| {
             let mut lost = member.connection.lost();
@@ -244,12 +246,13 @@ impl Hosts {
         select_all(lost).await.0
     }
 
-    /// Ends all agents at once, so that no host waits for the end of a run that has lost another one.
+    /// Ends all agents immediately, so that the remaining hosts are healed without waiting for the end of a
+    /// run that has lost a host.
     pub fn close(&self) {
         self.members.iter().for_each(|member| member.connection.close());
     }
 
-    /// Why a connection is lost, if one is.
+    /// The message for a lost connection, if there is one. Does not wait.
     pub fn lost_now(&self) -> Option<String> {
         self.members
             .iter()
@@ -263,26 +266,26 @@ impl Hosts {
     }
 }
 
-/// The error for an answer that an agent of the same version never gives.
-pub(crate) fn unexpected_answer() -> Error {
-    failure!("an unexpected answer")
+/// The error for a response of the wrong kind, which an agent of the same version never sends.
+pub(crate) fn unexpected_response() -> Error {
+    failure!("unexpected response from the agent")
 }
 
 impl Connection {
-    /// Makes a call without a result.
-    pub(crate) fn done(&self, call: Call) -> Result<(), Error> {
+    /// Makes a call that returns no value.
+    pub(crate) fn call_expecting_done(&self, call: Call) -> Result<(), Error> {
         match self.call(call)? {
             Answer::Done => Ok(()),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 
-    /// Writes a file below the run's folder on the host.
+    /// Writes a file below the run's directory on the host.
     pub(crate) fn write(&self, path: &str, content: &[u8], is_program: bool) -> Result<(), Error> {
         let mut chunks = content.chunks(CHUNK_BYTES);
         let first = chunks.next().unwrap_or_default();
         for (index, chunk) in std::iter::once(first).chain(chunks).enumerate() {
-            self.done(Call::Write {
+            self.call_expecting_done(Call::Write {
                 path: path.to_owned(),
                 content: BASE64_STANDARD.encode(chunk),
                 is_more: index > 0,
@@ -293,7 +296,7 @@ impl Connection {
     }
 }
 
-/// The address with which this machine reaches another. Nothing is sent.
+/// This machine's source address for packets to `other`. No packet is sent.
 fn own_address(other: Ipv4Addr) -> Option<Ipv4Addr> {
     let socket = UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).ok()?;
     socket.connect((other, 9)).ok()?;
@@ -303,7 +306,7 @@ fn own_address(other: Ipv4Addr) -> Option<Ipv4Addr> {
     }
 }
 
-/// Does something for all hosts at once. All errors are returned, a line each.
+/// Runs `work` for all items in parallel. The error lists all failures, one per line.
 fn in_parallel<T: Sync, R: Send>(
     items: &[T],
     work: impl Fn(&T) -> Result<R, Error> + Sync,

@@ -1,9 +1,9 @@
-//! System calls without a safe wrapper: every `unsafe` of this crate.
+//! System calls without a safe wrapper. This module contains all `unsafe` code of the crate.
 //!
-//! Each function is one call with its contract and makes no decisions. Callers are
-//! [`crate::sandbox`] (clone, signal dispositions), [`crate::process::reaper`] (clone, descriptors),
-//! [`crate::network`] (TUN devices, interface addresses) and [`crate::process`] (the steps between
-//! fork and exec).
+//! Each function wraps one call, documents its contract and contains no policy. Callers are
+//! [`crate::sandbox`] (clone, signal dispositions), [`crate::process::reaper`] (clone, file descriptors),
+//! [`crate::network`] (TUN devices, interface addresses) and [`crate::process`] (the steps between fork and
+//! exec).
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};
@@ -47,7 +47,7 @@ pub fn exit_now(code: i32) -> ! {
     unsafe { libc::_exit(code) }
 }
 
-/// Restores the default action of a signal, whatever was inherited.
+/// Restores the default action of a signal, overriding any inherited disposition.
 pub fn reset_signal(signal_kind: Signal) -> Result<(), Errno> {
     // SAFETY: no handler function is installed.
     unsafe { signal(signal_kind, SigHandler::SigDfl) }.map(drop)
@@ -67,7 +67,7 @@ pub fn set_title(arguments: Range<u64>, title: &[u8]) {
         return;
     };
     for (index, address) in (start..end).enumerate() {
-        // The last byte must stay zero, or the kernel appends the environment.
+        // The last byte must stay zero, or the kernel appends the environment to the command line.
         let byte = title.get(index).filter(|_| address + 1 < end).unwrap_or(&0);
         // SAFETY: the range is the argument area that the kernel set up on the main thread's
         // writable stack. This process has its own copy of it, and nothing in it reads the
@@ -166,13 +166,13 @@ pub struct NamespaceEntry {
     /// IPC namespace: System V objects and POSIX message queues.
     pub ipc: Arc<OwnedFd>,
     pub mounts: Arc<OwnedFd>,
-    /// Namespace of the host name, if the node has one of its own.
+    /// The UTS namespace, if the node has a separate hostname.
     pub host_name: Option<Arc<OwnedFd>>,
     /// The working directory, as a path in that mount namespace.
     pub dir: CString,
-    /// Receives the child's pid as the child itself sees it.
+    /// Receives the child's pid in the child's own PID namespace.
     pub pid_pipe: PipeWriter,
-    /// If set, the child enters a user namespace of its own, in which it is another user.
+    /// If set, the child enters a new user namespace and appears there as a different user.
     pub user: Option<Arc<UserMaps>>,
 }
 
@@ -186,7 +186,8 @@ pub struct UserMaps {
 }
 
 impl UserMaps {
-    /// Becomes the mapped user. Any process may do that, because it keeps its rights and gains none.
+    /// Enters a new user namespace as the mapped user. This needs no privileges, because the process keeps
+    /// its permissions and gains none.
     fn enter(&self) -> Result<(), Errno> {
         unshare(CloneFlags::CLONE_NEWUSER)?;
         // Required before an unprivileged process may map a group.
@@ -196,7 +197,7 @@ impl UserMaps {
     }
 }
 
-/// Writes to a file of the kernel, without allocating memory.
+/// Writes to a file in `/proc` without allocating memory.
 fn write_file(path: &CStr, content: &[u8]) -> Result<(), Errno> {
     let file = open(path, OFlag::O_WRONLY | OFlag::O_CLOEXEC, Mode::empty())?;
     write(&file, content).map(drop)
@@ -220,9 +221,9 @@ impl NamespaceEntry {
     }
 }
 
-/// Copies the mount at a path, with those below it. The copy belongs to no mount namespace yet.
+/// Clones the mount tree at a path. The clone is not yet attached to any mount namespace.
 pub fn copy_mount(path: &CStr) -> Result<OwnedFd, Errno> {
-    // linux/mount.h, which the crate libc lacks.
+    // From linux/mount.h; missing in the libc crate.
     const OPEN_TREE_CLONE: libc::c_uint = 1;
     let flags = OPEN_TREE_CLONE | libc::O_CLOEXEC as libc::c_uint | libc::AT_RECURSIVE as libc::c_uint;
     // SAFETY: the path is a C string, and the call returns a new descriptor or an error.
@@ -234,7 +235,7 @@ pub fn copy_mount(path: &CStr) -> Result<OwnedFd, Errno> {
 
 /// Mounts a copied mount at a path in the calling thread's mount namespace.
 pub fn attach_mount(copy: &OwnedFd, path: &CStr) -> Result<(), Errno> {
-    // linux/mount.h, which the crate libc lacks.
+    // From linux/mount.h; missing in the libc crate.
     const MOVE_MOUNT_F_EMPTY_PATH: libc::c_uint = 4;
     // SAFETY: both paths are C strings, and the descriptor is open.
     let result = unsafe {
@@ -250,9 +251,9 @@ pub fn attach_mount(copy: &OwnedFd, path: &CStr) -> Result<(), Errno> {
     Errno::result(result).map(drop)
 }
 
-/// Makes the mount at the working directory read-only, and those below it.
+/// Recursively makes the mount at the working directory read-only.
 pub fn make_read_only() -> Result<(), Errno> {
-    /// linux/mount.h, which the crate libc lacks.
+    /// `struct mount_attr` from linux/mount.h; missing in the libc crate.
     #[repr(C)]
     struct MountAttributes {
         set: u64,
@@ -267,7 +268,7 @@ pub fn make_read_only() -> Result<(), Errno> {
         propagation: 0,
         user_namespace: 0,
     };
-    // SAFETY: the path is a C string, and the size is that of the attributes.
+    // SAFETY: the path is a C string, and the size argument matches the attributes struct.
     let result = unsafe {
         libc::syscall(
             libc::SYS_mount_setattr,
@@ -281,11 +282,11 @@ pub fn make_read_only() -> Result<(), Errno> {
     Errno::result(result).map(drop)
 }
 
-/// Isolates a command: it starts in a new session and process group, in other namespaces if `entry`
-/// is given, and inherits only the three standard file descriptors.
+/// Sandboxes a command: it starts in a new session and process group, enters other namespaces if `entry` is
+/// given, and inherits only the three standard file descriptors.
 ///
-/// With `parent`, the pid of the calling process, the child is killed when the thread that starts
-/// it ends.
+/// If `parent` is set to the pid of the calling process, the child is killed when the thread that started it
+/// exits.
 pub fn isolate(command: &mut Command, entry: Option<NamespaceEntry>, parent: Option<Pid>) {
     let prepare = move || {
         if let Some(entry) = &entry {
@@ -299,8 +300,8 @@ pub fn isolate(command: &mut Command, entry: Option<NamespaceEntry>, parent: Opt
                 return Err(Errno::EOWNERDEAD.into());
             }
         }
-        // Only marked close-on-exec: the standard library still needs its own pipe to report a
-        // failed exec.
+        // Only mark them close-on-exec, because the standard library still needs its pipe to report a failed
+        // exec.
         close_range(3, libc::CLOSE_RANGE_CLOEXEC);
         Ok(())
     };
@@ -309,9 +310,9 @@ pub fn isolate(command: &mut Command, entry: Option<NamespaceEntry>, parent: Opt
     unsafe { command.pre_exec(prepare) };
 }
 
-/// Closes all file descriptors except the three standard ones and `kept`, which becomes descriptor
-/// 3. Only for a process in which no other code of this program runs, because owners of the other
-/// descriptors lose them.
+/// Closes all file descriptors except the three standard ones and `kept`, which is moved to descriptor 3.
+/// Only for a process in which no other code of this program runs, because any other owner of a descriptor
+/// would lose it.
 pub fn close_all_but(kept: OwnedFd) -> OwnedFd {
     let number = kept.into_raw_fd();
     if number != 3 {
@@ -319,7 +320,7 @@ pub fn close_all_but(kept: OwnedFd) -> OwnedFd {
         unsafe { libc::dup2(number, 3) };
     }
     close_range(4, 0);
-    // SAFETY: descriptor 3 is open, either from dup2 or from before, and nobody else owns it.
+    // SAFETY: descriptor 3 is open, either from dup2 or from before, and has no other owner.
     unsafe { OwnedFd::from_raw_fd(3) }
 }
 
@@ -327,8 +328,8 @@ pub fn close_all() {
     close_range(0, 0);
 }
 
-/// Kernels before 5.11 reject the call. Then only descriptors that the harness itself inherited
-/// stay open, because it opens its own with close-on-exec.
+/// Kernels before 5.11 reject the call. Even then, only descriptors that the harness inherited leak into a
+/// child, because the harness opens all others with close-on-exec.
 fn close_range(first: libc::c_uint, flags: libc::c_uint) {
     // SAFETY: the call takes three integers.
     unsafe { libc::syscall(libc::SYS_close_range, first, libc::c_uint::MAX, flags) };

@@ -1,27 +1,27 @@
 //! Runs the nodes of a distributed system and injects faults into them.
 //!
-//! This crate has the mechanisms: it starts a node, cuts a link or fails a disk, and measures the
+//! This crate provides the mechanisms: it starts a node, cuts a link or fails a disk, and measures the
 //! effect. The `nemesis` crate decides which fault hits which node, and when.
 //!
-//! Read [`cluster`] first. Faults are injected here:
+//! Read [`cluster`] first. The entry points for faults are:
 //!
 //! - Kill, terminate, pause: [`Cluster::kill`], [`Cluster::terminate`], [`Cluster::pause`].
-//! - Power failures: [`Cluster::lose_power`]. The disk then drops what was not synced.
+//! - Power failures: [`Cluster::lose_power`]. The disk then drops unsynced changes.
 //! - Partitions, lost and delayed packets: [`Network::install`], which takes a [`LinkRule`].
 //! - Full, slow and failing disks: [`NodeDisk::install`].
 //! - Clock skew: [`NodeClock::set`].
 //! - Membership changes: [`Cluster::remove_member`], [`Cluster::add_member`].
 //!
-//! Each node has a [`machine`]: this one, a container, or one of the [`hosts`]. A [`Site`] chooses the machines and
-//! the backend of the [`network`]. Both declare their [`Capabilities`].
+//! Each node has a [`machine`]: the local machine, a container, or one of the remote [`hosts`]. A [`Site`]
+//! chooses the machines and the [`network`] backend. Both declare their [`Capabilities`].
 //!
-//! Local nodes run in a [`sandbox`] of Linux namespaces, so nothing outlives a run. Where a machine allows no
-//! namespaces, the [`reaper`] cleans up instead. [`probe`] finds out what a machine allows. A [`process`] belongs to
-//! one node, and its output goes to a [`log`].
+//! Local nodes run in a [`sandbox`] of Linux namespaces, so nothing outlives a run. Where namespaces are
+//! unavailable, the [`reaper`] cleans up instead. [`probe`] detects the features of a machine. A
+//! [`process`] belongs to one node, and its output goes to a [`log`].
 //!
 //! All `unsafe` code is in `kernel.rs`.
 
-// Elsewhere, `harness/build.rs` ends the build.
+// On other systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
 mod capabilities;

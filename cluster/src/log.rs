@@ -1,12 +1,12 @@
 //! Log files of nodes: one per output stream, with a timestamp before each line.
 //!
-//! A line looks like `31.418042 text`, where the stamp is the time since the start of the run in
-//! seconds. Bytes are kept as they are, valid UTF-8 or not; only the length of a line and the size
-//! of a file are limited. Each stream has its own reader thread, so that stamps do not depend on
-//! the load of the runtime. Lines from the same read share a stamp.
+//! A line looks like `31.418042 text`, where the timestamp is in seconds since the start of the run. Bytes
+//! are kept unchanged, valid UTF-8 or not; only line length and file size are limited. Each stream has a
+//! dedicated reader thread, so that timestamps do not depend on the load of the runtime. Lines from the same
+//! read share a timestamp.
 //!
-//! All starts of a node append to the same files, separated by notes of the harness. [`LogWatch`]
-//! waits for a line.
+//! All starts of a node append to the same files, separated by notes from the harness. [`LogWatch`] waits for
+//! a line.
 
 mod watch;
 
@@ -23,39 +23,41 @@ use tokio::sync::oneshot;
 /// Bytes kept per line. The rest is dropped, and the line ends with a note about it.
 pub const LINE_BYTES_MAX: usize = 16 * 1024;
 
-/// Bytes written to a file per start of a node. A note marks the end of a full log.
+/// Maximum number of bytes written to a file per start of a node. A note marks the end of a full log.
 pub const FILE_BYTES_MAX: u64 = 512 * 1024 * 1024;
 
 /// Prefix of the harness's own notes.
 const NOTE_MARK: &str = "[harness]";
 
-/// How much of a file is searched for its last lines, and the maximum length of each.
+/// Number of bytes at the end of a file that are searched for the last lines, and the maximum length of each
+/// line.
 const TAIL_BYTES: u64 = 64 * 1024;
 const TAIL_LINE_CHARS: usize = 300;
 
-/// Opens a log for appending.
+/// Opens a log for appending, creating it if necessary.
 ///
 /// # Errors
-/// Those of the file system.
+/// If the file cannot be opened.
 pub fn open(path: &Path) -> io::Result<File> {
     File::options().create(true).append(true).open(path)
 }
 
-/// Appends a note of the harness. A single write keeps it from landing inside a line of the node's.
+/// Appends a note from the harness. It uses a single write, so that the note cannot land inside a line of the
+/// node.
 pub fn note(mut file: &File, at: Duration, text: &str) -> io::Result<()> {
     file.write_all(format!("{} {NOTE_MARK} {text}\n", Stamp(at)).as_bytes())
 }
 
-/// A line as it stands in a log, for lines that arrive without a stream.
+/// Formats a log line with its timestamp, for lines that do not arrive through a pipe.
 pub(crate) fn stamped(text: &[u8], at: Duration) -> Vec<u8> {
     [format!("{} ", Stamp(at)).as_bytes(), text, b"\n"].concat()
 }
 
-/// Copies a stream into a log on a new thread, until every process that could write to it is gone.
-/// The returned receiver completes when all of it is in the file.
+/// Copies a stream into a log on a new thread, until all writers have closed the stream. The returned
+/// receiver completes when all output is in the file.
 ///
 /// `on_line` is called with each complete line and the time at which its end arrived, before the
-/// line is written to the file. Lines are cut after `line_bytes_max` bytes.
+/// line is written to the file. Lines are truncated after `line_bytes_max` bytes.
 ///
 /// # Errors
 /// When the thread cannot be started.
@@ -70,8 +72,7 @@ pub fn follow(
     follow_with_partial(stream, file, epoch, name, line_bytes_max, on_line, |_| ())
 }
 
-/// Like [`follow`], and calls `on_partial_line` with the beginning of a line whose end has not
-/// arrived yet.
+/// Like [`follow`], but also calls `on_partial_line` with the beginning of an unterminated line.
 ///
 /// # Errors
 /// When the thread cannot be started.
@@ -159,9 +160,9 @@ struct LineStamper {
     in_line: bool,
     line_bytes: usize,
     cut_bytes: usize,
-    /// The current incomplete line, with its stamp.
+    /// The current incomplete line, with its timestamp.
     pending: Vec<u8>,
-    /// Where its text begins, after the stamp.
+    /// Start of the text in `pending`, after the timestamp.
     text_from: usize,
 }
 
@@ -177,8 +178,8 @@ impl LineStamper {
         }
     }
 
-    /// Adds bytes that arrived at time `at`, and appends the completed lines to `out`. `on_line`
-    /// gets each of them without its stamp.
+    /// Adds bytes that arrived at time `at`, and appends the completed lines to `out`. `on_line` gets each
+    /// completed line without its timestamp.
     fn push(&mut self, chunk: &[u8], at: Duration, out: &mut Vec<u8>, on_line: &mut impl FnMut(&[u8])) {
         let stamp = Stamp(at).to_string();
         for piece in chunk.split_inclusive(|byte| *byte == b'\n') {
@@ -226,7 +227,7 @@ impl std::fmt::Display for Stamp {
     }
 }
 
-/// Parts of lines that tell what went wrong. A long trace may follow them.
+/// Substrings that identify an error line. Such a line may be followed by a long stack trace.
 const ERROR_MARKS: [&str; 7] = [
     "FATAL",
     "PANIC",
@@ -237,9 +238,9 @@ const ERROR_MARKS: [&str; 7] = [
     "panicked at",
 ];
 
-/// Returns the last lines that a node wrote after byte `after` of a log: without stamps and notes
-/// of the harness, and safe to print on a terminal. If none of them tells what went wrong, up to half
-/// of them are earlier lines that do.
+/// Returns the last lines that a node wrote after byte `after` of a log, without timestamps and harness
+/// notes, and safe to print on a terminal. If none of them is an error line, up to half of them are replaced
+/// by earlier error lines.
 pub fn last_lines(path: &Path, after: u64, count: usize) -> Vec<String> {
     let Ok(bytes) = read_tail(path, after) else {
         return Vec::new();
@@ -249,7 +250,7 @@ pub fn last_lines(path: &Path, after: u64, count: usize) -> Vec<String> {
     let node_lines = node_lines.filter(|line| !line.starts_with(NOTE_MARK) && !line.trim().is_empty());
     let lines: Vec<&str> = node_lines.collect();
     let (before, tail) = lines.split_at(lines.len().saturating_sub(count));
-    let errors = match tail.iter().any(|line| tells_error(line)) {
+    let errors = match tail.iter().any(|line| is_error_line(line)) {
         true => Vec::new(),
         false => last_errors(before, (count / 2).max(1)),
     };
@@ -258,12 +259,12 @@ pub fn last_lines(path: &Path, after: u64, count: usize) -> Vec<String> {
     selected.map(|line| visible(line, TAIL_LINE_CHARS)).collect()
 }
 
-/// The last lines that tell what went wrong, in their order. Of lines that differ only in their numbers,
-/// such as the time, only the last one counts.
+/// The last error lines, in order. Lines that differ only in their digits, such as a timestamp, are reported
+/// once.
 fn last_errors<'a>(lines: &[&'a str], max: usize) -> Vec<&'a str> {
     let without_digits = |line: &str| line.replace(|c: char| c.is_ascii_digit(), "");
     let mut errors: Vec<&str> = Vec::new();
-    for &line in lines.iter().rev().filter(|line| tells_error(line)) {
+    for &line in lines.iter().rev().filter(|line| is_error_line(line)) {
         let is_new = errors
             .iter()
             .all(|other| without_digits(other) != without_digits(line));
@@ -275,7 +276,7 @@ fn last_errors<'a>(lines: &[&'a str], max: usize) -> Vec<&'a str> {
     errors
 }
 
-fn tells_error(line: &str) -> bool {
+fn is_error_line(line: &str) -> bool {
     ERROR_MARKS.iter().any(|mark| line.contains(mark))
 }
 

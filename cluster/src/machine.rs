@@ -30,23 +30,24 @@ pub(crate) trait Machine: Debug + Send + Sync {
     /// The paths for the templates of the descriptor.
     fn paths(&self) -> &Paths;
 
-    /// Whether the harness starts programs there. A service that runs already has no setup and no companions.
+    /// Whether the harness starts the node's programs. False for an attached service, which has no setup
+    /// command and no companions.
     fn starts_programs(&self) -> bool {
         true
     }
 
-    /// Writes files of the descriptor so that they survive a power failure.
+    /// Writes and syncs the descriptor's files, so that they survive a power failure.
     fn write_files(&self, recipe: &NodeRecipe, files: Vec<(PathBuf, String)>) -> Result<(), Error>;
 
-    /// Returns the data directory to its state before `write_files`. The node is down.
+    /// Restores the data directory to its state before `write_files`. The node must be down.
     fn clear_data(&self, recipe: &NodeRecipe) -> Result<(), Error>;
 
-    /// Adds what a command needs in its environment to see the node's clock.
+    /// Adds the environment variables that make a command use the node's clock.
     fn adapt_command(&self, _recipe: &NodeRecipe, _command: &mut CommandLine) -> Result<(), Error> {
         Ok(())
     }
 
-    /// Prepares the machine to run these commands, which include those of all versions.
+    /// Prepares the machine to run `commands`, which cover all versions.
     fn install(
         &mut self,
         _recipe: &NodeRecipe,
@@ -56,7 +57,7 @@ pub(crate) trait Machine: Debug + Send + Sync {
         Ok(())
     }
 
-    /// Prepares the machine to run another version. The node is down, and keeps its data.
+    /// Prepares the machine to run another version, keeping the node's data. The node must be down.
     fn change_version(&self, _recipe: &NodeRecipe, _variables: &NodeVariables<'_>) -> Result<(), Error> {
         Ok(())
     }
@@ -64,11 +65,12 @@ pub(crate) trait Machine: Debug + Send + Sync {
     /// Starts a process of the node. Must be called within a runtime.
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process>;
 
-    /// Empties the node's `/tmp` and shared memory, as a power failure does. The node is down, and will start
-    /// with `next`.
+    /// Empties the node's `/tmp` and shared memory, as a power failure does. The node must be down. `next` is
+    /// the command of its next start.
     fn lose_memory(&self, next: &CommandLine) -> io::Result<()>;
 
-    /// A hint for the user, if the last output of a node that exited points to a limit of this machine.
+    /// Returns a hint for the user if the last output of an exited node points to a limitation of this
+    /// machine.
     fn explain_exit(&self, _output: &[String]) -> Option<String> {
         None
     }
@@ -93,18 +95,18 @@ pub(crate) struct Paths {
     pub descriptor: String,
 }
 
-/// What every implementation is created from.
+/// The parameters for creating any kind of machine.
 pub(crate) struct MachineSpec<'a> {
     pub system: &'a System,
     /// The recipe of this node in the first version.
     pub recipe: &'a NodeRecipe,
     pub node: &'a str,
-    /// Position among the nodes, from 1.
+    /// Position among the nodes, starting at 1.
     pub number: usize,
     pub node_count: usize,
     /// The node's directory in the run, with an empty `data` in it.
     pub dir: &'a Path,
-    /// The program of the harness.
+    /// Path of the harness executable.
     pub harness: &'a Path,
     pub disk: Option<DiskSpec>,
 }
@@ -123,7 +125,7 @@ impl MachineSpec<'_> {
     }
 }
 
-/// What a node on this machine gets from the sandbox.
+/// The resources that the sandbox provides to a local node.
 pub(crate) struct Sandboxed {
     /// The node's network namespace.
     pub network: Arc<OwnedFd>,

@@ -1,5 +1,5 @@
-//! The network between the nodes. Each node has an address of its own, and every packet between
-//! two of them passes through the harness.
+//! The network between the nodes. Each node has a separate address, and every packet between two
+//! nodes passes through the harness.
 //!
 //! ```text
 //!   namespace of n1          the harness             namespace of n2
@@ -8,27 +8,28 @@
 //!                   "client": 10.0.0.254 on a TUN in the harness's own namespace
 //! ```
 //!
-//! Links are *directed*: n1 to n2 and n2 to n1 are two links with separate counters, and a rule
-//! applies to any set of links, including those of the client. There is no firewall, no bridge and
-//! no cooperation from the system under test. The nemesis decides which links to disturb, and when.
+//! The nodes and the client are the network's *endpoints*. Links are *directed*: n1 to n2 and n2 to n1
+//! are two links with separate counters. A rule applies to any set of links, including the client's
+//! links. This needs no firewall, no bridge and no cooperation from the system under test. The
+//! nemesis decides which links get faults, and when.
 //!
 //! Three more [`Backend`]s share the rules and counters: TCP proxies on loopback addresses, which see
 //! chunks of streams instead of packets; a message router for nodes that have only stdin and
-//! stdout; and the kernels of other machines on which the nodes run.
+//! stdout; and the kernels of remote hosts on which the nodes run.
 //!
 //! Read next: `link_rule` for the rules, `pipeline` for how packets pass the rules, `switch`,
 //! `proxy`, `messages` and `remote` for the backends, `localhost` for nodes with fixed addresses,
-//! `capture` for the file that Wireshark opens.
+//! `capture` for packet captures.
 
 mod backend;
 mod capture;
 mod corruption;
 mod counters;
-pub(crate) mod detour;
+pub(crate) mod userspace_path;
 mod distribution;
 mod effect;
 mod headers;
-mod host;
+mod endpoint;
 
 mod link_rule;
 mod localhost;
@@ -55,7 +56,7 @@ pub use capture::{Capture, CaptureSummary, PacketNote};
 pub(crate) use counters::{Counters, RuleStats};
 pub use counters::{LinkCounters, RuleCounters, RuleLinkCounters, Strays, Traffic};
 pub use link_rule::{Effect, Latency, LinkRule};
-pub use messages::{Asking, NoAnswer};
+pub use messages::{Asking, NoResponse};
 pub use names::{CLIENT, NODES_MAX};
 pub(crate) use queue::Link as LinkIds;
 pub use rules::RuleId;
@@ -66,7 +67,7 @@ use crate::capabilities::{Capabilities, Need};
 use crate::error::{Error, failure};
 use history::fault::{Link, PacketEffect, PacketMatch};
 pub(crate) use messages::Messages;
-use names::{check_names, host_names};
+use names::{check_names, endpoint_names};
 use std::net::Ipv4Addr;
 use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::path::Path;
@@ -75,10 +76,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::watch;
 use worker::Command;
 
-/// Index into [`Network::hosts`]: the nodes in their order, then the client.
-pub type HostId = usize;
+/// Identifies an endpoint by its index in [`Network::hosts`]: the nodes in order, then the client.
+pub type EndpointId = usize;
 
-/// A running network. Dropping it stops its thread; namespaces go with their last process.
+/// A running network. Dropping it stops its thread; each namespace disappears with its last process.
 #[derive(Debug)]
 pub struct Network {
     names: Arc<[String]>,
@@ -90,22 +91,23 @@ pub struct Network {
 }
 
 impl Network {
-    /// Builds one host per node and the client, and starts the switch between them. Must be called
-    /// inside the sandbox, since the client's interface is made in the caller's network namespace.
+    /// Creates an endpoint for each node and for the client, and starts the switch between them. Must be
+    /// called inside the sandbox, because the client's interface is created in the caller's network
+    /// namespace.
     ///
-    /// `seed` determines the random choices of rules: the n-th packet that a rule acts on, on a
-    /// given link, fares the same in every network with this seed. Which packet is the n-th depends
-    /// on the hosts.
+    /// `seed` determines the random choices of rules: with the same seed, the n-th packet that a rule
+    /// acts on, on a given link, is always treated the same. Which packet is the n-th depends on the
+    /// endpoints.
     ///
     /// # Errors
-    /// When a name is invalid, or the machine refuses a step.
+    /// When a name is invalid, or a system call fails.
     pub fn start(nodes: &[String], seed: u64) -> Result<Network, Error> {
         Network::new(nodes, seed, |names, counters| {
             switch::SwitchTransport::start(names, None, counters)
         })
     }
 
-    /// Starts a switch like [`Network::start`], on which all hosts have the address 127.0.0.1. `ports` has those of
+    /// Like [`Network::start`], but all endpoints have the address 127.0.0.1. `ports` lists the ports of
     /// each node.
     ///
     /// # Errors
@@ -124,7 +126,7 @@ impl Network {
     /// of loopback addresses begins.
     ///
     /// # Errors
-    /// When a name is invalid, `ports` is empty, or the machine refuses a step.
+    /// When a name is invalid, `ports` is empty, or a system call fails.
     pub fn start_proxies(nodes: &[String], ports: &[u16], seed: u64) -> Result<Network, Error> {
         Network::new(nodes, seed, |names, counters| {
             proxy::ProxyTransport::start(names, ports, seed, counters)
@@ -137,21 +139,21 @@ impl Network {
     /// `seed` is used as in [`Network::start`], and by the services that nodes can call.
     ///
     /// # Errors
-    /// When a name is invalid, or the machine refuses a step.
+    /// When a name is invalid, or a system call fails.
     pub fn start_messages(nodes: &[String], seed: u64) -> Result<Network, Error> {
         Network::new(nodes, seed, |names, counters| {
             messages::MessageTransport::start(names, seed, counters)
         })
     }
 
-    /// Starts a backend, which gets the names of the nodes and of the client.
+    /// Starts a backend by calling `start` with the names of all endpoints.
     pub(crate) fn new<T: Transport + 'static>(
         nodes: &[String],
         seed: u64,
         start: impl FnOnce(&Arc<[String]>, Arc<Counters>) -> Result<T, Error>,
     ) -> Result<Network, Error> {
         check_names(nodes)?;
-        let names = host_names(nodes);
+        let names = endpoint_names(nodes);
         let counters = Arc::new(Counters::new(Arc::clone(&names)));
         Ok(Network {
             transport: Box::new(start(&names, Arc::clone(&counters))?),
@@ -162,13 +164,13 @@ impl Network {
         })
     }
 
-    /// The backend that connects the hosts.
+    /// The backend that connects the endpoints.
     pub fn backend(&self) -> Backend {
         self.transport.backend()
     }
 
-    /// A client that sends requests to nodes as messages. `number` counts from 1 and must be
-    /// unique. `None` unless the backend is [`Backend::Messages`].
+    /// Creates a client that sends Maelstrom requests to nodes. `number` starts at 1 and must be unique.
+    /// `None` unless the backend is [`Backend::Messages`].
     pub fn asking(&self, number: u64) -> Option<Asking> {
         self.messages()
             .map(|messages| Asking::new(Arc::clone(messages), number))
@@ -180,8 +182,8 @@ impl Network {
         self.messages().map(|messages| messages.between_servers())
     }
 
-    /// The nodes that wrote something else than messages to stdout, each with its first problem in a
-    /// sentence. Empty unless the backend is [`Backend::Messages`].
+    /// The nodes that wrote anything other than messages to stdout, each with a description of its first
+    /// invalid output. Empty unless the backend is [`Backend::Messages`].
     pub fn invalid_output(&self) -> Vec<(String, String)> {
         self.messages()
             .map(|messages| messages.invalid_output())
@@ -224,70 +226,70 @@ impl Network {
         self.transport.messages()
     }
 
-    /// Names of all hosts: the nodes in their order, then [`CLIENT`].
+    /// Names of all endpoints: the nodes in order, then [`CLIENT`].
     pub fn hosts(&self) -> &[String] {
         &self.names
     }
 
-    /// Index of the host with this name.
-    pub fn host(&self, name: &str) -> Option<HostId> {
+    /// Index of the endpoint with this name.
+    pub fn host(&self, name: &str) -> Option<EndpointId> {
         self.names.iter().position(|known| known == name)
     }
 
-    /// Address at which the client reaches a host.
+    /// An endpoint's address as seen by the client.
     ///
     /// # Panics
-    /// When no host has this name.
+    /// When no endpoint has this name.
     pub fn ip(&self, name: &str) -> Ipv4Addr {
         self.address(CLIENT, name)
     }
 
-    /// Address at which the host `viewer` reaches the host `name`. When both are the same, the
-    /// address at which it listens.
+    /// The address of the endpoint `name` as seen by the endpoint `viewer`. If both are the same, this is
+    /// the endpoint's listening address.
     ///
     /// # Panics
-    /// When no host has one of these names.
+    /// When either name is unknown.
     pub fn address(&self, viewer: &str, name: &str) -> Ipv4Addr {
         self.transport
-            .address(self.known_host(viewer), self.known_host(name))
+            .address(self.known_endpoint(viewer), self.known_endpoint(name))
     }
 
-    /// Network namespace of a host, for `setns`.
+    /// Network namespace of an endpoint, for `setns`.
     ///
     /// # Panics
-    /// When no host has this name, or the backend is not the switch: only that one has namespaces.
+    /// When no endpoint has this name, or the backend is not the switch. Only the switch has namespaces.
     pub fn namespace(&self, name: &str) -> BorrowedFd<'_> {
-        let namespace = self.transport.namespace(self.known_host(name));
+        let namespace = self.transport.namespace(self.known_endpoint(name));
         namespace
             .unwrap_or_else(|| panic!("{name} has no network namespace"))
             .as_fd()
     }
 
-    /// [`Network::namespace`] for a process that is being started and has to keep it open. `None`
-    /// without the switch.
+    /// Like [`Network::namespace`], but returns a shared handle that a starting process can keep open. `None`
+    /// unless the backend is the switch.
     pub(crate) fn shared_namespace(&self, name: &str) -> Option<Arc<OwnedFd>> {
-        self.transport.namespace(self.known_host(name)).cloned()
+        self.transport.namespace(self.known_endpoint(name)).cloned()
     }
 
-    /// Notes that a node has a process. Proxies refuse connections to the node until then. The
-    /// switch ignores this: the kernel refuses connections in the node's own namespace.
+    /// Marks a node as running. Until then, proxies refuse connections to the node. The switch ignores
+    /// this, because the kernel refuses connections in the node's namespace.
     ///
     /// # Panics
-    /// When no host has this name.
+    /// When no endpoint has this name.
     pub fn open(&self, name: &str) {
-        self.transport.set_running(self.known_host(name), true);
+        self.transport.set_running(self.known_endpoint(name), true);
     }
 
-    /// Notes that a node has no process any more; see [`Network::open`].
+    /// Marks a node as no longer running; see [`Network::open`].
     ///
     /// # Panics
-    /// When no host has this name.
+    /// When no endpoint has this name.
     pub fn close(&self, name: &str) {
-        self.transport.set_running(self.known_host(name), false);
+        self.transport.set_running(self.known_endpoint(name), false);
     }
 
-    /// Delivers everything that is under way. Call it while no node runs, so that no old message reaches the next
-    /// processes.
+    /// Delivers all packets in flight. Call this while no node is running, so that no old message reaches the
+    /// next processes.
     pub(crate) fn flush(&self) {
         if let Some(worker) = self.transport.worker() {
             worker.execute(Command::Flush);
@@ -297,22 +299,22 @@ impl Network {
     /// Whether a closed connection still occupies one of these TCP ports of a node that is down. Always false without
     /// the switch.
     pub(crate) fn has_occupied_port(&self, name: &str, ports: &[u16]) -> bool {
-        let namespace = self.transport.namespace(self.known_host(name));
-        !ports.is_empty() && namespace.is_some_and(|namespace| host::has_occupied_port(namespace, ports))
+        let namespace = self.transport.namespace(self.known_endpoint(name));
+        !ports.is_empty() && namespace.is_some_and(|namespace| endpoint::has_occupied_port(namespace, ports))
     }
 
-    /// Installs a rule after all others. It is in force when this returns: it applies to every
-    /// packet that is sent from now on, and to those that are still under way. Blocks until the
-    /// switch has taken the rule, which is well under a millisecond.
+    /// Installs a rule after all other rules. The rule is active when this returns: it applies to all
+    /// later packets, and to packets that are still in flight. Blocks until the switch has accepted
+    /// the rule, which takes well under a millisecond.
     ///
     /// # Errors
-    /// When a link names an unknown host or the same host twice, the regular expression is invalid,
-    /// or the backend does not support the effect. Then nothing is installed.
+    /// When a link names an unknown endpoint or the same endpoint twice, the regular expression is
+    /// invalid, or the backend does not support the effect. Nothing is installed then.
     pub fn install(&self, rule: &LinkRule) -> Result<RuleId, Error> {
         if let Effect::Fault(effect) = rule.effect {
             self.require(Need::PacketEffect(effect))?;
         }
-        // Numbering packets across links needs one place through which all of them pass.
+        // Numbering packets across several links requires that they all pass through one place.
         let is_numbered = rule
             .matching
             .as_ref()
@@ -350,7 +352,7 @@ impl Network {
         })
     }
 
-    /// Counters of a rule so far, link by link in the order in which the rule names them.
+    /// The current counters of a rule, one entry per link in the rule's order.
     ///
     /// # Panics
     /// When the rule belongs to another network.
@@ -358,12 +360,12 @@ impl Network {
         self.rules.stats(rule).snapshot()
     }
 
-    /// Number of packets that a rule has acted on, as it changes:
+    /// Subscribes to the number of packets that a rule has acted on:
     /// `matched(&rule).wait_for(|packets| *packets >= 1)`.
     ///
-    /// The number changes while the packet is still in the switch. To do something before the
-    /// packet arrives, hold it and heal the rule afterwards. When the rule is healed, waiting ends
-    /// with an error.
+    /// The number changes while the packet is still in the switch. To act before the packet arrives,
+    /// hold the packet and heal the rule afterwards. Healing the rule ends the subscription with an
+    /// error.
     ///
     /// # Panics
     /// When the rule belongs to another network.
@@ -371,14 +373,14 @@ impl Network {
         self.rules.stats(rule).watch_matches()
     }
 
-    /// Removes a rule. When this returns, the switch no longer applies it, the packets that it held
-    /// are released in the order in which they came, and the counters are final. Packets that it
-    /// delayed still arrive at their time.
+    /// Removes a rule. When this returns, the switch no longer applies the rule, its held packets have
+    /// been released in arrival order, and its counters are final. Packets that it delayed still
+    /// arrive at their scheduled time.
     ///
     /// # Panics
     /// When the rule belongs to another network.
     pub fn heal(&self, rule: RuleId) -> RuleCounters {
-        // First, because it panics for a rule of another network. Numbers are unique only within
+        // Do this first, because it panics for a rule of another network. Rule numbers are unique only within
         // one network, so the command would heal the wrong rule.
         let stats = self.rules.stats(&rule);
         self.transport.heal(rule.number());
@@ -428,7 +430,7 @@ impl Network {
         worker.execute(Command::SetTap(tap));
     }
 
-    /// Counters of every directed link since the start, including those of the client.
+    /// Counters of every directed link since the start, including the client's links.
     pub fn links(&self) -> Vec<LinkCounters> {
         self.transport.refresh_counters();
         self.counters.links()
@@ -439,9 +441,9 @@ impl Network {
         self.counters.strays()
     }
 
-    fn known_host(&self, name: &str) -> HostId {
+    fn known_endpoint(&self, name: &str) -> EndpointId {
         self.host(name)
-            .unwrap_or_else(|| panic!("unknown host {name:?}; the hosts are {}", self.names.join(", ")))
+            .unwrap_or_else(|| panic!("unknown endpoint {name:?}; the endpoints are {}", self.names.join(", ")))
     }
 }
 
@@ -450,7 +452,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_network_is_never_built_on_the_machine_itself() {
+    fn the_switch_is_refused_outside_the_sandbox() {
         let refused = Network::start(&["n1".to_owned()], 1);
         assert!(refused.unwrap_err().to_string().contains("needs the sandbox"));
     }

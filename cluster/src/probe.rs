@@ -1,8 +1,8 @@
-//! Finds out what this machine supports by trying each capability in a child process. Everything
-//! the child creates disappears with its namespaces.
+//! Detects what this machine supports by trying each capability in a child process. Everything that the child
+//! creates disappears with its namespaces.
 //!
-//! `harness doctor` reports the results. A test run probes only what some faults need beforehand;
-//! the rest fails when it is first used, with the same reasons and remedies.
+//! `harness doctor` reports the results. A test run probes in advance only the capabilities that certain
+//! faults need; other missing capabilities fail on first use, with the same reasons and remedies.
 
 use crate::clock::Library;
 use crate::error::{Error, Missing};
@@ -22,7 +22,7 @@ use std::io::{PipeReader, PipeWriter, Read, Write};
 use std::net::{Ipv4Addr, TcpListener};
 use std::sync::Arc;
 
-/// The nodes of a network that is tried.
+/// The nodes of the trial network.
 const NODES: [&str; 2] = ["n1", "n2"];
 
 /// A capability that runs need, and whether this machine has it.
@@ -32,11 +32,11 @@ pub struct Capability {
     pub name: &'static str,
     /// Whether every run in the sandbox needs it.
     pub required: bool,
-    /// Details of the capability, or what is missing and how to fix it.
+    /// Details if the capability is available, or else the missing prerequisite and its fix.
     pub ok: Result<String, Missing>,
 }
 
-/// One thing to try inside the namespaces.
+/// One check to run inside the namespaces.
 #[derive(Clone, Copy)]
 struct Step {
     name: &'static str,
@@ -55,7 +55,7 @@ impl Step {
     }
 }
 
-/// Everything to try inside the namespaces. Each step depends on those before it.
+/// All checks to run inside the namespaces. Each step depends on the previous steps.
 const STEPS: [Step; 5] = [
     Step {
         name: "private mounts",
@@ -101,7 +101,7 @@ const STEPS: [Step; 5] = [
 /// Steps for disk faults only.
 const DISK_STEPS: [Step; 2] = [STEPS[0], STEPS[4]];
 
-/// Steps for clock faults, which alone need libfaketime.
+/// Steps for clock faults, the only faults that need libfaketime.
 const CLOCK_STEPS: [Step; 2] = [
     STEPS[0],
     Step {
@@ -114,8 +114,8 @@ const CLOCK_STEPS: [Step; 2] = [
     },
 ];
 
-/// Probes what clock faults need. Call it like [`capabilities`]. Where namespaces are refused, they
-/// are what is missing.
+/// Probes the prerequisites of clock faults. Like [`capabilities`], this must be called before any other
+/// thread exists. If namespaces are unavailable, that is reported as the missing prerequisite.
 ///
 /// # Errors
 /// When the probe itself cannot run.
@@ -123,7 +123,8 @@ pub fn clocks() -> Result<Capability, SandboxError> {
     last_of(&CLOCK_STEPS)
 }
 
-/// Probes what disk faults need. Call it like [`capabilities`].
+/// Probes the prerequisites of disk faults. Like [`capabilities`], this must be called before any other
+/// thread exists.
 ///
 /// # Errors
 /// When the probe itself cannot run.
@@ -139,8 +140,8 @@ fn last_of(steps: &[Step; 2]) -> Result<Capability, SandboxError> {
     Ok(steps[1].capability(last.ok))
 }
 
-/// Probes the network that works without namespaces: TCP proxies on loopback addresses. They are
-/// gone when this returns.
+/// Probes the network backend that works without namespaces: TCP proxies on loopback addresses. The proxies
+/// are stopped before this returns.
 pub fn proxies() -> Capability {
     let start = || -> Result<Network, Box<dyn std::error::Error>> {
         let free_port = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()?.port();
@@ -165,11 +166,10 @@ pub fn proxies() -> Capability {
 /// Mounts a disk in a directory that only this process sees.
 fn try_disk() -> Result<String, Missing> {
     let failed = |error: std::io::Error| Missing {
-        reason: format!("cannot mount a file system to try a disk in ({error})"),
+        reason: format!("cannot mount a temporary file system for the disk probe ({error})"),
         fix: "set TMPDIR to an existing directory".to_owned(),
     };
-    // Any existing directory will do, because a run keeps its disks in its own folder and not in
-    // TMPDIR.
+    // Any existing directory will do, because a run keeps its disks in the run directory, not in TMPDIR.
     let candidates = [std::env::temp_dir(), "/tmp".into(), "/mnt".into()];
     let dir = candidates
         .iter()
@@ -197,7 +197,8 @@ fn try_disk() -> Result<String, Missing> {
     }
 }
 
-/// Probes only what every run in the sandbox needs. Call it like [`capabilities`].
+/// Probes only the capabilities that every run in the sandbox needs. Like [`capabilities`], this must be
+/// called before any other thread exists.
 ///
 /// # Errors
 /// When the probe itself cannot run.
@@ -206,11 +207,11 @@ pub fn required() -> Result<Vec<Capability>, SandboxError> {
     try_all(&steps)
 }
 
-/// Probes everything that runs in the sandbox need, and disks. Like [`crate::sandbox::enter`], it
-/// must be called before any other thread exists.
+/// Probes all capabilities that runs in the sandbox need, and disk faults. Like
+/// [`crate::sandbox::enter`], this must be called before any other thread exists.
 ///
 /// # Errors
-/// When the probe itself cannot run. A missing capability is no error but part of the result.
+/// When the probe itself cannot run. A missing capability is part of the result, not an error.
 pub fn capabilities() -> Result<Vec<Capability>, SandboxError> {
     try_all(&STEPS)
 }

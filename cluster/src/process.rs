@@ -1,12 +1,11 @@
 //! One process of a node, from start to exit.
 //!
-//! A node runs in its own session and process group, and in its own namespaces where there are any.
-//! Its output goes to log files. `Process::ended` returns once the process is gone, every other
-//! process of the node has been killed and all output is in the logs. The cluster decides what
-//! an exit means for the node.
+//! A node runs in a new session and process group, and in separate namespaces where available. Its output
+//! goes to log files. `Process::ended` returns once the process has exited, all other processes of the node
+//! have been killed, and all output is in the logs. The cluster decides what an exit means for the node.
 //!
-//! Read next: `tree` for finding all processes of a node, `cleanup` for killing what is left of them,
-//! `program` for client programs.
+//! Read next: `tree` for finding all processes of a node, `cleanup` for killing leftover processes, `program`
+//! for client programs.
 
 mod cleanup;
 pub(crate) mod listening;
@@ -22,12 +21,12 @@ mod tree;
 
 pub(crate) use pause::ProcessCount;
 pub use program::{LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle, ProgramSpec};
-pub(crate) use tree::{Isolation, ProcessId, ProcessTree};
+pub(crate) use tree::{ProcessScope, ProcessId, ProcessTree};
 
 use crate::error::Error;
 use crate::kernel;
 use crate::log::{self, LogStream, Watches};
-use crate::network::{HostId, Messages};
+use crate::network::{EndpointId, Messages};
 use crate::threads::run_blocking;
 use descriptor::CommandLine;
 use history::exit::Ending;
@@ -53,12 +52,11 @@ const LAST_LINES: usize = 5;
 /// How long to wait for the end of a log that another process still has open.
 const LOGS_MAX: Duration = Duration::from_secs(1);
 
-/// The variable that names the directory for temporary files.
+/// The environment variable for the temporary directory.
 const TEMPORARY: &str = "TMPDIR";
 
-/// The only variables that a node inherits from the harness, so that a run does not depend on the
-/// shell that started it. Nodes with Maelstrom's protocol inherit all but [`OWN_VARIABLES`], because
-/// Maelstrom's do.
+/// The only variables that a node inherits from the harness, so that a run does not depend on the shell that
+/// started it. Maelstrom nodes inherit everything except [`OWN_VARIABLES`], as they do under Maelstrom.
 const INHERITED_VARIABLES: [&str; 8] = [
     "PATH",
     "HOME",
@@ -80,17 +78,17 @@ pub(crate) struct ProcessSpec<'a> {
     /// Working directory, which also holds the logs.
     pub dir: &'a Path,
 
-    /// Zero of the run's clock.
+    /// Time zero of the run's clock.
     pub epoch: Instant,
     /// Name of the node, for thread names.
     pub node: &'a str,
-    /// Pending waits for log lines.
+    /// The subscriptions to the node's log lines.
     pub watches: &'a Watches,
-    /// Name of a companion: a program that runs beside the node's own. Its logs have the name as a
-    /// prefix, and the node's other processes outlive it.
+    /// Set for a companion: a program that runs alongside the node's main program. Its log files have this
+    /// name as a prefix, and cleaning up after it does not kill the node's other processes.
     pub companion: Option<&'a str>,
-    /// The router for nodes whose stdin and stdout carry messages, and the node's index there.
-    pub messages: Option<(Arc<Messages>, HostId)>,
+    /// For a Maelstrom node: the message router, and the node's index in it.
+    pub messages: Option<(Arc<Messages>, EndpointId)>,
     /// Whether stdin stays open, for [`Process::write_stdin`].
     pub has_stdin: bool,
 }
@@ -107,7 +105,7 @@ impl ProcessSpec<'_> {
         self.command.working_dir.as_deref().unwrap_or(self.dir)
     }
 
-    /// The command, with its standard streams still to be set.
+    /// Builds the command, without setting its standard streams.
     fn to_command(&self, temporary: Option<&Path>) -> std::process::Command {
         let mut command = std::process::Command::new(&self.command.argv[0]);
         command
@@ -120,7 +118,7 @@ impl ProcessSpec<'_> {
             }
             command.envs(&self.command.env);
         } else {
-            // Otherwise what Python prints would reach the log late, or never if the node is killed.
+            // Otherwise Python's output would reach the log late, or never if the node is killed.
             command.env_clear().env("PYTHONUNBUFFERED", "1");
             command.envs(environment(self.command));
         }
@@ -133,36 +131,36 @@ impl ProcessSpec<'_> {
     }
 }
 
-/// What is known about the end of a process.
+/// How much is known about the end of a process.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum End {
-    /// Its exit status.
+    /// The exit status is known.
     Seen,
-    /// Only that it has ended: it was not started by the harness.
+    /// The process has exited, but its status is unknown because the harness did not start it.
     Unseen,
-    /// Nothing: the connection to its host is lost.
+    /// Nothing is known, because the connection to the host is lost.
     ConnectionLost,
 }
 
 /// How a process ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Exit {
-    /// The exit status, if it was [`End::Seen`].
+    /// The exit status. Only meaningful with [`End::Seen`].
     pub status: ExitStatus,
-    /// What is known about the end.
+    /// How much is known about the exit.
     pub end: End,
-    /// When it ended, on the run's clock.
+    /// Time of the exit, on the run's clock.
     pub at: Duration,
-    /// Whether the kernel has killed a program for lack of memory, and probably this one.
+    /// Whether the process was probably OOM-killed: it died of SIGKILL, and the kernel's OOM killer was
+    /// active while it ran.
     pub out_of_memory: bool,
-    /// The last lines it wrote to stderr, safe to print on a terminal. Those on stdout if it writes its
-    /// log there.
+    /// The last lines of stderr, or of stdout if stderr is empty. Safe to print on a terminal.
     pub stderr: Vec<String>,
 }
 
 impl Exit {
-    /// Whether it did something that only a bug explains, such as an access to memory that it does not
-    /// have. A shell returns 128 more than the signal that killed its child.
+    /// Whether the process died of a signal that indicates a bug, such as SIGSEGV. Also recognises a shell's
+    /// exit code of 128 plus the signal that killed its child.
     pub(crate) fn is_bug(&self) -> bool {
         let of_child = self.status.code().map(|code| code - 128);
         let signal = self.status.signal().or(of_child);
@@ -173,7 +171,7 @@ impl Exit {
         )
     }
 
-    /// How it ended, as far as that is known.
+    /// Describes the exit, as far as it is known.
     pub(crate) fn ending(&self) -> Ending {
         let mut ending = match self.end {
             End::Seen => ending(self.status),
@@ -231,7 +229,7 @@ impl Process {
     /// command sets one. Must be called within a runtime.
     pub fn start(
         spec: &ProcessSpec<'_>,
-        isolation: &Isolation,
+        scope: &ProcessScope,
         temporary: Option<&Path>,
         on_exit: OnExit,
     ) -> io::Result<Process> {
@@ -239,7 +237,7 @@ impl Process {
         let stdout_path = spec.log_path("stdout");
         let (stdout_log, stderr_log) = (log::open(&stdout_path)?, log::open(&stderr_path)?);
         let tail_from = stderr_log.metadata()?.len();
-        // Stdout with messages is no log.
+        // Stdout is not a log if it carries messages.
         let other_log = (stdout_path, stdout_log.metadata()?.len());
         let other_log = spec.messages.is_none().then_some(other_log);
         let (stdout, stdout_end) = io::pipe()?;
@@ -258,16 +256,16 @@ impl Process {
         // stayed open, the logs would never end.
         let mut pid_in_namespace = None;
         let (child, leader, supervised) = supervised::start(|| {
-            let (child, pid) = spawn(command, isolation, spec.working_dir())?;
+            let (child, pid) = spawn(command, scope, spec.working_dir())?;
             pid_in_namespace = pid;
             Ok(child)
         })?;
         let pid = pid_in_namespace.unwrap_or(leader);
-        let isolation = match spec.companion {
-            Some(_) => Isolation::Session,
-            None => isolation.clone(),
+        let scope = match spec.companion {
+            Some(_) => ProcessScope::Session,
+            None => scope.clone(),
         };
-        let tree = ProcessTree { isolation, leader };
+        let tree = ProcessTree { scope, leader };
         reaper::get().inspect(|reaper| reaper.session_started(leader));
         // An error from here on does not leak the child: dropping it kills it.
         log::note(&stderr_log, spec.epoch.elapsed(), &format!("started, pid {pid}"))?;
@@ -302,7 +300,7 @@ impl Process {
             tail_from,
             other_log,
             epoch: spec.epoch,
-            memory_kills: memory_kills(),
+            oom_kills: oom_kills(),
         };
         tokio::spawn(async move {
             let exit = supervisor.run().await;
@@ -315,7 +313,7 @@ impl Process {
         })
     }
 
-    /// A process that is started already. `exit` reports its end.
+    /// Wraps a process that is already running. `exit` reports its exit.
     pub fn new(control: impl Control + 'static, pid: Pid, exit: watch::Receiver<Option<Exit>>) -> Process {
         let control = Arc::new(control);
         Process {
@@ -326,7 +324,7 @@ impl Process {
         }
     }
 
-    /// Writes a short text to stdin, wholly or not at all. Does not block.
+    /// Writes a short text to stdin atomically. Does not block.
     pub fn write_stdin(&self, text: &str) -> io::Result<()> {
         let mut stdin = self
             .stdin
@@ -343,17 +341,17 @@ impl Process {
         self.pid.as_raw().unsigned_abs()
     }
 
-    /// Sends SIGKILL to its process group. Does not wait for the end.
+    /// Sends SIGKILL to the process group. Does not wait for the exit.
     pub fn kill(&self) {
         self.control.signal(Signal::SIGKILL);
     }
 
-    /// Ends it because it is not needed any more. A service that ran before the test goes on.
+    /// Kills the process because it is no longer needed. An attached service keeps running.
     pub fn release(&self) {
         self.control.release();
     }
 
-    /// Sends its process group the signal that asks it to end. Does not wait for the end.
+    /// Sends a stop signal, such as SIGTERM, to the process group. Does not wait for the exit.
     pub fn terminate(&self, signal: Signal) {
         self.control.signal(signal);
     }
@@ -369,8 +367,7 @@ impl Process {
         self.blocking(|control| control.resume()).await
     }
 
-    /// Addresses at which any process of the node listens for TCP connections. Empty if they cannot be
-    /// read.
+    /// The TCP listening addresses of all processes of the node. Empty if they cannot be read.
     pub async fn listening(&self) -> BTreeSet<SocketAddr> {
         self.blocking(|control| control.listening()).await
     }
@@ -385,7 +382,7 @@ impl Process {
         run_blocking(move || work(&*control)).await
     }
 
-    /// Waits until it has ended.
+    /// Waits until the process has exited.
     pub async fn ended(&self) -> Exit {
         wait_for_exit(&mut self.exit.clone()).await
     }
@@ -397,8 +394,8 @@ async fn wait_for_exit(receiver: &mut watch::Receiver<Option<Exit>>) -> Exit {
     exit.clone().expect("`wait_for` returned it")
 }
 
-/// Copies stdout into its log. Each line also goes to the log watches and, where stdout carries
-/// messages, to their router.
+/// Copies stdout into its log. Each line also goes to the log subscriptions and, if stdout carries messages,
+/// to the router.
 fn follow_stdout(
     spec: &ProcessSpec<'_>,
     stdout: PipeReader,
@@ -428,17 +425,17 @@ fn follow_stdout(
     )
 }
 
-/// Starts a command so that it dies with the harness: either its namespaces see to that, or the kernel
-/// does through `PR_SET_PDEATHSIG`. Also returns the process id within its own namespace, if it has one.
+/// Starts a command so that it dies with the harness, either through its PID namespace or through
+/// `PR_SET_PDEATHSIG`. Also returns the pid inside the node's PID namespace, if there is one.
 fn spawn(
     mut command: std::process::Command,
-    isolation: &Isolation,
+    scope: &ProcessScope,
     dir: &Path,
 ) -> io::Result<(tokio::process::Child, Option<Pid>)> {
     let start = |command| tokio::process::Command::from(command).kill_on_drop(true).spawn();
     let runtime = tokio::runtime::Handle::current();
-    match isolation {
-        Isolation::Namespaces(namespaces) => {
+    match scope {
+        ProcessScope::Namespaces(namespaces) => {
             let started = namespaces.start(dir, |entry| {
                 kernel::isolate(&mut command, Some(entry), None);
                 let _in_the_runtime = runtime.enter();
@@ -446,12 +443,12 @@ fn spawn(
             });
             started.map(|(child, pid)| (child, Some(pid)))
         }
-        Isolation::Session => {
+        ProcessScope::Session => {
             kernel::isolate(&mut command, None, None);
             start(command).map(|child| (child, None))
         }
-        Isolation::Service(_) => unreachable!("the harness does not start services"),
-        Isolation::Mark(mark) => {
+        ProcessScope::Service(_) => unreachable!("the harness does not start services"),
+        ProcessScope::Mark(mark) => {
             command.env(marked::MARK_VARIABLE, &**mark);
             kernel::isolate(&mut command, None, Some(Pid::this()));
             spawner::run(move || {
@@ -471,18 +468,18 @@ struct Supervisor {
     note_log: File,
     stderr_path: PathBuf,
     tail_from: u64,
-    /// The log of stdout, and its length at the start, for programs that write nothing to stderr.
+    /// The stdout log and its length at the start. Used if the program writes nothing to stderr.
     other_log: Option<(PathBuf, u64)>,
     epoch: Instant,
-    /// [`memory_kills`] at the start.
-    memory_kills: Option<u64>,
+    /// [`oom_kills`] at the start.
+    oom_kills: Option<u64>,
 }
 
 impl Supervisor {
     async fn run(mut self) -> Exit {
         // The orphans of a node with its own PID namespace go to that namespace's init, not to us.
-        let status = match self.tree.isolation {
-            Isolation::Namespaces(_) => self.child.wait().await,
+        let status = match self.tree.scope {
+            ProcessScope::Namespaces(_) => self.child.wait().await,
             _ => supervised::wait(&mut self.child).await,
         };
         let status = status.expect("our own child can be waited for");
@@ -494,7 +491,7 @@ impl Supervisor {
             // A process that left the group may hold the stream open and still write to it.
             let _ = tokio::time::timeout(LOGS_MAX, log).await;
         }
-        // Stamped now, not with `at`: the note follows the last output, and stamps must not go back.
+        // Use the current time, not `at`: the note follows the last output, and timestamps must not decrease.
         if let Err(error) = log::note(
             &self.note_log,
             self.epoch.elapsed(),
@@ -502,7 +499,7 @@ impl Supervisor {
         ) {
             tracing::warn!("{}: {error}", self.stderr_path.display());
         }
-        let out_of_memory = status.signal() == Some(nix::libc::SIGKILL) && memory_kills() > self.memory_kills;
+        let out_of_memory = status.signal() == Some(nix::libc::SIGKILL) && oom_kills() > self.oom_kills;
         let stderr = log::last_lines(&self.stderr_path, self.tail_from, LAST_LINES);
         let stderr = match (&self.other_log, stderr.is_empty()) {
             (Some((path, from)), true) => log::last_lines(path, *from, LAST_LINES),
@@ -518,9 +515,8 @@ impl Supervisor {
     }
 }
 
-/// The number of programs on this machine that the kernel has killed for lack of memory. `None` if it does
-/// not count them.
-fn memory_kills() -> Option<u64> {
+/// The number of OOM kills on this machine. `None` if the kernel does not report it.
+fn oom_kills() -> Option<u64> {
     let statistics = std::fs::read_to_string("/proc/vmstat").ok()?;
     let mut lines = statistics.lines();
     let count = lines.find_map(|line| line.strip_prefix("oom_kill "))?;
@@ -547,8 +543,8 @@ pub fn describe_status(status: ExitStatus) -> String {
     ending(status).to_string()
 }
 
-/// The environment of a command: variables that it inherits, then its own. The node's mark and `TMPDIR`
-/// are added on start.
+/// The environment of a command: inherited variables, then the command's variables. The node's marker and
+/// `TMPDIR` are added on start.
 pub(crate) fn environment(command: &CommandLine) -> impl Iterator<Item = (String, String)> + '_ {
     let inherited = INHERITED_VARIABLES
         .iter()
@@ -558,8 +554,8 @@ pub(crate) fn environment(command: &CommandLine) -> impl Iterator<Item = (String
     inherited.chain(own.map(|(name, value)| (name.clone(), value.clone())))
 }
 
-/// A shell command that starts the same program by hand, for the run's directory. If the program
-/// `inherits` the whole environment, the command does not list it: it may contain passwords.
+/// A shell command for starting the program by hand. If the program `inherits` the whole environment, the
+/// command does not list it, because it may contain passwords.
 pub(crate) fn shell_command(command: &CommandLine, dir: &Path, inherits: bool) -> String {
     let dir = command.working_dir.as_deref().unwrap_or(dir);
     let mut text = format!("cd {} &&\n", shell_quote(&dir.display().to_string()));

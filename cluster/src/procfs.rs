@@ -8,8 +8,8 @@ impl Stat {
         Stat(line)
     }
 
-    /// A field by its number in the manual page, from the third on. The second one, the name of the
-    /// program, may contain any bytes.
+    /// A field by its number in the manual page. Only fields from 3 on are available: field 2, the program
+    /// name, may contain any bytes.
     pub fn field(&self, number: usize) -> Option<&str> {
         let name_end = self.0.iter().rposition(|byte| *byte == b')')?;
         let rest = std::str::from_utf8(&self.0[name_end + 1..]).ok()?;
@@ -31,7 +31,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_program_name_cannot_pass_for_other_fields() {
+    fn a_program_name_is_not_mistaken_for_other_fields() {
         let stat = |line: &str| Stat::new(line.into());
         assert_eq!(stat("7 (sleep) S 1 7").state(), Some('S'));
         assert_eq!(stat("7 (a) T 1) (b) R 1 7").state(), Some('R'));

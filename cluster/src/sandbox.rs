@@ -1,17 +1,17 @@
 //! The sandbox: fresh user, PID, mount and network namespaces around the whole harness.
 //!
-//! [`enter`] splits the process in two. The *outside* stays in the foreground, forwards signals and
-//! waits. The *inside* is process 1 of the new PID namespace and continues with `main`. When it
-//! dies, the kernel kills everything in that namespace and releases its addresses, mounts and
-//! namespaces. The inside in turn dies with the outside. This needs no privileges and changes
-//! nothing on the machine.
+//! [`enter`] splits the process in two. The *outside* process stays in the foreground, forwards signals and
+//! waits. The *inside* process is PID 1 of the new PID namespace and continues with `main`. When it dies, the
+//! kernel kills everything in that namespace and releases its addresses, mounts and namespaces. The inside
+//! process in turn dies with the outside process. This needs no privileges and changes nothing on the
+//! machine.
 //!
 //! The sandbox is not a security boundary: programs inside can read and write the user's files.
 //!
-//! Inside, each node gets further namespaces, which separate nodes like machines.
+//! Inside, each node gets further namespaces, which separate the nodes as if they were on different machines.
 //!
-//! Read next: `identity` for user ids inside, `outside` for the waiting half, `namespaces` for
-//! those of a node, `root` for container images, `diagnosis` for what to do where a machine refuses them.
+//! Read next: `identity` for user IDs, `outside` for the outside process, `namespaces` for a node's
+//! namespaces, `root` for container images, `diagnosis` for the advice when a machine refuses namespaces.
 
 mod diagnosis;
 mod identity;
@@ -48,30 +48,30 @@ pub(crate) const NAMESPACES: CloneFlags = CloneFlags::CLONE_NEWUSER
     .union(CloneFlags::CLONE_NEWNS)
     .union(CloneFlags::CLONE_NEWNET);
 
-/// An argument that a call of `mount` does not need.
+/// A placeholder for an unused argument of `mount`.
 const NONE: Option<&str> = None;
 
 static INSIDE: AtomicBool = AtomicBool::new(false);
 static HAS_SEPARATE_MOUNTS: AtomicBool = AtomicBool::new(false);
 
-/// The half of the harness that this process is after [`enter`].
+/// Which of the two processes the caller is after [`enter`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Side {
     /// In the sandbox: continue with the program.
     Inside,
-    /// The inside has ended: exit with its exit code. Forwarded signals stay blocked, so that a
-    /// late one cannot replace the exit code.
+    /// The inside process has exited: exit with its exit code. Forwarded signals stay blocked, so that a late
+    /// signal cannot replace the exit code.
     Outside {
-        /// Exit code of the inside, or 128 plus the number of the signal that killed it.
+        /// Exit code of the inside process, or 128 plus the number of the signal that killed it.
         exit_code: i32,
     },
 }
 
 /// Enters the sandbox. Call it first in `main`, before any thread or runtime exists.
 ///
-/// The outside forwards SIGINT, SIGTERM, SIGHUP and SIGQUIT. The inside has its own process group,
-/// so that Ctrl-C in a terminal does not reach it twice. A signal that it does not handle ends it,
-/// as it would end any program.
+/// The outside process forwards SIGINT, SIGTERM, SIGHUP and SIGQUIT. The inside process has a separate
+/// process group, so that Ctrl-C in a terminal does not reach it twice. An unhandled signal terminates
+/// it, like any other program.
 ///
 /// # Errors
 /// [`SandboxError`] describes what this machine refuses and how to fix it.
@@ -79,10 +79,10 @@ pub fn enter() -> Result<Side, SandboxError> {
     enter_as(Ids::Own)
 }
 
-/// Enters the sandbox like [`enter`], where programs can be these users.
+/// Like [`enter`], but `ids` selects which user IDs are mapped into the sandbox.
 ///
 /// # Errors
-/// As [`enter`]. No range of ids is not an error.
+/// As [`enter`]. It is not an error if the user has no range of subordinate IDs.
 pub fn enter_as(ids: Ids) -> Result<Side, SandboxError> {
     refuse_threads()?;
     File::options()
@@ -124,9 +124,10 @@ pub fn is_inside() -> bool {
     INSIDE.load(Ordering::Acquire)
 }
 
-/// Gives this process mounts of its own, and nothing else of the sandbox. Call it before any thread exists.
+/// Moves this process into a private mount namespace, without the rest of the sandbox. Call it before any
+/// thread exists.
 ///
-/// An ordinary user needs a user namespace for that, and keeps the same id in it.
+/// An unprivileged user needs a user namespace for that, and keeps the same ID in it.
 pub(crate) fn separate_mounts() -> std::io::Result<()> {
     let (user, group) = (geteuid(), getegid());
     if !user.is_root() {
@@ -136,7 +137,7 @@ pub(crate) fn separate_mounts() -> std::io::Result<()> {
         std::fs::write("/proc/self/uid_map", format!("{user} {user} 1"))?;
     }
     unshare(CloneFlags::CLONE_NEWNS)?;
-    // The machine's mounts still come and go here, but none of ours goes there.
+    // The machine's mounts propagate into this namespace, but not the other way.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     HAS_SEPARATE_MOUNTS.store(true, Ordering::Release);
     Ok(())
@@ -147,19 +148,19 @@ pub(crate) fn has_own_mounts() -> bool {
     is_inside() || HAS_SEPARATE_MOUNTS.load(Ordering::Acquire)
 }
 
-/// First steps inside: waits until the outside has mapped our user id, ties our life to its own,
-/// and sets up mounts, `/proc` and the loopback interface.
+/// Initialises the inside process: waits until the outside process has mapped the user ID, arranges to die
+/// with it, and sets up mounts, `/proc` and the loopback interface.
 fn set_up_inside(may_proceed: OwnedFd) -> Result<(), SandboxError> {
     let mut may_proceed = File::from(may_proceed);
     if may_proceed.read_exact(&mut [0]).is_err() {
-        // The outside is gone, or has failed and reports the reason itself.
+        // The outside process has died, or has failed and reports the reason itself.
         kernel::exit_now(255);
     }
     // Not earlier, because a change of user or group clears this setting.
     nix::sys::prctl::set_pdeathsig(Signal::SIGKILL)
         .map_err(SandboxError::io("tie the sandbox to its parent"))?;
-    // The outside may have died before that call. While it lives, it keeps its end of the pipe open
-    // and writes nothing more.
+    // The outside process may have died before that call. While it is alive, it keeps its end of the pipe
+    // open and writes nothing more.
     let mut pipe = [PollFd::new(may_proceed.as_fd(), PollFlags::empty())];
     poll(&mut pipe, PollTimeout::ZERO).map_err(SandboxError::io("poll a pipe"))?;
     if pipe[0]
@@ -179,8 +180,8 @@ pub(crate) fn set_up_mounts() -> nix::Result<()> {
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_PRIVATE, NONE)?;
     // Disks that are mounted here later must also appear in the mount namespaces of nodes.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SHARED, NONE)?;
-    // Refused where parts of /proc are hidden, as in most containers. Then the machine's /proc
-    // stays, and the harness copes with both.
+    // This fails where parts of /proc are hidden, as in most containers. The machine's /proc then stays
+    // mounted; the harness supports both cases.
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     if let Err(error) = mount(Some("proc"), "/proc", Some("proc"), flags, NONE) {
         tracing::debug!("keeping the machine's /proc: {error}");

@@ -25,7 +25,7 @@ use std::time::Duration;
 pub enum Placement {
     /// On this machine, connected by a backend other than [`Backend::Hosts`].
     Local(Backend),
-    /// Each on another machine.
+    /// Each node on a different remote host.
     Hosts(HostList),
 }
 
@@ -38,8 +38,8 @@ impl Placement {
         }
     }
 
-    /// The limits of the machines that are known without a connection, if there are any. [`Site::probe`] finds
-    /// the others.
+    /// The limits of the machines that are known without connecting, if any. [`Site::probe`] finds the
+    /// remaining limits.
     pub fn known_limits(&self) -> Option<&'static dyn Capabilities> {
         match self {
             Placement::Hosts(list) if list.has_service() => Some(&AttachedService),
@@ -47,10 +47,11 @@ impl Placement {
         }
     }
 
-    /// Checks that the nodes of a system can run there under these names, and returns their layout.
+    /// Checks that the nodes of a system can run with this placement and these names, and returns their
+    /// layout.
     ///
     /// # Errors
-    /// What to change in the descriptor or the options.
+    /// Says what to change in the descriptor or the options.
     pub fn check(&self, system: &System, nodes: &[String]) -> Result<Vec<NodeInfo>, Error> {
         let layout = system
             .layout(nodes)
@@ -73,11 +74,11 @@ impl Placement {
         matches!(self, Placement::Local(_)) && recipe.image.is_none()
     }
 
-    /// Prepares the site: starts the reaper unless the nodes run in the sandbox, and connects to other machines.
-    /// The arguments are those of [`Hosts::connect`].
+    /// Prepares the site: starts the reaper unless the nodes run in the sandbox, and connects to remote
+    /// hosts. The arguments are as for [`Hosts::connect`].
     ///
     /// # Errors
-    /// If a thread exists already, or a machine cannot take part.
+    /// If a thread already exists, or a host is unusable.
     pub fn open(
         &self,
         nodes: &[String],
@@ -133,8 +134,8 @@ impl Site {
         }
     }
 
-    /// The user ids for the sandbox, or `None` if the nodes run without it. Programs of an image that start as
-    /// root may change to other users.
+    /// The user IDs for the sandbox, or `None` if the nodes run without it. An image that starts as root gets
+    /// subordinate IDs, because its programs may change to other users.
     pub fn sandbox_ids(&self, recipe: &NodeRecipe) -> Option<Ids> {
         let mut images = recipe.all().filter_map(|recipe| recipe.image.as_ref());
         let ids = match images.any(|image| image.user.user == 0) {
@@ -144,7 +145,8 @@ impl Site {
         self.backend().info().needs_sandbox.then_some(ids)
     }
 
-    /// Finds out what the machines can do for nodes with these commands. Use the result before entering the sandbox.
+    /// Probes the capabilities of the machines for nodes with these commands. Local probes are lazy, so
+    /// query the result before entering the sandbox.
     ///
     /// # Errors
     /// If the nodes cannot run there at all.
@@ -166,7 +168,7 @@ impl Site {
         })
     }
 
-    /// Checks that machines with these devices can be created, and returns the function that does it.
+    /// Checks that machines with these devices can be created, and returns a factory for them.
     pub(crate) fn machines(
         &self,
         recipe: &NodeRecipe,
@@ -252,10 +254,10 @@ impl Site {
         self.hosts().map(|hosts| hosts.clock_error_max())
     }
 
-    /// Checks that no machine is lost. A verdict would be a guess then.
+    /// Checks that no connection to a host is lost, which would make the verdict unreliable.
     ///
     /// # Errors
-    /// Which connection is lost, and why.
+    /// Names the lost connection and the reason.
     pub fn check_connections(&self) -> Result<(), Error> {
         match self.hosts().and_then(|hosts| hosts.lost_now()) {
             Some(reason) => Err(failure!("{reason}; the host undoes all faults by itself")),
@@ -263,7 +265,8 @@ impl Site {
         }
     }
 
-    /// Waits until a machine is lost, possibly forever, and then lets all others undo their faults.
+    /// Waits until the connection to a host is lost, possibly forever, and then lets all other hosts undo
+    /// their faults.
     pub async fn wait_for_loss(&self) {
         let Some(hosts) = self.hosts() else {
             return std::future::pending().await;
@@ -272,8 +275,8 @@ impl Site {
         hosts.close();
     }
 
-    /// Undoes everything that the run did to the machines. Returns the nodes on which something may be left, and
-    /// what that is.
+    /// Undoes all effects of the run on the machines. Returns the nodes that may not be fully cleaned up,
+    /// each with a description.
     pub async fn leave(&self) -> Vec<(String, String)> {
         let Some(hosts) = self.hosts().cloned() else {
             return Vec::new();

@@ -1,4 +1,4 @@
-//! Locks, and work that blocks its thread.
+//! Helpers for locks and blocking work.
 
 use std::sync::{Mutex, MutexGuard};
 
@@ -6,13 +6,13 @@ pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("nobody panics while holding this lock")
 }
 
-/// Runs work outside the runtime's own threads, which it would block.
+/// Runs blocking work on Tokio's blocking thread pool.
 pub async fn run_blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     let task = tokio::task::spawn_blocking(work);
     task.await.expect("the task neither panics nor is aborted")
 }
 
-/// Waits without keeping other tasks from running, if this thread belongs to a runtime.
+/// Runs a blocking call without stalling other tasks, if this thread belongs to a multi-threaded runtime.
 pub fn without_blocking<T>(wait: impl FnOnce() -> T) -> T {
     match tokio::runtime::Handle::try_current() {
         Ok(runtime) if runtime.runtime_flavor() == tokio::runtime::RuntimeFlavor::MultiThread => {
@@ -22,7 +22,7 @@ pub fn without_blocking<T>(wait: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Works on all items at once, each on a thread of its own. Returns the results in their order.
+/// Runs `work` for all items in parallel, one thread per item. Returns the results in order.
 pub fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R + Sync) -> Vec<R> {
     std::thread::scope(|scope| {
         let threads: Vec<_> = items.iter().map(|item| scope.spawn(|| work(item))).collect();

@@ -1,15 +1,15 @@
-//! Finds out from program files whether libfaketime can change a program's clock.
+//! Inspects program files to decide whether libfaketime can change a program's clock.
 //!
-//! The dynamic linker loads libfaketime, which then replaces functions of the C library. It has no
-//! effect on a program without a dynamic linker, or one that asks the kernel directly. Such
-//! programs are refused, because a fault would not reach them.
+//! The dynamic linker loads libfaketime, which then replaces functions of the C library. This has no effect
+//! on programs that are statically linked or make system calls directly. Such programs are refused, because a
+//! fault would not reach them.
 //!
-//! Other programs would be harmed. All versions so far break waits on a condition variable with a
-//! deadline on the monotonic clock: while the time of day is off, they end at once or much too
-//! late.
+//! Programs that libfaketime would break are refused too. All versions so far break condition variable waits
+//! with a deadline on the monotonic clock: while the time of day is wrong, these waits end immediately or
+//! much too late.
 //!
-//! Only the started program is checked, or the interpreter of a script. The evidence of a run
-//! covers what a shell script starts ([`super::ClockReading`]). Shared libraries are not checked.
+//! Only the started program is checked, or the interpreter of a script. Programs that a shell script starts
+//! are covered by the evidence of the run ([`super::ClockReading`]). Shared libraries are not checked.
 
 use crate::error::{Error, Missing, failure};
 use crate::sandbox;
@@ -23,13 +23,13 @@ use std::io::Read;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// Limit of nested script interpreters, as in the kernel.
+/// Maximum nesting depth of script interpreters, as in the kernel.
 const SCRIPTS_MAX: usize = 5;
 
-/// Larger sections are not read.
+/// Maximum size of an ELF section that is searched for strings. Larger sections are skipped.
 const NAMES_BYTES_MAX: u64 = 64 << 20;
 
-/// Where programs are found: the search path, as in `PATH`, and the container image, if they are in one.
+/// Where to look for programs: a search path in the format of `PATH`, optionally inside a container image.
 #[derive(Debug, Clone, Copy)]
 pub struct Programs<'a> {
     pub path: &'a OsStr,
@@ -37,7 +37,7 @@ pub struct Programs<'a> {
 }
 
 impl<'a> Programs<'a> {
-    /// The programs of this machine.
+    /// Looks for programs on this machine, not in an image.
     pub fn on(path: &'a OsStr) -> Programs<'a> {
         Programs { path, image: None }
     }
@@ -46,7 +46,7 @@ impl<'a> Programs<'a> {
 /// Checks that libfaketime works for this program.
 ///
 /// # Errors
-/// Why it does not, and the remedy.
+/// Names the incompatibility and the remedy.
 pub fn check_program(
     argv: &[String],
     programs: Programs<'_>,
@@ -55,15 +55,15 @@ pub fn check_program(
     check_file(&program_file(argv, programs)?, library)
 }
 
-/// Whether a program allocates memory with the shared library jemalloc, which asks for the time before
-/// libfaketime is ready. The program then never starts, unless it gets another allocator.
+/// Whether a program links jemalloc as a shared library. jemalloc reads the time before libfaketime is
+/// initialised, so the program never starts unless another allocator is preloaded.
 pub fn uses_shared_jemalloc(argv: &[String], programs: Programs<'_>) -> bool {
     let file = program_file(argv, programs).ok();
     let info = file.and_then(|file| read_elf(&file).ok());
     info.is_some_and(|info| info.jemalloc == Some(Jemalloc::Shared))
 }
 
-/// The file that runs in the end: the program, or the interpreter of a script.
+/// Resolves the executable that actually runs: the program itself, or the interpreter of a script.
 fn program_file(argv: &[String], programs: Programs<'_>) -> Result<PathBuf, Missing> {
     let mut argv = argv.to_vec();
     for _ in 0..SCRIPTS_MAX {
@@ -90,7 +90,8 @@ pub struct LibraryTraits {
     machine: elf::Machine,
     is_64: bool,
     glibc: bool,
-    /// Breaks sleeps until a time of the monotonic clock: libfaketime before 0.9.11.
+    /// Whether this build breaks sleeps with an absolute deadline on the monotonic clock, as versions before
+    /// 0.9.11 do.
     breaks_absolute_sleeps: bool,
 }
 
@@ -98,7 +99,7 @@ impl LibraryTraits {
     /// Reads the traits of a libfaketime file.
     ///
     /// # Errors
-    /// When it is not a library of this kind.
+    /// When the file cannot be read as ELF.
     pub fn read_from(file: &Path) -> Result<LibraryTraits, Error> {
         let info = read_elf(file)?;
         Ok(LibraryTraits {
@@ -110,16 +111,16 @@ impl LibraryTraits {
         })
     }
 
-    /// A warning about known problems of this version, to append to its name. Usually empty.
+    /// A warning about known problems of this version, to append to the library's name. Usually empty.
     pub fn caution(&self) -> &'static str {
         if self.breaks_absolute_sleeps {
-            ", older than 0.9.11: it breaks sleeps until a time of the monotonic clock"
+            ", older than 0.9.11: it breaks absolute sleeps on the monotonic clock"
         } else {
             ""
         }
     }
 
-    /// Whether it was built for the same architecture as the harness.
+    /// Whether the library was built for the same architecture as the harness.
     pub fn is_native(&self) -> bool {
         read_elf(Path::new("/proc/self/exe"))
             .is_ok_and(|own| (own.machine, own.is_64) == (self.machine, self.is_64))
@@ -131,7 +132,7 @@ fn check_file(file: &Path, library: &LibraryTraits) -> Result<(), Missing> {
     let refuse = |what: &str, fix: &str| Err(Missing::new(format!("{} {what}", file.display()), fix));
     const OTHER_BUILD: &str = "test it without clock faults, or use a build that links glibc dynamically";
     if info.go {
-        // Go asks the kernel for the time, even where it links the C library for other purposes.
+        // Go reads the time directly from the kernel, even if it links the C library for other purposes.
         return refuse(
             "is a Go program, which does not ask the C library for the time",
             "test it without clock faults",
@@ -145,12 +146,12 @@ fn check_file(file: &Path, library: &LibraryTraits) -> Result<(), Missing> {
     }
     if (info.machine, info.is_64) != (library.machine, library.is_64) {
         return refuse(
-            "is built for another architecture than libfaketime",
+            "is built for a different architecture than libfaketime",
             "install libfaketime for the program's architecture and set HARNESS_LIBFAKETIME to it",
         );
     }
     if info.linker.contains("ld-musl") == library.glibc {
-        return refuse("uses another C library than libfaketime", OTHER_BUILD);
+        return refuse("uses a different C library than libfaketime", OTHER_BUILD);
     }
     if info.jemalloc == Some(Jemalloc::BuiltIn) {
         return refuse(
@@ -159,7 +160,7 @@ fn check_file(file: &Path, library: &LibraryTraits) -> Result<(), Missing> {
         );
     }
     if info.waits_by_monotonic_clock {
-        // libfaketime takes the deadline for a time of day. An hour behind, a wait of one second
+        // libfaketime treats the deadline as a time of day. If the clock is an hour behind, a one-second wait
         // takes an hour.
         return refuse(
             "has timed waits on the monotonic clock (as Java, Python and Node.js do), which libfaketime \
@@ -205,8 +206,8 @@ pub fn find_program(program: &str, programs: Programs<'_>) -> Option<PathBuf> {
         .find(|file| !program.is_empty() && is_executable(file))
 }
 
-/// Reads the interpreter of a script from its first line, and through `env` if necessary. Returns
-/// `None` if the file is not a script.
+/// Reads the interpreter from a script's `#!` line, skipping `env` and its options. Returns `None` if the
+/// file is not a script.
 fn interpreter(file: &Path) -> Result<Option<Vec<String>>, Error> {
     let mut start = Vec::new();
     let opened = File::open(file)?;
@@ -236,7 +237,7 @@ fn interpreter(file: &Path) -> Result<Option<Vec<String>>, Error> {
 struct ElfInfo {
     machine: elf::Machine,
     is_64: bool,
-    /// The dynamic linker; empty if there is none.
+    /// Path of the dynamic linker; empty for a static program.
     linker: String,
     go: bool,
     glibc: bool,
@@ -245,7 +246,7 @@ struct ElfInfo {
     jemalloc: Option<Jemalloc>,
 }
 
-/// Where a program has jemalloc from, if that replaces `malloc`.
+/// How a program links the jemalloc that replaces its `malloc`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Jemalloc {
     Shared,
@@ -280,7 +281,7 @@ where
             info.linker = String::from_utf8_lossy(linker).into_owned();
         }
     }
-    let mut has_messages_of_jemalloc = false;
+    let mut has_jemalloc_messages = false;
     for section in file.sections() {
         let name = section.name_bytes().unwrap_or_default();
         info.go |= matches!(name, b".go.buildinfo" | b".note.go.buildid" | b".gopclntab");
@@ -292,7 +293,8 @@ where
         let contains = |text: &[u8]| memmem::find(bytes, text).is_some();
         if name == b".dynstr" {
             info.glibc = contains(b"GLIBC_2");
-            // Java and Python may call it from one of their own libraries.
+            // Java and Python may call `pthread_condattr_setclock` from their own libraries, so also look for
+            // their entry points.
             let signs: [&[u8]; 3] = [
                 b"\0pthread_condattr_setclock\0",
                 b"\0JLI_Launch\0",
@@ -304,16 +306,16 @@ where
             }
         } else {
             info.knows_disable_shm = contains(b"FAKETIME_DISABLE_SHM");
-            // Its error messages begin with this.
-            has_messages_of_jemalloc = contains(b"<jemalloc>");
+            // The prefix of jemalloc's error messages.
+            has_jemalloc_messages = contains(b"<jemalloc>");
         }
     }
-    // Redis has a copy under other names, which replaces nothing.
+    // Redis bundles jemalloc with prefixed symbols, which do not replace `malloc`.
     let defines_malloc = || {
         let mut symbols = file.dynamic_symbols();
         symbols.any(|symbol| symbol.is_definition() && symbol.name_bytes() == Ok(b"malloc"))
     };
-    if has_messages_of_jemalloc && defines_malloc() {
+    if has_jemalloc_messages && defines_malloc() {
         info.jemalloc = Some(Jemalloc::BuiltIn);
     }
     Ok(info)

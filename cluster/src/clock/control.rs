@@ -1,4 +1,4 @@
-//! The control file of a clock. It is replaced atomically, and watched for reads.
+//! The control file of a clock. It is replaced atomically and monitored for reads.
 
 use super::probe;
 use super::setting::Setting;
@@ -19,7 +19,7 @@ pub const FILE_NAME: &str = "offset";
 #[derive(Debug)]
 pub struct Control {
     pub node: String,
-    /// Prefix of its files in shared memory.
+    /// Prefix of the clock's files in shared memory.
     pub name: String,
     pub file: String,
     anchor_ns: i128,
@@ -36,8 +36,8 @@ pub struct State {
 }
 
 impl Control {
-    /// Creates the file with the true time. It is in shared memory, so that reading the clock never
-    /// waits for a disk.
+    /// Creates the control file, set to the true time. The file is in shared memory, so that reading the
+    /// clock never waits for a disk.
     pub fn new(node: &str, anchor_ns: i128) -> io::Result<Control> {
         static CLOCKS: AtomicU64 = AtomicU64::new(1);
         let name = format!("harness_{}", CLOCKS.fetch_add(1, Ordering::Relaxed));
@@ -64,8 +64,8 @@ impl Control {
         self.update_reads(&mut self.lock())
     }
 
-    /// Replaces the setting. Earlier reads by the node keep counting only if this is a step of the
-    /// same fault.
+    /// Replaces the setting. Earlier reads by the node still count only if `is_same_fault`, as for a jump of
+    /// a strobe.
     pub fn change(
         &self,
         is_same_fault: bool,
@@ -92,7 +92,7 @@ impl Control {
         state.node_read_clock
     }
 
-    /// Wraps an error of the control file.
+    /// Returns a function that adds the node and file name to a write error.
     pub fn write_error(&self) -> impl FnOnce(io::Error) -> Error {
         move |source| failure!("cannot set the clock of {}: {}: {source}", self.node, self.file)
     }

@@ -6,16 +6,16 @@ use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// Variable that names another libfaketime than the installed one.
+/// Environment variable with the path of a libfaketime to use instead of the installed one.
 pub const OVERRIDE: &str = "HARNESS_LIBFAKETIME";
 
-/// Directories with libraries, directly or in a folder for the architecture.
+/// Library directories. Their architecture-specific subdirectories are searched too.
 const LIBRARY_DIRS: [&str; 4] = ["/usr/local/lib", "/usr/lib", "/usr/lib64", "/lib"];
 
-/// The multi-threaded build comes first, because it has locks that the other lacks.
+/// The multi-threaded build comes first, because only it is thread-safe.
 const LIBRARY_NAMES: [&str; 2] = ["libfaketimeMT.so.1", "libfaketime.so.1"];
 
-/// Finds the library: the given one, or the first that fits this machine.
+/// Finds libfaketime: the file `named`, or else the first installed file built for this architecture.
 pub fn find_library(named: Option<&OsStr>) -> Result<(String, LibraryTraits), Missing> {
     let fits = |file: &Path| LibraryTraits::read_from(file).is_ok_and(|traits| traits.is_native());
     let file = match named {
@@ -35,7 +35,7 @@ pub fn find_library(named: Option<&OsStr>) -> Result<(String, LibraryTraits), Mi
     let file = fs::canonicalize(&file).map_err(|error| unsuitable(error.to_string()))?;
     let traits = LibraryTraits::read_from(&file).map_err(|error| unsuitable(error.to_string()))?;
     if !traits.is_native() {
-        return Err(unsuitable("it is built for another architecture".to_owned()));
+        return Err(unsuitable("it is built for a different architecture".to_owned()));
     }
     match file.to_str() {
         Some(text) if !text.contains([' ', ':']) => Ok((text.to_owned(), traits)),

@@ -1,16 +1,16 @@
-//! libfaketime: what it needs around it, and a test that it does what clock faults rely on.
+//! Setup of libfaketime, and a self-test of the behaviour that clock faults rely on.
 //!
 //! libfaketime keeps two files in shared memory for a process and its children: a lock, and the
-//! *anchor*, the start time that it computes every time from. By default, each node has its own
-//! anchor that nobody else knows. `kill -9` leaves the files in `/dev/shm`, and the next process
-//! with the same pid trips over them.
+//! *anchor*, the start time from which it computes all fake times. By default, each node has a
+//! different anchor, which the harness does not know. Also, `kill -9` leaves the files in `/dev/shm`,
+//! where they conflict with the next process that gets the same pid.
 //!
-//! So the sandbox gets its own `/dev/shm`, where one process creates the two files once. Every
-//! start of a node gets fresh copies, under a name that we choose. All nodes then share one anchor,
-//! and a node that is killed while it holds the lock blocks nobody. The anchor itself is read from
-//! a clock with rate 0, which stands still on it.
+//! So the sandbox gets a private `/dev/shm`, in which one process creates the two files once. Each
+//! start of a node gets fresh copies, under a name that the harness chooses. All nodes then share one
+//! anchor, and a node that is killed while it holds the lock blocks no other process. The harness
+//! learns the anchor by reading a clock with rate 0, which always shows the anchor.
 //!
-//! The content of the files is opaque to us; [`Library::prepare`] tests the result.
+//! The content of the files is treated as opaque; [`Library::prepare`] tests the result.
 
 use super::compatibility::{self, LibraryTraits, Programs};
 use super::discovery::{self, OVERRIDE};
@@ -26,7 +26,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-/// Control file for the test programs.
+/// Control file for the self-test.
 const TRIAL: &str = "/dev/shm/harness_trial_offset";
 
 /// A tested libfaketime, ready for use.
@@ -34,9 +34,9 @@ const TRIAL: &str = "/dev/shm/harness_trial_offset";
 pub struct Library {
     file: String,
     traits: LibraryTraits,
-    /// A `date` program that it works with.
+    /// A `date` program that works with this library.
     date: PathBuf,
-    /// The two files as a new process leaves them.
+    /// The initial content of the lock and anchor files.
     shared_files: Vec<(SharedFile, Vec<u8>)>,
     anchor_ns: i128,
 }
@@ -50,10 +50,10 @@ struct SharedFile {
 }
 
 impl Library {
-    /// Finds and tests libfaketime. Only inside the sandbox.
+    /// Finds and tests libfaketime. Must be called inside the sandbox.
     ///
     /// # Errors
-    /// What is missing, and how to get it.
+    /// Names the missing prerequisite and how to get it.
     pub fn prepare() -> Result<Library, Missing> {
         let (file, traits) = discovery::find_library(std::env::var_os(OVERRIDE).as_deref())?;
         sandbox::mount_own_shared_memory().map_err(|error| Missing {
@@ -83,17 +83,18 @@ impl Library {
         Ok(library)
     }
 
-    /// Checks that it works for the program of a command, which may be in a container image.
+    /// Checks that libfaketime works for the program of a command, which may be in a container image.
     ///
     /// # Errors
-    /// Why it does not; see [`compatibility`].
+    /// Names the incompatibility; see [`compatibility`].
     pub fn check_command(&self, command: &CommandLine, image: Option<&Path>) -> Result<(), Missing> {
         let own = std::env::var_os("PATH").unwrap_or_default();
         let programs = programs_of(command, image, &own);
         compatibility::check_program(&command.argv, programs, &self.traits)
     }
 
-    /// The folder that contains it, and its path in an image that has this folder at another place.
+    /// Returns the library's directory on this machine, and the library's path in an image where that
+    /// directory is mounted at `folder`.
     pub fn moved_to(&self, folder: &str) -> (PathBuf, String) {
         let file = Path::new(&self.file);
         let name = file.file_name().unwrap_or_default().to_string_lossy();
@@ -101,25 +102,25 @@ impl Library {
         (own, format!("{folder}/{name}"))
     }
 
-    /// Its file name and known problems, for a report.
+    /// The library's path and known problems, for a report.
     pub fn description(&self) -> String {
         let caution = self.traits.caution();
         format!("{}{caution}", self.file)
     }
 
-    /// The time that every shown time is computed from, in nanoseconds of the machine's real-time
-    /// clock.
+    /// The base time for all of libfaketime's fake times, in nanoseconds of the machine's real-time clock.
     pub fn anchor_ns(&self) -> i128 {
         self.anchor_ns
     }
 
-    /// Environment variables that make a program follow a control file. `name` is the prefix of its
-    /// files in shared memory; see [`Library::write_shared_files`].
+    /// Environment variables that make a program use a control file. `name` is the prefix of the lock and
+    /// anchor files in shared memory; see [`Library::write_shared_files`].
     pub fn environment(&self, control: &str, name: &str, command: &CommandLine) -> BTreeMap<String, String> {
         Library::environment_with(&self.file, control, name, command, None)
     }
 
-    /// The same, for programs that see the library at this path, and may be in a container image.
+    /// Like `environment`, for a program that sees the library at the path `library` and may be in a
+    /// container image.
     pub fn environment_with(
         library: &str,
         control: &str,
@@ -132,7 +133,7 @@ impl Library {
         let path = std::env::var_os("PATH").unwrap_or_default();
         let uses_jemalloc = own.contains("jemalloc")
             || compatibility::uses_shared_jemalloc(&command.argv, programs_of(command, image, &path));
-        // The allocator of the C library takes precedence over one that is loaded after it.
+        // Preloading the C library makes its allocator take precedence over jemalloc, which is loaded later.
         let allocator = if uses_jemalloc { "libc.so.6" } else { "" };
         let preload = [library, allocator, &own];
         let preload: Vec<&str> = preload.into_iter().filter(|file| !file.is_empty()).collect();
@@ -140,7 +141,7 @@ impl Library {
         let mut env: BTreeMap<String, String> = [
             ("LD_PRELOAD", preload.as_str()),
             ("FAKETIME_TIMESTAMP_FILE", control),
-            // Read the file at every call: the cache only counts whole seconds.
+            // Read the file on every call, because the cache duration is in whole seconds.
             ("FAKETIME_NO_CACHE", "1"),
             // A machine's monotonic clock neither jumps nor strobes, and programs hang if it does.
             ("FAKETIME_DONT_FAKE_MONOTONIC", "1"),
@@ -162,8 +163,8 @@ impl Library {
         env
     }
 
-    /// Writes fresh copies of its files to a directory of shared memory, for a program that is
-    /// about to start. They are writable for every user.
+    /// Writes fresh, world-writable copies of the lock and anchor files to a shared memory directory, for a
+    /// program that is about to start.
     pub fn write_shared_files(&self, shared_memory: &Path, name: &str) -> io::Result<()> {
         for (shared_file, bytes) in &self.shared_files {
             let file = shared_memory.join(format!("{}{name}_{}", shared_file.prefix, shared_file.kind));
@@ -184,7 +185,7 @@ impl Library {
         probe::sample(&self.date, &env)
     }
 
-    /// Starts a program under libfaketime and takes the files that it creates.
+    /// Starts a program under libfaketime and collects the lock and anchor files that it creates.
     fn capture_shared_files(&self, cat: &Path) -> Result<Vec<(SharedFile, Vec<u8>)>, Error> {
         fs::write(TRIAL, "+0\n").context(TRIAL)?;
         let mut env = self.environment(TRIAL, "none", &no_command());
@@ -202,14 +203,13 @@ impl Library {
             let (Some(input), Some(output)) = (input, output) else {
                 return Ok(());
             };
-            // The answer proves that the program runs, and so that the library has been
-            // initialised.
+            // The echoed byte proves that the program is running, so the library has been initialised.
             input.write_all(b"\n")?;
             output.read_exact(&mut [0])
         };
         let exchanged = exchange_byte();
         let pid = child.id();
-        // A killed program cannot remove its files.
+        // Kill the program so that it cannot remove its files.
         let killed = child.kill().and_then(|()| child.wait());
         exchanged
             .and(killed.map(drop))
@@ -217,7 +217,7 @@ impl Library {
         take_shared_files(pid).context(SHARED_MEMORY)
     }
 
-    /// Reads the anchor from a clock that stands still, and checks that offsets work as expected.
+    /// Reads the anchor from a clock with rate 0, and checks that offsets work as expected.
     fn measure_anchor(&self) -> Result<i128, Error> {
         let sample_with = |line: &str| -> Result<probe::Sample, Error> {
             fs::write(TRIAL, line).context(format_args!("{TRIAL}"))?;
@@ -242,7 +242,7 @@ impl Library {
     }
 }
 
-/// Takes the files of a process, whose names contain its pid.
+/// Reads and removes the lock and anchor files of a process. Their names end in its pid.
 fn take_shared_files(pid: u32) -> io::Result<Vec<(SharedFile, Vec<u8>)>> {
     let names = [
         (format!("faketime_sem_{pid}"), "lock"),
@@ -272,7 +272,7 @@ fn take_shared_files(pid: u32) -> io::Result<Vec<(SharedFile, Vec<u8>)>> {
     Ok(taken)
 }
 
-/// Where the program of a command is found, given the `PATH` of the harness.
+/// The search path for a command: its own `PATH` if set, or else the harness's `PATH`.
 fn programs_of<'a>(command: &'a CommandLine, image: Option<&'a Path>, own_path: &'a OsStr) -> Programs<'a> {
     let path = command.env.get("PATH").map_or(own_path, OsStr::new);
     Programs { path, image }
@@ -289,7 +289,7 @@ fn no_command() -> CommandLine {
 
 fn unsuitable(file: &str, error: &dyn std::fmt::Display) -> Missing {
     Missing {
-        reason: format!("{file} does not do what clock faults need: {error}"),
+        reason: format!("{file} is unsuitable for clock faults: {error}"),
         fix: format!("set {OVERRIDE} to another libfaketime, or test without clock faults"),
     }
 }

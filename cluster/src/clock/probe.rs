@@ -7,7 +7,7 @@ use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// One reading of a program's clock, between two of the machine's.
+/// One reading of a program's clock, between two readings of the machine's clock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Sample {
     pub before_ns: i128,
@@ -21,7 +21,8 @@ impl Sample {
         self.shown_ns - i128::midpoint(self.before_ns, self.after_ns)
     }
 
-    /// Maximum error of the offset: the program read its clock at some point between the other two.
+    /// Maximum error of the offset: the program read its clock at some point between `before_ns` and
+    /// `after_ns`.
     pub fn uncertainty_ns(&self) -> i128 {
         (self.after_ns - self.before_ns) / 2 + 1
     }

@@ -1,15 +1,14 @@
-//! What a node's clock shows, and the line that makes libfaketime show it. Pure arithmetic.
+//! The setting of a node's clock, and its encoding for libfaketime. Pure arithmetic.
 //!
-//! libfaketime computes `anchor + offset + (now - anchor) * rate`. The anchor cancels out only if
-//! the rate is 1. When the rate of a clock changes, its offset must make up for all the time since
-//! the anchor, or the clock would jump. So every process of a node needs the same anchor, and we
-//! must know it; see `library`.
+//! libfaketime computes `anchor + offset + (now - anchor) * rate`. The anchor cancels out only if the rate is
+//! 1. When the rate changes, the offset must compensate for all the time since the anchor, or the clock would
+//! jump. So every process of a node needs the same anchor, and the harness must know it; see `library`.
 
 /// Nanoseconds per second.
 const NS: i128 = 1_000_000_000;
 
-/// What a clock shows: an offset at the time `since_ns`, and a rate since then. Times are
-/// nanoseconds of the machine's real-time clock.
+/// The setting of a clock: an offset at the time `since_ns`, and a rate since then. Times are nanoseconds of
+/// the machine's real-time clock.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Setting {
     since_ns: i128,
@@ -32,7 +31,7 @@ impl Setting {
         }
     }
 
-    /// Continues from the offset at `now_ns` at another rate.
+    /// Changes the rate at `now_ns` without making the clock jump.
     pub fn at_rate(self, rate: f64, now_ns: i128) -> Setting {
         Setting {
             since_ns: now_ns,
@@ -56,13 +55,12 @@ impl Setting {
         (true_ns as f64 * self.rate).ceil() as i128
     }
 
-    /// Whether the clock runs at the right rate.
     pub fn has_true_rate(&self) -> bool {
         self.rate == 1.0
     }
 
-    /// The line for libfaketime. A missing rate leaves the last one in force, so a clock whose rate
-    /// was ever changed needs an explicit `x1`.
+    /// Formats the setting as a line of the control file. libfaketime keeps the previous rate if a line has
+    /// none, so after any rate change the line needs an explicit `x1`.
     pub fn line(&self, anchor_ns: i128, rate_was_set: bool) -> String {
         if !self.has_true_rate() {
             let since_anchor = (self.since_ns - anchor_ns) as f64 / NS as f64;

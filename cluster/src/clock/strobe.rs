@@ -6,8 +6,8 @@ use std::sync::mpsc::{RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
 
-/// A running strobe. It has its own thread, so that its timing does not depend on the load of the
-/// runtime. Dropping it stops it.
+/// A running strobe. It runs on a dedicated thread, so that its timing does not depend on the load of the
+/// async runtime. The thread stops on drop.
 #[derive(Debug)]
 pub struct Strobe {
     /// Dropped to stop the thread.
@@ -17,8 +17,8 @@ pub struct Strobe {
 }
 
 impl Strobe {
-    /// Calls `jump` at this interval, alternating between `true` and `false`. A late jump is not
-    /// followed by an early one.
+    /// Calls `jump` once per `every`, alternating between `true` and `false`. Missed jumps are not made up
+    /// for.
     pub fn start(
         node: &str,
         every: Duration,
@@ -33,7 +33,7 @@ impl Strobe {
                 == Err(RecvTimeoutError::Timeout)
             {
                 if let Err(error) = jump(jumps % 2 == 0) {
-                    // The count of jumps shows that it stopped.
+                    // The failure also shows in the number of jumps.
                     tracing::warn!("the strobe of {name} has stopped: {error}");
                     break;
                 }
@@ -51,7 +51,7 @@ impl Strobe {
         })
     }
 
-    /// Stops it and returns the number of jumps. No jump follows.
+    /// Stops the strobe and returns the number of jumps. No jump happens after this returns.
     pub fn stop(mut self) -> u64 {
         self.join()
     }
@@ -78,7 +78,7 @@ mod tests {
     fn a_strobe_alternates_until_it_is_stopped() {
         let (sender, receiver) = channel();
         let jump = move |odd| {
-            // Fails after the third, when the receiver is gone.
+            // Ignore the error if the receiver is gone.
             let _ = sender.send(odd);
             Ok(())
         };

@@ -1,7 +1,7 @@
-//! Notices when a node reads its clock: libfaketime opens the control file whenever its program
-//! asks for the time, and the kernel reports that through inotify.
+//! Detects when a node reads its clock: libfaketime opens the control file whenever the program asks for the
+//! time, and the kernel reports that through inotify.
 //!
-//! Without this, a node that never asks for the time would seem to have survived every clock fault.
+//! Without this, a node that never reads the time would seem to have survived every clock fault.
 
 use nix::errno::Errno;
 use nix::sys::inotify::{AddWatchFlags, InitFlags, Inotify};
@@ -9,11 +9,11 @@ use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 
-/// Limit of reads per call, each of which returns some tens of events. The kernel's queue holds
-/// 16384, and merges consecutive equal ones.
+/// Maximum number of inotify reads per call. Each returns a few dozen events. The kernel's queue holds 16384
+/// events and merges consecutive identical ones.
 const READS_MAX: usize = 1_000;
 
-/// Watches the control file of a clock.
+/// Monitors the control file of a clock for reads.
 #[derive(Debug)]
 pub struct ClockReadWatcher {
     inotify: Inotify,
@@ -21,7 +21,7 @@ pub struct ClockReadWatcher {
 }
 
 impl ClockReadWatcher {
-    /// Watches a file in an existing directory.
+    /// Starts monitoring a file in an existing directory.
     pub fn watch(dir: &Path, file: &str) -> io::Result<ClockReadWatcher> {
         let inotify = Inotify::init(InitFlags::IN_NONBLOCK | InitFlags::IN_CLOEXEC)?;
         inotify.add_watch(dir, AddWatchFlags::IN_OPEN)?;

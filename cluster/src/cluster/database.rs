@@ -1,4 +1,4 @@
-//! Creating the tables of an SQL server, as `setup` of `[node.database]` describes it.
+//! Creates the tables of an SQL server by running the `setup` statements of `[node.database]`.
 
 use super::Shared;
 use crate::error::{Error, failure};
@@ -7,11 +7,11 @@ use protocols::sql::{Connection, SqlError};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};
 
-/// Time limit of the statements, unless a node may take longer to become ready.
+/// Timeout for all statements together. The readiness timeout is used instead if it is longer.
 const SETUP_MAX: Duration = Duration::from_secs(20);
 
 impl Shared {
-    /// Executes the statements, each at the first node that accepts it.
+    /// Executes the statements, each on the first node that accepts it.
     pub(super) async fn set_up_database(&self) -> Result<(), Error> {
         let node = &self.spec.system.node;
         let Some(database) = &node.database else {
@@ -25,8 +25,9 @@ impl Shared {
     }
 }
 
-/// Executes statements at servers with these names and URLs. Where one refuses, the next one continues
-/// after `pause`, until the time limit: a primary may just change, or a server still join its cluster.
+/// Executes statements on `servers`, given as names and URLs. If a server refuses a statement, the next
+/// server continues from there after `pause`, until `limit` expires: the primary may be changing, or a server
+/// may still be joining its cluster.
 async fn set_up(
     servers: &[(&str, String)],
     statements: &[String],
@@ -56,7 +57,7 @@ async fn set_up(
             }
             Ok(Err(error)) => return Err(failed(error.to_string())),
             Err(_) => {
-                let silence = || failed(format!("no answer within {} s", limit.as_secs()));
+                let silence = || failed(format!("no response within {} s", limit.as_secs()));
                 return Err(refusal.unwrap_or_else(silence));
             }
         }
@@ -65,7 +66,7 @@ async fn set_up(
     Ok(())
 }
 
-/// Whether the statement had no effect, and may succeed at another server or later.
+/// Whether the statement had no effect and can be retried, later or on another server.
 fn is_refusal(error: &SqlError) -> bool {
     match error {
         SqlError::Server(error) => error.is_refusal(),
@@ -74,10 +75,10 @@ fn is_refusal(error: &SqlError) -> bool {
     }
 }
 
-/// Executes the statements after the first `done`, and counts those that succeeded.
+/// Executes the statements after the first `done`, and increments `done` for each success.
 async fn execute(url: &str, statements: &[String], done: &mut usize) -> Result<(), SqlError> {
     let mut connection = Connection::open(url).await?;
-    // A new session has none of the earlier settings.
+    // A new session has none of the earlier settings, so repeat them.
     let is_setting = |statement: &&String| {
         let word = statement.split_whitespace().next().unwrap_or_default();
         ["SET", "USE"]
@@ -115,15 +116,15 @@ mod tests {
         .concat()
     }
 
-    /// A PostgreSQL server that answers its connections with these texts, one after another.
-    async fn server(answers: Vec<Vec<u8>>) -> String {
+    /// Starts a mock PostgreSQL server that sends one of these byte strings to each successive connection.
+    async fn server(responses: Vec<Vec<u8>>) -> String {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         tokio::spawn(async move {
             let mut open = Vec::new();
-            for answer in answers {
+            for response in responses {
                 let (mut stream, _) = listener.accept().await.unwrap();
-                stream.write_all(&answer).await.unwrap();
+                stream.write_all(&response).await.unwrap();
                 open.push(stream);
             }
             std::future::pending::<()>().await;
@@ -133,8 +134,8 @@ mod tests {
 
     async fn set_up_at(servers: Vec<Vec<Vec<u8>>>, limit_ms: u64) -> Result<(), String> {
         let mut urls = Vec::new();
-        for (answers, name) in servers.into_iter().zip(["n1", "n2"]) {
-            urls.push((name, server(answers).await));
+        for (responses, name) in servers.into_iter().zip(["n1", "n2"]) {
+            urls.push((name, server(responses).await));
         }
         let statements = ["CREATE TABLE a", "CREATE TABLE b"].map(str::to_owned);
         let limit = Duration::from_millis(limit_ms);
@@ -152,7 +153,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_wrong_statement_ends_the_setup_and_a_lasting_refusal_its_time_limit() {
+    async fn setup_fails_on_an_invalid_statement_or_after_refusals_until_the_timeout() {
         let wrong = [WELCOME, DONE, &refusal("42601")].concat();
         let error = set_up_at(vec![vec![wrong]], 20_000).await.unwrap_err();
         assert!(error.contains("CREATE TABLE b: n1: 42601: not now"), "{error}");

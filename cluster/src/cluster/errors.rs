@@ -1,4 +1,4 @@
-//! Why a node did not start, in enough detail for `harness doctor` to suggest a remedy.
+//! Errors of starting a node, in enough detail for `harness doctor` to suggest a remedy.
 
 use super::NodeState;
 use descriptor::StatusSet;
@@ -33,10 +33,10 @@ pub enum StartError {
         node: String,
         /// The program of its command.
         program: String,
-        /// The error of the kernel.
+        /// The operating system's error.
         source: io::Error,
     },
-    /// The node exited before it was ready, or before the nodes that started with it were.
+    /// The node exited before it was ready, or before the other nodes of its start group were ready.
     #[error(
         "{node} ended during the start: {} after {} ms{}",
         status_of(.companion.as_deref(), .status), .after.as_millis(), quote(.stderr)
@@ -44,14 +44,14 @@ pub enum StartError {
     Exited {
         /// The node.
         node: String,
-        /// The program of `[[node.also]]` that exited, if the node's own did not. `status` and `stderr` are
-        /// then of that program.
+        /// The `[[node.also]]` program that exited, if it was not the node's main program. `status` and
+        /// `stderr` then refer to that program.
         companion: Option<String>,
-        /// How it ended: `exit status 1`, `signal 6 (SIGABRT)`.
+        /// The exit status, such as `exit status 1` or `signal 6 (SIGABRT)`.
         status: String,
-        /// How long it ran.
+        /// How long the node ran.
         after: Duration,
-        /// Its last lines on stderr, else on stdout, without control characters.
+        /// The last lines of stderr, or of stdout if stderr is empty, without control characters.
         stderr: Vec<String>,
     },
     /// The node did not become ready in time and was killed.
@@ -62,15 +62,15 @@ pub enum StartError {
     NotReady {
         /// The node.
         node: String,
-        /// The time limit.
+        /// The readiness timeout.
         after: Duration,
-        /// The readiness probe: `GET http://10.0.0.1:7000/health`.
+        /// The readiness probe, such as `GET http://10.0.0.1:7000/health`.
         probe: String,
         /// Result of the last attempt.
         last_try: Box<ReadinessError>,
-        /// The TCP addresses on which it listened at the end, as the kernel reports them.
+        /// The TCP addresses on which the node listened at the timeout, as reported by the kernel.
         listening: Box<BTreeSet<SocketAddr>>,
-        /// Its last lines on stderr, else on stdout, without control characters.
+        /// The last lines of stderr, or of stdout if stderr is empty, without control characters.
         stderr: Vec<String>,
     },
     /// The `setup` command did not succeed in time.
@@ -97,7 +97,7 @@ impl StartError {
     }
 }
 
-/// Result of a readiness probe that shows no ready node.
+/// The reason why a readiness probe failed.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ReadinessError {
@@ -107,28 +107,28 @@ pub enum ReadinessError {
     /// The connection was reset. With proxies, this also means that nothing listens.
     #[error("Connection reset by peer")]
     Reset,
-    /// No process of the node has the port.
+    /// No process of the node has the port open.
     #[error("the port is not open")]
     NotOpen,
-    /// The node has not printed the line that means ready.
+    /// The node has not printed its readiness line.
     #[error("the node printed no such line")]
     NotPrinted,
-    /// No complete answer came within this time.
-    #[error("no answer within {} ms", .0.as_millis())]
+    /// No complete response arrived within this time.
+    #[error("no response within {} ms", .0.as_millis())]
     TimedOut(Duration),
-    /// The HTTP status is not one that means ready.
+    /// The HTTP status does not indicate readiness.
     #[error("status {status}, not {expected}")]
     UnexpectedStatus {
-        /// The status of the answer.
+        /// The status of the response.
         status: u16,
-        /// The statuses that mean ready.
+        /// The statuses that indicate readiness.
         expected: StatusSet,
     },
-    /// The node answered, but not as a ready node does. The text quotes the answer, without control
+    /// The node's response does not indicate readiness. The text quotes the response, without control
     /// characters.
     #[error("{0}")]
-    UnexpectedAnswer(String),
-    /// Anything else, without control characters.
+    UnexpectedResponse(String),
+    /// Any other error, without control characters.
     #[error("{0}")]
     Other(String),
 }
@@ -143,12 +143,12 @@ impl ReadinessError {
     }
 }
 
-/// An exit status, with the name of the companion that had it.
+/// Formats an exit status, prefixed with the companion's name if a companion exited.
 fn status_of(companion: Option<&str>, status: &str) -> String {
     companion.map_or(status.to_owned(), |name| format!("{name} ended: {status}"))
 }
 
-/// Formats the addresses of a node that was perhaps probed at the wrong one.
+/// Lists the addresses on which a node listens, in case the probe used the wrong address.
 fn listeners(listening: &BTreeSet<SocketAddr>) -> String {
     let addresses: Vec<String> = listening.iter().map(SocketAddr::to_string).collect();
     match addresses.is_empty() {
@@ -157,7 +157,7 @@ fn listeners(listening: &BTreeSet<SocketAddr>) -> String {
     }
 }
 
-/// Formats the last lines of a node's output, each on a line of its own below the error.
+/// Formats the last lines of a node's output as an indented quotation below the error.
 fn quote(lines: &[String]) -> String {
     if lines.is_empty() {
         return "; it wrote nothing to stderr".to_owned();

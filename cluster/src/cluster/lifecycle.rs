@@ -22,13 +22,13 @@ use std::fmt;
 pub enum NodeState {
     /// The node has no process.
     Down,
-    /// It has a process that is not ready yet.
+    /// The node has a process but is not ready yet.
     Starting,
-    /// It has been ready.
+    /// The node has passed its readiness probe.
     Up,
-    /// It has been ready, and its processes are stopped until they are resumed or killed.
+    /// The node was up, and its processes are now stopped until they are resumed or killed.
     Paused,
-    /// It was killed or terminated and is not gone yet, or its disk has no power.
+    /// The node was killed or terminated but has not exited yet, or its disk has no power.
     Stopping,
 }
 
@@ -53,23 +53,23 @@ pub(super) enum Event {
     Ready,
     /// The processes are about to receive SIGSTOP.
     Pause,
-    /// The processes run again, or are about to.
+    /// The processes are running again, or are about to.
     Resume,
     /// The node is about to receive SIGTERM.
     Terminate,
     /// The node is about to be killed, as a fault.
     Kill,
-    /// The node is about to be killed, and its disk to lose power.
+    /// The node is about to be killed, and its disk is about to lose power.
     LosePower,
     /// The disk has power again.
     RestorePower,
-    /// The run is over: the node is about to be killed, whatever its state.
+    /// The run is over: the node is about to be killed, regardless of its state.
     Stop,
     /// The process has ended.
     Exit,
 }
 
-/// State of a node, with the reason why it is stopping.
+/// Internal state of a node, which also records why the node is stopping.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum Phase {
     #[default]
@@ -79,9 +79,9 @@ pub(super) enum Phase {
     Paused,
     Terminating,
     Killing,
-    /// Being killed, while its disk loses power.
+    /// The node is being killed while its disk loses power.
     LosingPower,
-    /// Without a process and without power.
+    /// The process has exited, and the disk has no power yet.
     Unpowered,
 }
 
@@ -120,12 +120,12 @@ impl Phase {
         }
     }
 
-    /// Whether an exit is expected in this phase. While the node starts, [`super::Cluster::start`]
-    /// returns it as an error, so it need not be reported again.
+    /// Whether an exit is expected in this phase. An exit during startup is returned as an error by
+    /// [`super::Cluster::start`], so it need not be reported again.
     pub fn expects_exit(self, by_sigkill: bool) -> bool {
         match self {
             Phase::Starting | Phase::Terminating => true,
-            // A node that exits by itself just before SIGKILL had a reason of its own.
+            // A node that exits just before the SIGKILL arrives has crashed by itself.
             Phase::Killing | Phase::LosingPower => by_sigkill,
             Phase::Up | Phase::Paused | Phase::Down | Phase::Unpowered => false,
         }
@@ -159,7 +159,8 @@ mod tests {
         (Event::Exit, "exit"),
     ];
 
-    /// The phase after every event, `-` if it is refused. The columns are `PHASES`.
+    /// The next phase for each event and phase; `-` means that the event is refused. The columns are
+    /// `PHASES`.
     const TABLE: &str = "
         start          Starting  -        -            -            -        -        -            -
         ready          -         Up       -            -            -        -        -            -

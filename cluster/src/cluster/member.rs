@@ -1,7 +1,7 @@
-//! Membership of the system under test, as `[node.member]` of the descriptor describes it.
+//! Membership queries and changes, as defined by `[node.member]` in the descriptor.
 //!
-//! Each function here sends one request to one node, with a time limit. A node that lags behind may
-//! return an old member list. The caller decides whom to ask, how often, and what to conclude.
+//! Each function sends one request to one node, with a timeout. A lagging node may return a stale member
+//! list. The caller decides which node to query, how often, and how to interpret the result.
 
 use super::node::{Membership, Node};
 use super::{NodeState, Shared};
@@ -12,14 +12,14 @@ use history::text::visible;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The number of joins wraps around here: descriptors append it to a port prefix, where two digits
-/// fit.
+/// The join counter wraps around at this value, because descriptors append it to a port prefix, which leaves
+/// room for two digits.
 const JOINS_MAX: u32 = 100;
-/// Length limit of a quoted answer, in characters.
+/// Maximum length of a quoted response, in characters.
 const REASON_CHARS_MAX: usize = 120;
 
 impl Shared {
-    /// Asks a node for the member list: names, with the IDs that the system uses.
+    /// Queries a node for the member list: node names, with the system's member IDs.
     pub(super) async fn members(&self, asked: usize) -> Result<BTreeMap<String, String>, Error> {
         let recipe = self.member_recipe()?;
         let nodes: Vec<NodeIdentity<'_>> = (0..self.nodes.len()).map(|index| self.identity(index)).collect();
@@ -29,8 +29,8 @@ impl Shared {
         members.map_err(|reason| self.member_error(asked, &reason))
     }
 
-    /// Asks a node to add or remove another. Success means that it accepted the request, not that
-    /// the change has taken effect.
+    /// Asks a node to add or remove a member. Success means that the request was accepted, not that the
+    /// change has taken effect.
     pub(super) async fn change_members(
         &self,
         asked: usize,
@@ -46,7 +46,7 @@ impl Shared {
         })
     }
 
-    /// Deletes the data of a node that is down. Its next start joins `members`.
+    /// Deletes the data of a node that is down. At its next start, the node joins `members`.
     pub(super) async fn reset_as_new_member(
         self: &Arc<Self>,
         index: usize,
@@ -98,8 +98,8 @@ impl Shared {
         )
     }
 
-    /// A node as other nodes know it. Membership changes are not available with proxies, where each
-    /// node sees a different address.
+    /// The identity under which other nodes know a node. One address suffices, because membership changes are
+    /// not available with proxies, where each node sees a different address.
     fn identity(&self, index: usize) -> NodeIdentity<'_> {
         let node = &self.nodes[index];
         NodeIdentity {
@@ -111,7 +111,7 @@ impl Shared {
 }
 
 impl Node {
-    /// Counts one more join, before the node is added as a new member.
+    /// Increments the join counter. Called before the node is added as a new member.
     pub(super) fn count_join(&self) {
         let mut lifecycle = self.lock();
         lifecycle.joins = (lifecycle.joins + 1) % JOINS_MAX;

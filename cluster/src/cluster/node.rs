@@ -1,6 +1,6 @@
-//! One node: its directory, its commands, and its place in the lifecycle.
+//! One node: its directory, commands and lifecycle state.
 //!
-//! Creating a [`Node`] prepares everything for a start. The processes are started in `start`.
+//! Creating a [`Node`] prepares everything for a start. The `start` module spawns the processes.
 
 use super::lifecycle::{Event, Phase};
 use super::programs::{Programs, make_program_absolute};
@@ -28,52 +28,52 @@ use std::time::{Duration, Instant};
 pub struct Node {
     pub name: String,
     pub dir: PathBuf,
-    /// Position among all nodes, from 1.
+    /// Position among all nodes, starting at 1.
     pub number: usize,
     pub info: NodeInfo,
-    /// What it starts in each version of the system.
+    /// The node's commands for each version of the system.
     programs: Vec<Programs>,
-    /// Index of its version.
+    /// Index of the node's current version.
     version: AtomicUsize,
-    /// The command that sets up the cluster. Only the first node that has one runs it.
+    /// The command that sets up the cluster. It runs only on the first node that has a setup command.
     pub setup: Option<CommandLine>,
     pub readiness: Probes,
-    /// How to ask whether it is the primary, if the descriptor says so.
+    /// The probe that checks whether the node is the primary, if the descriptor defines one.
     pub primary: Option<PrimaryProbe>,
-    /// Held while SIGSTOP, SIGCONT or SIGTERM is sent and while a new process is spawned. Otherwise
-    /// a pause could stop only some of the processes, or those of the next start.
+    /// Held while sending SIGSTOP, SIGCONT or SIGTERM and while spawning a process. Otherwise a pause could
+    /// stop only some of the processes, or stop processes of the next start.
     pub signal_lock: tokio::sync::Mutex<()>,
     pub machine: Box<dyn Machine>,
-    /// Patterns that somebody waits for in its logs, across restarts.
+    /// Subscriptions to patterns in the node's logs. They persist across restarts.
     pub watches: Watches,
     /// Shared with callbacks that may outlive the node.
     pub lifecycle: Arc<Mutex<Lifecycle>>,
 }
 
-/// The changing part of a node: its phase, its process, and what is remembered between starts.
+/// The mutable state of a node: its phase, its process, and data that persists between starts.
 #[derive(Debug, Default)]
 pub struct Lifecycle {
     pub phase: Phase,
     pub process: Option<Arc<Process>>,
-    /// Whether it has ever been ready, also before the last restart.
+    /// Whether the node has ever been ready, including before the last restart.
     pub has_been_ready: bool,
-    /// Whether its version has changed since it was last ready.
+    /// Whether the node's version has changed since it was last ready.
     pub has_new_version: bool,
-    /// The first companion that has exited since the last start, and how.
+    /// The name and exit of the first companion that has exited since the last start.
     pub companion_exit: Option<(String, Exit)>,
-    /// How often it has joined as a new member.
+    /// How often the node has joined as a new member.
     pub joins: u32,
-    /// Whether an exit is not worth reporting.
+    /// Whether the node may exit without being reported.
     pub may_exit: bool,
-    /// When it exited unexpectedly, in nanoseconds on the run's clock. `None` once it is started again.
+    /// Time of an unexpected exit, in nanoseconds on the run's clock. Cleared by the next start.
     pub unexpected_exit_ns: Option<u64>,
     /// Replaces the command once the node has become a new member.
     pub join_command: Option<CommandLine>,
-    /// The members next to which it joined.
+    /// The membership at the time when the node last joined as a new member.
     joined: Option<Membership>,
 }
 
-/// The members that a new one knows, and how often each node has joined.
+/// The members that a joining node knows, and the join count of each node.
 #[derive(Debug, Clone)]
 pub struct Membership {
     pub members: Vec<NodeInfo>,
@@ -81,7 +81,7 @@ pub struct Membership {
 }
 
 impl Membership {
-    /// All nodes, of which none has joined later.
+    /// The initial membership: all nodes, with no joins.
     pub fn all(layout: &[NodeInfo]) -> Membership {
         Membership {
             members: layout.to_vec(),
@@ -98,10 +98,11 @@ impl Lifecycle {
             .is_some_and(|current| Arc::ptr_eq(current, process))
     }
 
-    /// Why the main process had this exit: the exit of the companion of this name, or its own.
+    /// Determines the cause of the main process's exit. Returns the name and exit of a companion if the
+    /// companion's exit took the node down, or else `exit` itself.
     pub fn cause_of(&self, exit: &Exit) -> (Option<String>, Exit) {
         match &self.companion_exit {
-            // Otherwise the node ended by itself, and the companion only noticed it.
+            // Without SIGKILL, the node exited by itself and the companion's exit is only a consequence.
             Some((name, cause)) if exit.by_sigkill() => (Some(name.clone()), cause.clone()),
             _ => (None, exit.clone()),
         }
@@ -123,7 +124,7 @@ impl Lifecycle {
 }
 
 impl Node {
-    /// Creates the machine, files and commands of the node with this number, from 1.
+    /// Creates the machine, files and commands of a node. `number` starts at 1.
     pub fn new(
         spec: &ClusterSpec,
         run_dir: &Path,
@@ -217,17 +218,17 @@ impl Node {
         self.version.load(Ordering::Acquire)
     }
 
-    /// Its recipe in its version.
+    /// The recipe for the node's current version.
     pub fn recipe<'a>(&self, spec: &'a ClusterSpec) -> &'a NodeRecipe {
         recipes(spec)[self.version()].of(&self.info)
     }
 
-    /// What it starts in its version.
+    /// The commands for the node's current version.
     pub fn programs(&self) -> &Programs {
         &self.programs[self.version()]
     }
 
-    /// How a node that is down starts from now on: with this version, on its old data.
+    /// Changes a node that is down to the version `index`, keeping its data.
     ///
     /// # Errors
     /// If its files cannot be written, or its image cannot be mounted.
@@ -254,8 +255,8 @@ impl Node {
         Ok(())
     }
 
-    /// Deletes the data of a node that is down, so that it starts as a new member next to others. Blocks; the
-    /// time depends on the amount of data.
+    /// Deletes the data of a node that is down, so that it next starts as a new member of `joined`. Blocks
+    /// for a time that depends on the amount of data.
     ///
     /// # Errors
     /// If the data cannot be deleted, or the initial files cannot be written.
@@ -273,13 +274,13 @@ impl Node {
         let mut lifecycle = self.lock();
         lifecycle.join_command = Some(command);
         lifecycle.joined = Some(joined);
-        // Probe it like a node that starts for the first time: it may listen before the others have
-        // accepted it.
+        // Use the probe for a first start, because the node may listen before the other nodes have accepted
+        // it.
         lifecycle.has_been_ready = false;
         Ok(())
     }
 
-    /// Returns the data directory to its state before the first start. Blocks.
+    /// Restores the data directory to its state before the first start. Blocks.
     pub fn restore_data(
         &self,
         spec: &ClusterSpec,
@@ -292,7 +293,7 @@ impl Node {
         self.machine.write_files(recipe, files)
     }
 
-    /// The command of a node that has joined these members.
+    /// The node's command for joining these members.
     fn joining_command(
         &self,
         spec: &ClusterSpec,
@@ -307,17 +308,17 @@ impl Node {
         Ok(command)
     }
 
-    /// The values for templates when the node knows these members.
+    /// The template values for the node, given the members that it knows.
     pub fn values(&self, network: &Network, joined: &Membership) -> Values {
         Values::new(network, &self.info, self.machine.paths(), joined)
     }
 
-    /// Runs a program that answers a question about the node with its exit status. What it writes to
-    /// stderr goes to the log of that name.
+    /// Runs a probe program, such as a readiness or primary check, and returns its exit status. Its
+    /// stderr goes to `{question}.log`.
     ///
     /// # Errors
-    /// Why it cannot be run.
-    pub async fn ask_program(
+    /// If the program cannot be started.
+    pub async fn run_probe_program(
         &self,
         argv: &[String],
         question: &str,
@@ -335,10 +336,10 @@ impl Node {
         Ok(program.ended().await.status)
     }
 
-    /// Runs a program in the node, as `docker exec` does. Its output goes to logs of that name.
+    /// Runs a program inside the node, like `docker exec`. Its output goes to log files named after `name`.
     ///
     /// # Errors
-    /// When it cannot be run.
+    /// If the program cannot be started.
     pub async fn execute(&self, argv: &[String], name: &str, epoch: Instant) -> io::Result<Exit> {
         let command = CommandLine {
             argv: argv.to_vec(),
@@ -352,7 +353,7 @@ impl Node {
         Ok(process.0.ended().await)
     }
 
-    /// How to start the node's own process, or the companion of this name.
+    /// The spec for starting the node's main process, or the named companion.
     pub fn process_spec<'a>(
         &'a self,
         command: &'a CommandLine,
@@ -382,7 +383,7 @@ impl Node {
     }
 }
 
-/// A process that nobody waits for any more after a timeout.
+/// Kills the process on drop, for example when the caller times out.
 struct KilledOnDrop(Process);
 
 impl Drop for KilledOnDrop {
@@ -391,7 +392,7 @@ impl Drop for KilledOnDrop {
     }
 }
 
-/// The recipe of each version that nodes have in this run.
+/// The recipe for each version of the system in this run.
 pub fn recipes(spec: &ClusterSpec) -> Vec<&NodeRecipe> {
     let versions = spec.system.versions.iter().map(|version| &version.node);
     match spec.system.versions.is_empty() {

@@ -3,8 +3,7 @@
 use disk::Lost;
 use std::time::Duration;
 
-/// An interruption of a node's startup: all of its processes are stopped before the first readiness
-/// probe.
+/// An interruption of a node's startup: all its processes get SIGSTOP before the first readiness probe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SlowStart {
     /// Time from the start of the process to SIGSTOP.
@@ -16,29 +15,29 @@ pub struct SlowStart {
 /// A node was started and is ready.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Started {
-    /// Its process ID inside the sandbox.
+    /// The node's process ID inside the sandbox.
     pub pid: u32,
     /// Time from the start of the process to the first successful readiness probe.
     pub took: Duration,
-    /// How long a [`SlowStart`] stopped it. `None` also if stopping failed.
+    /// How long a [`SlowStart`] kept the node stopped. `None` if there was no interruption or it failed.
     pub stopped: Option<Duration>,
 }
 
-/// A node was killed and is gone.
+/// A node was killed and has exited.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Killed {
-    /// The process ID that it had.
+    /// The ID of the killed process.
     pub pid: u32,
     /// Time from the signal to the end of the process.
     pub took: Duration,
 }
 
-/// Power failed for a node: it was killed, and its disk lost unsynced changes.
+/// A node lost power: it was killed, and its disk lost unsynced changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct PowerLost {
-    /// The end of its process.
+    /// The result of killing the node.
     pub killed: Killed,
-    /// What the disk lost.
+    /// The changes that the disk lost.
     pub lost: Lost,
 }
 
@@ -48,40 +47,40 @@ pub enum EndedBy {
     /// SIGTERM, or the `stop_signal` of the descriptor. The node may have handled it and exited by
     /// itself.
     Sigterm,
-    /// SIGKILL: the node did not exit in time, or somebody else killed it.
+    /// SIGKILL: the node did not exit in time, or was killed by another task or process.
     Sigkill,
 }
 
-/// A node was terminated and is gone.
+/// A node was terminated and has exited.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Terminated {
-    /// The process ID that it had.
+    /// The ID of the terminated process.
     pub pid: u32,
-    /// The signal that ended it.
+    /// The signal that ended the node.
     pub by: EndedBy,
-    /// How it ended: `exit status 0`, `signal 15 (SIGTERM)`.
+    /// The exit status, such as `exit status 0` or `signal 15 (SIGTERM)`.
     pub status: String,
     /// Time from SIGTERM to the end of the process.
     pub took: Duration,
 }
 
-/// A node was paused; none of its threads runs.
+/// A node was paused: all its threads are stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Paused {
-    /// Its process ID inside the sandbox.
+    /// The node's process ID inside the sandbox.
     pub pid: u32,
     /// Time from the first signal to the kernel's confirmation.
     pub took: Duration,
     /// Number of stopped processes.
     pub processes: usize,
-    /// Number of their threads.
+    /// Number of stopped threads.
     pub threads: usize,
 }
 
 /// A node was resumed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Resumed {
-    /// Its process ID inside the sandbox.
+    /// The node's process ID inside the sandbox.
     pub pid: u32,
     /// Time from the first signal to the kernel's confirmation.
     pub took: Duration,
@@ -89,15 +88,16 @@ pub struct Resumed {
     pub processes: usize,
 }
 
-/// A node exited although nobody had stopped it.
+/// A node exited although the harness had not stopped it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnexpectedExit {
     /// Name of the node.
     pub node: String,
     /// Time of the exit, in nanoseconds on the run's clock.
     pub at_ns: u64,
-    /// How it ended: `exit status 101`, `signal 6 (SIGABRT)`.
+    /// The exit status, such as `exit status 101` or `signal 6 (SIGABRT)`.
     pub status: String,
-    /// The last lines of the program that exited, on stderr, else on stdout, without control characters.
+    /// The last lines of the exited program's stderr, or of its stdout if stderr is empty, without control
+    /// characters.
     pub stderr: Vec<String>,
 }

@@ -1,7 +1,7 @@
-//! Asking nodes whether they are the primary, as `[node.primary]` of the descriptor describes it.
+//! Asks nodes whether they are the primary, as defined by `[node.primary]` in the descriptor.
 //!
-//! All nodes are asked at once, each with a time limit. Two nodes may both say yes: one of them may
-//! not have noticed yet that it was replaced. The caller decides what to do then.
+//! All nodes are queried concurrently, each with a timeout. Two nodes may both claim to be the primary,
+//! because an old primary may not have noticed yet that it was replaced. The caller must handle that case.
 
 use super::node::Node;
 use super::readiness::{innermost, send_command};
@@ -15,33 +15,33 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 
-/// Size limit of the body of an answer.
+/// Maximum size of a response body.
 const BODY_BYTES_MAX: usize = 1 << 20;
-/// Length limit of a reason, in characters.
+/// Maximum length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 120;
 
-/// A node's answer to the question whether it is the primary.
+/// The result of asking a node whether it is the primary.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PrimaryAnswer {
     /// Name of the node.
     pub node: String,
-    /// `Ok` if it is the primary.
+    /// `Ok` if the node is the primary.
     pub answer: Result<(), NotPrimary>,
 }
 
 /// Why a node does not count as the primary, in one line without control characters.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum NotPrimary {
-    /// It answered that it is not.
+    /// The node responded that it is not the primary.
     #[error("{0}")]
     Denied(String),
-    /// It gave no answer, or could not be asked.
+    /// The node did not respond, or could not be queried.
     #[error("{0}")]
     Silent(String),
 }
 
 impl Shared {
-    /// Asks all nodes at once and returns their answers in order. Dropping the future cancels the
+    /// Queries all nodes concurrently and returns the results in node order. Dropping the future cancels the
     /// requests.
     pub(super) async fn ask_for_primary(self: &Arc<Self>) -> Vec<PrimaryAnswer> {
         let mut requests = JoinSet::new();
@@ -60,7 +60,7 @@ impl Shared {
             .collect()
     }
 
-    /// Asks one node. Returns the reason if it is not the primary.
+    /// Queries one node. Returns the reason if the node is not the primary.
     pub(super) async fn is_primary(&self, index: usize) -> Result<(), NotPrimary> {
         let node = &self.nodes[index];
         let (Some(probe), Some(recipe)) = (&node.primary, &self.spec.system.node.primary) else {
@@ -71,15 +71,15 @@ impl Shared {
         if state != NodeState::Up {
             return Err(NotPrimary::Silent(state.to_string()));
         }
-        let asking = self.ask(node, probe, recipe.timeout);
-        let answer = tokio::time::timeout(recipe.timeout, asking).await;
+        let request = self.ask(node, probe, recipe.timeout);
+        let answer = tokio::time::timeout(recipe.timeout, request).await;
         answer.unwrap_or_else(|_| {
-            let reason = format!("no answer within {} ms", recipe.timeout.as_millis());
+            let reason = format!("no response within {} ms", recipe.timeout.as_millis());
             Err(NotPrimary::Silent(reason))
         })
     }
 
-    /// Sends the question to a node, and compares its answer with the expected one.
+    /// Sends the probe to a node and checks the response.
     async fn ask(&self, node: &Node, probe: &PrimaryProbe, timeout: Duration) -> Result<(), NotPrimary> {
         match probe {
             PrimaryProbe::Http(request, expected) => {
@@ -98,11 +98,11 @@ impl Shared {
             }
             PrimaryProbe::Sql(url, question) => match sql::ask(url, question).await {
                 Ok(true) => Ok(()),
-                Ok(false) => Err(NotPrimary::Denied("the answer is no".to_owned())),
+                Ok(false) => Err(NotPrimary::Denied("the query result is false or empty".to_owned())),
                 Err(error) => Err(NotPrimary::Silent(short(error))),
             },
             PrimaryProbe::Program(argv) => {
-                let status = node.ask_program(argv, "primary", self.spec.epoch).await;
+                let status = node.run_probe_program(argv, "primary", self.spec.epoch).await;
                 let status = status.map_err(|error| NotPrimary::Silent(short(error)))?;
                 match status.success() {
                     true => Ok(()),
@@ -112,7 +112,7 @@ impl Shared {
         }
     }
 
-    /// Sends an HTTP request and returns the status and the body of the answer.
+    /// Sends an HTTP request and returns the status and body of the response.
     pub(super) async fn exchange(
         &self,
         request: &HttpRequest,
@@ -132,7 +132,7 @@ impl Shared {
         let mut body = Vec::new();
         while let Some(chunk) = response.chunk().await.map_err(reason)? {
             if body.len() + chunk.len() > BODY_BYTES_MAX {
-                return Err(failure!("the answer is longer than {BODY_BYTES_MAX} bytes"));
+                return Err(failure!("the response is longer than {BODY_BYTES_MAX} bytes"));
             }
             body.extend_from_slice(&chunk);
         }

@@ -7,7 +7,7 @@ use crate::process;
 use descriptor::{CommandLine, NodeRecipe, NodeVariables};
 use std::path::Path;
 
-/// What a node starts in one version of the system.
+/// The commands of a node for one version of the system.
 #[derive(Debug, Clone)]
 pub struct Programs {
     pub command: CommandLine,
@@ -18,7 +18,7 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// `extra_args` follow those of the command.
+    /// Builds the commands. `extra_args` are appended to the main command.
     pub fn new(
         recipe: &NodeRecipe,
         variables: &NodeVariables<'_>,
@@ -53,8 +53,8 @@ impl Programs {
         companions.chain([&self.command]).chain(&self.first_command)
     }
 
-    /// Writes `command.txt` to `dir`, from which a user can run the commands of a node by hand in its
-    /// `working_dir`. The node's own command may `inherit` the environment of the harness.
+    /// Writes `command.txt` to `dir`, so that a user can run the node's commands by hand in `working_dir`.
+    /// `inherits` means that the main command inherits the harness's environment.
     pub fn write_file(&self, dir: &Path, working_dir: &Path, inherits: bool) -> Result<(), Error> {
         let mut text = match self.command.inherits || inherits {
             true => String::new(),
@@ -74,8 +74,8 @@ impl Programs {
     }
 }
 
-/// Makes a relative path to a program absolute, because nodes run in directories of their own. With
-/// `working_dir`, the path is relative to that.
+/// Makes a relative program path absolute, because each node runs in a different directory. The path is
+/// resolved against the command's `working_dir`, if set.
 pub fn make_program_absolute(command: &mut CommandLine) -> Result<(), Error> {
     if command.inherits && command.argv[0].contains('/') {
         let program = &command

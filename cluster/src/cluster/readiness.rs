@@ -1,8 +1,8 @@
-//! Waiting for a node to become ready, as `[node.ready]` of the descriptor describes it.
+//! Waits for a node to become ready, as defined by `[node.ready]` in the descriptor.
 
 use super::node::Node;
 use super::{ClusterSpec, ReadinessError};
-use crate::network::{Asking, HostId};
+use crate::network::{Asking, EndpointId};
 use crate::process::{Exit, describe_status};
 use descriptor::{Readiness, ReadyProbe};
 use history::text::visible;
@@ -15,18 +15,18 @@ use std::time::Instant;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::net::TcpStream;
 
-/// Length limit of a quoted answer, in characters.
-const ANSWER_CHARS_MAX: usize = 200;
-/// Size limit of the answer to a text probe.
+/// Maximum length of a quoted response, in characters.
+const RESPONSE_CHARS_MAX: usize = 200;
+/// Maximum size of the response to a text probe.
 const TEXT_BYTES_MAX: usize = 64 * 1024;
 
 /// The readiness probes of a node.
 #[derive(Debug)]
 pub struct Probes {
-    /// For the first start.
+    /// The probe for the first start.
     pub first_start: ReadyProbe,
-    /// For restarts, of systems that do not answer the other probe before they have found a
-    /// majority: an address that accepts connections.
+    /// If set, a restarted node is ready once this address accepts connections. Some systems do not pass the
+    /// first probe until they have a quorum.
     pub restart: Option<SocketAddrV4>,
 }
 
@@ -39,8 +39,8 @@ impl Probes {
     }
 }
 
-/// The HTTP client for requests to nodes. It opens a new connection each time, because an idle one
-/// may belong to a process that no longer exists.
+/// Builds the HTTP client for requests to nodes. It opens a new connection for each request, because an idle
+/// connection may belong to a process that no longer exists.
 pub fn http_client() -> reqwest::Result<reqwest::Client> {
     // Fails only if a provider is installed already.
     #[expect(
@@ -49,7 +49,7 @@ pub fn http_client() -> reqwest::Result<reqwest::Client> {
     )]
     let _ = rustls::crypto::ring::default_provider().install_default();
     reqwest::Client::builder()
-        // Nodes are reached without TLS, so the certificates of the machine need not be loaded.
+        // Nodes are reached without TLS, so skip loading the system's certificates.
         .tls_certs_only([])
         .retry(reqwest::retry::never())
         .no_proxy()
@@ -58,9 +58,9 @@ pub fn http_client() -> reqwest::Result<reqwest::Client> {
         .build()
 }
 
-/// Sends Maelstrom's `init` message to a node, then `topology` if the workload has one. Each is
-/// sent once, and the node must answer it.
-pub async fn initialize(operator: &Asking, node: HostId, spec: &ClusterSpec) -> Result<(), ReadinessError> {
+/// Sends Maelstrom's `init` message to a node, then `topology` if the workload needs it. Each message is sent
+/// once, and the node must respond.
+pub async fn initialize(operator: &Asking, node: EndpointId, spec: &ClusterSpec) -> Result<(), ReadinessError> {
     let system = &spec.system;
     let init = maelstrom::init(&spec.nodes[node], &spec.nodes);
     let topology = system
@@ -68,30 +68,30 @@ pub async fn initialize(operator: &Asking, node: HostId, spec: &ClusterSpec) -> 
         .and_then(|workload| workload.topology_message(&spec.nodes, system.topology));
     for body in [Some(init), topology].into_iter().flatten() {
         let request = body["type"].as_str().unwrap_or_default().to_owned();
-        let answer = operator.ask_directly(node, body, system.node.ready.timeout).await;
-        let answer = answer.map_err(|error| {
+        let response = operator.ask_directly(node, body, system.node.ready.timeout).await;
+        let response = response.map_err(|error| {
             let hint = operator
                 .output_problem(node)
-                .unwrap_or_else(|| "a node answers on stdout, and flushes it".to_owned());
+                .unwrap_or_else(|| "a node must write its response to stdout and flush it".to_owned());
             ReadinessError::Other(format!("`{request}`: {error}; {hint}"))
         })?;
-        let kind = answer
+        let kind = response
             .get("type")
             .and_then(serde_json::Value::as_str)
             .unwrap_or_default();
         if kind != format!("{request}_ok") {
-            let answer = serde_json::Value::Object(answer).to_string();
-            return Err(ReadinessError::UnexpectedAnswer(format!(
-                "`{request}` was not answered with `{request}_ok` but with {}",
-                visible(&answer, ANSWER_CHARS_MAX)
+            let response = serde_json::Value::Object(response).to_string();
+            return Err(ReadinessError::UnexpectedResponse(format!(
+                "expected `{request}_ok` in response to `{request}`, but got {}",
+                visible(&response, RESPONSE_CHARS_MAX)
             )));
         }
     }
     Ok(())
 }
 
-/// Probes a node until it is ready. After the timeout, returns the result of the last attempt. `epoch`
-/// is the zero of the run's clock.
+/// Probes a node until it is ready. On timeout, returns the error of the last attempt. `epoch` is time zero
+/// of the run's clock.
 pub async fn wait(
     http: &reqwest::Client,
     node: &Node,
@@ -116,7 +116,7 @@ pub async fn wait(
     if in_time { Ok(()) } else { Err(last_try) }
 }
 
-/// Sends a probe once and checks the answer.
+/// Sends a probe once and checks the response.
 async fn probe_once(
     http: &reqwest::Client,
     node: &Node,
@@ -143,7 +143,7 @@ async fn probe_once(
             let actual = send_command(*address, words).await.map_err(resp_error)?;
             match reply.contains(&actual) {
                 true => Ok(()),
-                false => Err(ReadinessError::UnexpectedAnswer(format!(
+                false => Err(ReadinessError::UnexpectedResponse(format!(
                     "{}, not {reply}",
                     actual.printable()
                 ))),
@@ -155,31 +155,31 @@ async fn probe_once(
             contains,
         } => match send_text(*address, send, contains).await {
             Ok(None) => Ok(()),
-            Ok(Some(answer)) => Err(ReadinessError::UnexpectedAnswer(format!(
+            Ok(Some(response)) => Err(ReadinessError::UnexpectedResponse(format!(
                 "{:?} does not contain {contains:?}",
-                visible(&answer, ANSWER_CHARS_MAX)
+                visible(&response, RESPONSE_CHARS_MAX)
             ))),
             Err(error) => Err(ReadinessError::io(&error)),
         },
         ReadyProbe::Sql { url, question } => match sql::ask(url, question).await {
             Ok(true) => Ok(()),
-            Ok(false) => Err(ReadinessError::UnexpectedAnswer(
+            Ok(false) => Err(ReadinessError::UnexpectedResponse(
                 "it returned no row, or one with null, false or zero".to_owned(),
             )),
             Err(SqlError::Connect(error)) => Err(ReadinessError::io(&error)),
-            Err(error) => Err(ReadinessError::UnexpectedAnswer(error.to_string())),
+            Err(error) => Err(ReadinessError::UnexpectedResponse(error.to_string())),
         },
-        ReadyProbe::Program(argv) => match node.ask_program(argv, "ready", epoch).await {
+        ReadyProbe::Program(argv) => match node.run_probe_program(argv, "ready", epoch).await {
             Ok(status) if status.success() => Ok(()),
-            Ok(status) => Err(ReadinessError::UnexpectedAnswer(describe_status(status))),
+            Ok(status) => Err(ReadinessError::UnexpectedResponse(describe_status(status))),
             Err(error) => Err(ReadinessError::Other(visible(
                 &error.to_string(),
-                ANSWER_CHARS_MAX,
+                RESPONSE_CHARS_MAX,
             ))),
         },
         ReadyProbe::Exec(argv) => match node.execute(argv, "ready", epoch).await {
             Ok(exit) if exit.status.success() => Ok(()),
-            Ok(exit) => Err(ReadinessError::UnexpectedAnswer(describe_failure(&exit))),
+            Ok(exit) => Err(ReadinessError::UnexpectedResponse(describe_failure(&exit))),
             Err(error) => Err(ReadinessError::io(&error)),
         },
         ReadyProbe::Bound(port) => {
@@ -190,9 +190,9 @@ async fn probe_once(
                 .then_some(())
                 .ok_or(ReadinessError::NotOpen)
         }
-        // The start watches the log, from before the process exists.
+        // Handled in `start`, which subscribes to the log before it spawns the process.
         ReadyProbe::Log(_) => Err(ReadinessError::NotPrinted),
-        // `initialize` does this, which needs a network of messages.
+        // Handled by `initialize`, which needs the messages backend.
         ReadyProbe::Init => Err(ReadinessError::Other(
             "Maelstrom's nodes need Backend::Messages".to_owned(),
         )),
@@ -203,7 +203,7 @@ async fn probe_once(
     }
 }
 
-/// Describes how a program in a node failed: `exit status 1: connection refused`.
+/// Describes the failure of a program in a node, such as `exit status 1: connection refused`.
 pub(super) fn describe_failure(exit: &Exit) -> String {
     match exit.stderr.last() {
         Some(line) => format!("{}: {line}", exit.ending()),
@@ -215,7 +215,7 @@ fn http_error(error: &reqwest::Error) -> ReadinessError {
     let cause = innermost(error);
     match cause.downcast_ref::<io::Error>() {
         Some(error) => ReadinessError::io(error),
-        None => ReadinessError::Other(visible(&cause.to_string(), ANSWER_CHARS_MAX)),
+        None => ReadinessError::Other(visible(&cause.to_string(), RESPONSE_CHARS_MAX)),
     }
 }
 
@@ -223,7 +223,7 @@ fn resp_error(error: resp::ReplyError) -> ReadinessError {
     match error {
         resp::ReplyError::Io(error) => ReadinessError::io(&error),
         resp::ReplyError::Malformed(reason) => {
-            ReadinessError::UnexpectedAnswer(visible(&reason, ANSWER_CHARS_MAX))
+            ReadinessError::UnexpectedResponse(visible(&reason, RESPONSE_CHARS_MAX))
         }
     }
 }
@@ -239,27 +239,27 @@ pub(super) async fn send_command(
     resp::read_reply(&mut BufReader::new(stream)).await
 }
 
-/// Sends a text over a new connection and reads until the answer contains `expected`. Returns the
-/// answer if it ends, or reaches [`TEXT_BYTES_MAX`], without containing it.
+/// Sends `text` over a new connection and reads until the response contains `expected`. Returns `None` on a
+/// match, and the response if it ends or reaches [`TEXT_BYTES_MAX`] without a match.
 async fn send_text(address: SocketAddrV4, text: &str, expected: &str) -> io::Result<Option<String>> {
     let mut stream = TcpStream::connect(address).await?;
     stream.write_all(text.as_bytes()).await?;
-    let mut answer = Vec::new();
+    let mut response = Vec::new();
     let mut buffer = [0; 4096];
     loop {
         let size = stream.read(&mut buffer).await?;
-        answer.extend_from_slice(&buffer[..size]);
-        let so_far = String::from_utf8_lossy(&answer);
+        response.extend_from_slice(&buffer[..size]);
+        let so_far = String::from_utf8_lossy(&response);
         if so_far.contains(expected) {
             return Ok(None);
         }
-        if size == 0 || answer.len() > TEXT_BYTES_MAX {
+        if size == 0 || response.len() > TEXT_BYTES_MAX {
             return Ok(Some(so_far.into_owned()));
         }
     }
 }
 
-/// The innermost cause of an error. The outer ones only say that a request failed.
+/// The innermost cause of an error. The outer errors only say that a request failed.
 pub(super) fn innermost<'a>(error: &'a (dyn Error + 'static)) -> &'a (dyn Error + 'static) {
     let mut cause = error;
     while let Some(source) = cause.source() {
@@ -273,8 +273,8 @@ mod tests {
     use super::*;
     use tokio::net::TcpListener;
 
-    /// Result of a text probe when the node sends this answer and closes the connection.
-    async fn probe_text(answer: Vec<u8>) -> Option<String> {
+    /// Runs a text probe against a node that sends these bytes and closes the connection.
+    async fn probe_text(response: Vec<u8>) -> Option<String> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let std::net::SocketAddr::V4(address) = listener.local_addr().unwrap() else {
             panic!("the listener has an IPv4 address");
@@ -285,7 +285,7 @@ mod tests {
             stream.read_exact(&mut request).await.unwrap();
             assert_eq!(&request, b"srvr");
             // Fails once the probe has read enough and closed the connection.
-            let _ = stream.write_all(&answer).await;
+            let _ = stream.write_all(&response).await;
         });
         let result = send_text(address, "srvr", "Mode: ").await.unwrap();
         node.await.unwrap();
@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_node_is_ready_only_if_its_answer_contains_the_expected_text() {
+    async fn a_node_is_ready_only_if_its_response_contains_the_expected_text() {
         assert_eq!(probe_text(b"Zxid: 0x1\nMode: leader\n".to_vec()).await, None);
         let refusal = "This ZooKeeper instance is not currently serving requests\n";
         assert_eq!(probe_text(refusal.into()).await, Some(refusal.to_owned()));
@@ -301,8 +301,8 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_endless_answer_is_read_up_to_a_limit() {
-        let answer = probe_text(vec![b'x'; 64 * TEXT_BYTES_MAX]).await.unwrap();
-        assert!(answer.len() < 2 * TEXT_BYTES_MAX);
+    async fn an_endless_response_is_read_up_to_a_limit() {
+        let response = probe_text(vec![b'x'; 64 * TEXT_BYTES_MAX]).await.unwrap();
+        assert!(response.len() < 2 * TEXT_BYTES_MAX);
     }
 }

@@ -1,4 +1,4 @@
-//! The first start of all nodes, and the return to the state before it.
+//! Starts the whole cluster, and resets it to its state before the first start.
 
 use super::Cluster;
 use super::node::Membership;
@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 impl Cluster {
-    /// Starts all nodes in their order, waits until they are ready, and creates the tables of the descriptor.
+    /// Starts all nodes group by group, waits until they are ready, and runs the descriptor's database setup.
     ///
     /// # Errors
-    /// Those of all nodes of the first group that does not become ready.
+    /// The combined start errors of the first group that fails, or the error of the database setup.
     pub async fn start_all(&self) -> Result<(), Error> {
         for nodes in self.start_groups() {
             let starts = self.start_together(nodes).await.into_iter();
@@ -28,8 +28,8 @@ impl Cluster {
         self.set_up_database().await
     }
 
-    /// Kills all nodes, and deletes their files, their shared memory and their packets. No fault may be in force.
-    /// The next start is like the first one.
+    /// Kills all nodes, and deletes their files, shared memory and queued packets. No fault may be active.
+    /// The next start behaves like a first start.
     ///
     /// # Errors
     /// If the data of a node cannot be deleted.
@@ -54,12 +54,12 @@ impl Cluster {
 
 /// Removes the files that a program has written to the node's directory, its default working directory.
 fn remove_program_files(dir: &Path) -> io::Result<()> {
-    const OF_HARNESS: [&str; 5] = ["data", "removed", "command.txt", "ready.log", "primary.log"];
+    const HARNESS_FILES: [&str; 5] = ["data", "removed", "command.txt", "ready.log", "primary.log"];
     for entry in std::fs::read_dir(dir)? {
         let entry = entry?;
         let name = entry.file_name().to_string_lossy().into_owned();
         let is_log = name.ends_with("stdout.log") || name.ends_with("stderr.log");
-        if is_log || name.split('-').next() == Some("image") || OF_HARNESS.contains(&name.as_str()) {
+        if is_log || name.split('-').next() == Some("image") || HARNESS_FILES.contains(&name.as_str()) {
             continue;
         }
         match entry.file_type()?.is_dir() {

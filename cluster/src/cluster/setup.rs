@@ -1,7 +1,7 @@
-//! Setting up the cluster once, after its nodes have been started for the first time: `setup` of `[node]`.
+//! Runs the `setup` command of `[node]` once, after the first start of all nodes.
 //!
-//! The program may be started before the nodes listen, and nodes may not be ready before it has succeeded. So
-//! it is repeated meanwhile.
+//! The command may start before the nodes listen, and the nodes may not become ready until the command has
+//! succeeded. So the command is retried while the nodes start.
 
 use super::node::Node;
 use super::readiness::describe_failure;
@@ -12,10 +12,10 @@ use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-/// Pause between two attempts.
+/// Delay between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
 
-/// Length limit of a reason, in characters.
+/// Maximum length of a reason, in characters.
 const REASON_CHARS_MAX: usize = 300;
 
 /// Why the last attempt failed.
@@ -23,7 +23,7 @@ const REASON_CHARS_MAX: usize = 300;
 pub struct LastFailure(Mutex<Option<String>>);
 
 impl Shared {
-    /// Whether the cluster has still to be set up, and all of its nodes have been started with these.
+    /// Whether setup is still pending and can run now: every node is either running or in `started`.
     pub(super) fn needs_setup(&self, started: &[usize]) -> bool {
         let is_started =
             |node: &Node| started.contains(&(node.number - 1)) || node.state() != NodeState::Down;
@@ -39,7 +39,7 @@ impl Shared {
             .unwrap_or(0)
     }
 
-    /// Executes the command until it succeeds.
+    /// Retries the setup command until it succeeds.
     pub(super) async fn set_up(&self, last_failure: &LastFailure) {
         let node = &self.nodes[self.setup_node()];
         let Some(command) = &node.setup else { return };
@@ -55,7 +55,7 @@ impl Shared {
         self.is_set_up.store(true, Ordering::Release);
     }
 
-    /// The error of a cluster that could not be set up in time.
+    /// Builds the error for a setup that timed out.
     pub(super) fn setup_error(&self, last_failure: &LastFailure) -> StartError {
         let node = &self.nodes[self.setup_node()];
         let command = node.setup.as_ref().map(|command| command.argv.join(" "));
@@ -65,7 +65,7 @@ impl Shared {
             command: visible(&command.unwrap_or_default(), REASON_CHARS_MAX),
             reason: match failure {
                 Some(failure) => visible(&failure, REASON_CHARS_MAX),
-                None => "it has not ended".to_owned(),
+                None => "the command did not finish in time".to_owned(),
             },
         }
     }

@@ -1,4 +1,4 @@
-//! Starting a node: its processes, its companions, and the wait until it is ready.
+//! Starts a node's main process and companions, and waits until the node is ready.
 
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
@@ -16,17 +16,17 @@ use std::time::{Duration, Instant};
 
 /// Number of the client that sends `init` to Maelstrom's nodes.
 const OPERATOR: u64 = 0;
-/// Longest wait for the full readiness probe after a node with a new version has opened its `restart_port`.
+/// Timeout for the full readiness probe after a node with a new version has opened its `restart_port`.
 const NEW_VERSION_PROBE_MAX: Duration = Duration::from_secs(3);
-/// Time that such a node has to keep running if its only probe is an open port.
+/// How long a node with a new version must keep running if its only probe is an open port.
 const NEW_VERSION_DELAY: Duration = Duration::from_secs(1);
 
-/// Longest wait for a port that a closing connection occupies, and the pause between two checks.
+/// Timeout and poll interval for waiting until a closing connection releases a port.
 const OCCUPIED_PORT_MAX: Duration = Duration::from_secs(5);
 const OCCUPIED_PORT_POLL: Duration = Duration::from_millis(20);
 
 impl Shared {
-    /// Starts nodes all at once; see [`super::Cluster::start_together`].
+    /// Starts nodes concurrently; see [`super::Cluster::start_together`].
     pub(super) async fn start_together(
         self: &Arc<Self>,
         indices: Vec<usize>,
@@ -57,7 +57,7 @@ impl Shared {
                         });
                         (index, Ok(started))
                     }
-                    // Without the setup, no node may ever be ready.
+                    // Report the failed setup, which is the likely reason why the node is not ready.
                     Some((_, Err(StartError::NotReady { .. }))) if needs_setup => {
                         (self.setup_node(), Err(self.setup_error(&last_failure)))
                     }
@@ -72,13 +72,13 @@ impl Shared {
                     None => return results,
                 },
             };
-            let is_in_vain = matches!(
+            let is_fatal = matches!(
                 result,
                 Err(StartError::Exited { .. } | StartError::Spawn { .. } | StartError::SetUp { .. })
             );
             results.insert(index, result);
-            if is_in_vain {
-                // The others may wait for it in vain, and their own errors would hide this one.
+            if is_fatal {
+                // The other nodes may depend on this node, and their timeouts would hide its error.
                 for process in self.kill_all() {
                     process.ended().await;
                 }
@@ -89,8 +89,8 @@ impl Shared {
 
     /// Starts a node and waits until it is ready. Also returns its process.
     ///
-    /// A program without SO_REUSEADDR cannot listen while a connection of its last process is still closing. If the
-    /// start fails in that situation, it is repeated when the port is free.
+    /// A program without SO_REUSEADDR cannot listen while a connection of its previous process is still
+    /// closing. If the start fails in that situation, it is retried once the port is free.
     pub(super) async fn start(
         &self,
         index: usize,
@@ -125,7 +125,7 @@ impl Shared {
             _ => None,
         };
         let process = {
-            // A pause that is still looking for processes must not find the new ones.
+            // A pause that is still scanning for processes must not find the new processes.
             let _signals = node.signal_lock.lock().await;
             self.spawn(index)?
         };
@@ -160,7 +160,7 @@ impl Shared {
             result = waiting => result,
         };
         if let Err(last_try) = result {
-            // Polling has used up the time limit. A wrong answer to `init` ends the wait at once.
+            // Polling fails only at the timeout, but a wrong response to `init` fails immediately.
             let after = match probe {
                 ReadyProbe::Init => begin.elapsed(),
                 _ => ready.timeout,
@@ -195,9 +195,9 @@ impl Shared {
         Err(node.exit_error(&process.ended().await, took))
     }
 
-    /// Prolongs the first start with another version if the `passed` probe only shows an open port. Programs
-    /// such as etcd listen before they read their data, and an exit because of that data is a refusal of the
-    /// version, not a crash.
+    /// Extends the first start after a version change if the `passed` probe only shows an open port. Programs
+    /// such as etcd listen before they read their data. If they then reject the data and exit, that must
+    /// count as a failed start of the new version, not as a crash.
     async fn wait_for_new_version(&self, node: &Node, passed: &ReadyProbe) {
         if !node.lock().has_new_version || !matches!(passed, ReadyProbe::Connect(_) | ReadyProbe::Bound(_)) {
             return;
@@ -207,7 +207,7 @@ impl Shared {
             probe => {
                 let ready = &node.recipe(&self.spec).ready;
                 let serving = readiness::wait(&self.http, node, self.spec.epoch, probe, ready);
-                // Without a quorum the probe may never pass, which is no error of this node.
+                // Without a quorum the probe may never pass, which is not this node's fault.
                 let _ = tokio::time::timeout(NEW_VERSION_PROBE_MAX, serving).await;
             }
         }
@@ -216,8 +216,8 @@ impl Shared {
     /// Spawns the main process of a node that is down.
     pub(super) fn spawn(&self, index: usize) -> Result<Arc<Process>, StartError> {
         let node = &self.nodes[index];
-        // Held until the new process is stored. The callback for its exit takes the same lock, so
-        // it cannot run too early.
+        // Held until the new process is stored. The exit callback takes the same lock, so it cannot run too
+        // early.
         let mut lifecycle = node.lock();
         let starting = lifecycle
             .phase
@@ -252,18 +252,18 @@ impl Shared {
         let name = node.name.clone();
         let exit_sender = self.exit_sender.clone();
         let lifecycle = Arc::clone(&node.lifecycle);
-        // A weak reference: the network must end with the cluster, not with its last process.
+        // A weak reference, so that the network is dropped with the cluster, not with its last process.
         let network = Arc::downgrade(&self.network);
         move |exit: &Exit| {
             let mut lifecycle = lock(&lifecycle);
             if let Some(network) = network.upgrade() {
                 network.close(&name);
             }
-            // A failed start is an error of that start. But a program that dies of a bug when it is restarted
-            // has crashed, and will do so again.
+            // An exit during startup is normally returned as a start error. But a program that dies of a bug
+            // during a restart is reported as crashed, because it will crash again.
             let is_failed_restart = lifecycle.phase == Phase::Starting && lifecycle.has_been_ready;
             let is_expected = lifecycle.may_exit
-                // The run ends for that reason, which is not the node's.
+                // A lost connection ends the run with a separate error, and is not the node's fault.
                 || exit.end == End::ConnectionLost
                 || lifecycle.phase.expects_exit(exit.by_sigkill()) && !(is_failed_restart && exit.is_bug());
             lifecycle.phase = lifecycle.phase.next(Event::Exit).unwrap_or(Phase::Down);
@@ -287,8 +287,8 @@ impl Shared {
         }
     }
 
-    /// Spawns the companions of a node. The node ends when any of its processes does, and takes the
-    /// others with it.
+    /// Spawns the companions of a node. If the main process or any companion exits, all the others are
+    /// killed.
     pub(super) fn spawn_companions(&self, node: &Node, process: &Arc<Process>) -> Result<(), StartError> {
         for (name, command) in &node.programs().companions {
             let spec = node.process_spec(command, Some(name), self.spec.epoch);
@@ -301,7 +301,7 @@ impl Shared {
                 if !lifecycle.is_current(&process) {
                     return;
                 }
-                // SIGKILL is how a node that ends takes its companions along.
+                // A plain SIGKILL comes from the node's own shutdown, so it is not the cause of the exit.
                 if !exit.by_sigkill() || exit.out_of_memory {
                     lifecycle.companion_exit.get_or_insert((name, exit.clone()));
                 }
@@ -319,8 +319,8 @@ impl Shared {
     }
 }
 
-/// Stops a node that has just been started, and resumes it. Returns how long it was stopped, or
-/// `None` if that failed or the node exited, which the caller notices by itself.
+/// Pauses and resumes a node that has just been started. Returns how long the node was stopped, or `None` if
+/// pausing failed or the node exited. The caller detects an exit separately.
 async fn interrupt(process: &Process, slow: SlowStart, node: &str) -> Option<Duration> {
     let interruption = async {
         tokio::time::sleep(slow.after).await;

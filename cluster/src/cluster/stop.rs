@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 impl Shared {
-    /// Kills a node and waits until it is gone.
+    /// Kills a node and waits until it has exited.
     pub(super) async fn kill(&self, index: usize) -> Result<Killed, Error> {
         let (process, signalled_at) = self.send_sigkill(index, Event::Kill)?;
         self.wait_until_killed(index, &process, signalled_at).await
@@ -28,14 +28,14 @@ impl Shared {
         if self.spec.disks.is_none() {
             let node = &node.name;
             return Err(failure!(
-                "cannot cut the power of {node}: it has no disk of its own; set ClusterSpec::disks"
+                "cannot cut the power of {node}: it has no disk that can lose power; set ClusterSpec::disks"
             ));
         }
-        // The signal comes first, so that no program sees the errors of a disk without power.
+        // Kill first, so that no program sees I/O errors from a disk without power.
         let not_killed = |error| failure!("power failure: {error}");
         let (process, signalled_at) = self.send_sigkill(index, Event::LosePower).map_err(not_killed)?;
         let shared = Arc::clone(self);
-        // The loss of power follows, and reports a machine that does not respond.
+        // Ignore the error: `lose_power` below reports a machine that does not respond.
         let _ = run_blocking(move || shared.nodes[index].disk()?.cut_power()).await;
         let killed = self.wait_until_killed(index, &process, signalled_at).await;
         let shared = Arc::clone(self);
@@ -100,11 +100,11 @@ impl Shared {
         })
     }
 
-    /// Sends a node its stop signal, and SIGKILL if it does not exit within `patience`.
-    pub(super) async fn terminate(&self, index: usize, patience: Duration) -> Result<Terminated, Error> {
+    /// Sends a node its stop signal, and SIGKILL if it does not exit within `grace_period`.
+    pub(super) async fn terminate(&self, index: usize, grace_period: Duration) -> Result<Terminated, Error> {
         let node = &self.nodes[index];
         let process = {
-            // A pause between the check and the signal would keep the node from handling it.
+            // A pause between the check and the signal would keep the node from handling the signal.
             let _signals = node.signal_lock.lock().await;
             let mut lifecycle = node.lock();
             let process = lifecycle
@@ -115,15 +115,15 @@ impl Shared {
             process
         };
         let signalled_at = self.spec.epoch.elapsed();
-        let exit = match tokio::time::timeout(patience, process.ended()).await {
+        let exit = match tokio::time::timeout(grace_period, process.ended()).await {
             Ok(exit) => exit,
             Err(_) => {
                 process.kill();
                 process.ended().await
             }
         };
-        // The exit status decides, not the last signal sent: the node may have exited just before
-        // SIGKILL, or somebody else may have killed it.
+        // Go by the exit status, not by the last signal sent: the node may have exited just before SIGKILL,
+        // or may have been killed by another task.
         let by = if exit.by_sigkill() {
             EndedBy::Sigkill
         } else {
@@ -137,7 +137,7 @@ impl Shared {
         })
     }
 
-    /// Ends every node that has a process. Returns these processes without waiting.
+    /// Stops every node that has a process, and returns these processes without waiting.
     pub(super) fn kill_all(&self) -> Vec<Arc<Process>> {
         let killed = self.nodes.iter().filter_map(|node| {
             let process = node.lock().apply(Event::Stop).ok()?;

@@ -1,4 +1,4 @@
-//! The values of the variables in the templates of a node, such as `{data}` and `{peers}`.
+//! The values of a node's template variables, such as `{data}` and `{peers}`.
 
 use super::node::Membership;
 use crate::machine::Paths;
@@ -7,7 +7,7 @@ use descriptor::{NodeInfo, NodeVariables};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
-/// Owns what [`NodeVariables`] borrows. The paths are those on the node's own machine.
+/// Owns the data that [`NodeVariables`] borrows. Paths refer to the node's machine.
 #[derive(Debug)]
 pub struct Values {
     node: NodeInfo,
@@ -18,7 +18,7 @@ pub struct Values {
 }
 
 impl Values {
-    /// The values of a node when it knows these members.
+    /// Collects the values for a node that knows the members in `joined`.
     pub fn new(network: &Network, node: &NodeInfo, paths: &Paths, joined: &Membership) -> Values {
         // With proxies, every node sees the others at different addresses.
         let with_address = |other: &NodeInfo| (other.clone(), network.address(&node.name, &other.name));

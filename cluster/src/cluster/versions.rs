@@ -1,7 +1,7 @@
-//! Changes of nodes to other versions of the system.
+//! Upgrades and downgrades of nodes.
 //!
-//! Some systems need a command before the first node changes, or once all have, such as
-//! `etcdctl downgrade enable`. The descriptor names it, and it is executed in a node that runs.
+//! Some systems need a hook before the first node changes version or after all nodes have, such as `etcdctl
+//! downgrade enable`. The descriptor defines these commands, which are executed inside a running node.
 
 use super::node::Membership;
 use super::readiness::describe_failure;
@@ -14,11 +14,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// The time in which a command of the descriptor has to succeed.
+/// Timeout for a hook, including retries.
 const COMMAND_MAX: Duration = Duration::from_secs(30);
-/// Pause between two attempts.
+/// Delay between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
-/// Length limit of the reason for a failure, in characters.
+/// Maximum length of a failure reason, in characters.
 const REASON_CHARS_MAX: usize = 300;
 
 impl Shared {
@@ -60,7 +60,7 @@ impl Shared {
             .ok_or_else(|| failure!("unknown version {name:?}"))
     }
 
-    /// Repeats a command of a version, in any node that runs, until it succeeds.
+    /// Retries a version's hook in a running node until it succeeds or times out.
     async fn execute_for(
         &self,
         version: &Version,
@@ -80,7 +80,7 @@ impl Shared {
                 Ok(Ok(exit)) if exit.status.success() => return Ok(()),
                 Ok(Ok(exit)) => describe_failure(&exit),
                 Ok(Err(error)) => error.to_string(),
-                Err(_) => "it has not ended".to_owned(),
+                Err(_) => "the command did not finish in time".to_owned(),
             };
             if Instant::now() + PAUSE >= deadline {
                 return Err(failure!(
@@ -95,7 +95,7 @@ impl Shared {
         }
     }
 
-    /// Starts a node, and kills it after this time.
+    /// Starts a node and kills it after the delay `after`.
     pub(super) async fn start_and_kill(&self, index: usize, after: Duration) -> Result<(), StartError> {
         let node = &self.nodes[index];
         let process = {

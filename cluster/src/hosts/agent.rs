@@ -1,12 +1,11 @@
-//! The agent: the part of the harness on a host. It starts and stops the node there, or takes over a
-//! service that runs already, and brings about faults.
+//! The agent: the part of the harness that runs on a host. It starts and stops the node or attaches to a
+//! running service, and injects faults.
 //!
-//! The agent only lives as long as its connection. It ends when the connection does, on any signal, and
-//! when the harness has been silent for `SILENCE_MAX`. However it ends, the [`crate::process::reaper`] undoes
-//! everything then, and the kernel lets all packets pass even without it. So no fault needs the agent to
-//! be healed.
+//! The agent exits when its connection ends, on any signal, and when the harness has been silent for
+//! `SILENCE_MAX`. In every case the [`crate::process::reaper`] then undoes all effects, and the kernel stops
+//! dropping packets even without the reaper. So no fault depends on the agent to be healed.
 //!
-//! Read next: `undo` for what is undone, `firewall`, `devices` and `service` for the faults.
+//! Read next: `undo` for the cleanup; `firewall`, `devices` and `service` for the faults.
 
 mod devices;
 mod firewall;
@@ -23,7 +22,7 @@ use crate::error::{Context, Error, failure};
 use crate::files::clear_dir;
 use crate::log::{LogStream, Watches};
 use crate::process::reaper::{self, Reaper, TemporaryFolder};
-use crate::process::{self, Exit, Isolation, Process, ProcessId, ProcessSpec};
+use crate::process::{self, Exit, ProcessScope, Process, ProcessId, ProcessSpec};
 use crate::threads::lock;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -45,12 +44,12 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::{Duration, Instant};
 use undo::Record;
 
-/// Messages that wait for a slow connection. Further lines of nodes are dropped.
+/// Capacity of the outgoing message queue. If it is full, log lines of the node are dropped.
 const MESSAGES_MAX: usize = 10_000;
-/// The folder of the node below that of the run.
+/// Name of the node's directory inside the run's directory.
 pub const NODE: &str = "node";
-/// Interval at which the faults of the network are confirmed.
-const RENEWAL: Duration = Duration::from_secs(1);
+/// Renewal interval of the firewall's lease.
+const LEASE_RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 
 struct Agent {
     folder: PathBuf,
@@ -64,8 +63,9 @@ struct Agent {
     firewall: Mutex<Option<Firewall>>,
     devices: Devices,
     processes: Mutex<HashMap<ProcessNumber, Managed>>,
-    heard: Mutex<Instant>,
-    /// Held while processes are being stopped. Otherwise some might be stopped just after all were resumed.
+    last_received: Mutex<Instant>,
+    /// Held while processes are being paused. Otherwise a process could be stopped just after the cleanup has
+    /// resumed all processes.
     pausing: Mutex<()>,
 }
 
@@ -76,18 +76,18 @@ enum Managed {
     Service(Attached),
 }
 
-/// Serves the harness on stdin and stdout until it ends. Call it first in `main`, before any thread
-/// exists. `parent` is the folder on the host for everything that belongs to runs. `has_devices`
-/// lets the node have a disk that fails and a wrong clock.
+/// Serves the harness on stdin and stdout until the connection ends. Must be called first in `main`,
+/// before any thread exists. `parent` is the directory on the host that contains the files of all runs.
+/// `has_devices` enables disk and clock faults for the node.
 ///
 /// # Errors
-/// If the agent cannot start. Then it has changed nothing.
+/// If the agent cannot start. No fault has been injected then.
 pub fn run(parent: &Path, has_devices: bool) -> Result<(), Error> {
     let folder = undo::create_folder(parent).context(parent.display())?;
     let left = folder.clone();
     reaper::start_with(move || drop(undo::undo(&left))).context("cannot start the agent")?;
     let reaper = reaper::get().expect("it was started");
-    // After the reaper, which has to see the folder without the disk.
+    // Start the reaper first, because it must see the directory without the disk mounted.
     let devices = Devices::new(folder.join(NODE), has_devices);
     let machine = machine().context("cannot identify this machine")?;
     let record = Record {
@@ -125,19 +125,19 @@ pub fn run(parent: &Path, has_devices: bool) -> Result<(), Error> {
         firewall: Mutex::new(None),
         devices,
         processes: Mutex::default(),
-        heard: Mutex::new(Instant::now()),
+        last_received: Mutex::new(Instant::now()),
         pausing: Mutex::default(),
     });
-    let watchful = Arc::clone(&agent);
-    std::thread::spawn(move || watchful.watch());
+    let watchdog = Arc::clone(&agent);
+    std::thread::spawn(move || watchdog.run_watchdog());
     agent.serve();
     let _no_more_pauses = lock(&agent.pausing);
-    // The reaper would do it too, but the harness may wait for this process alone.
+    // The reaper would also clean up, but the harness may wait only for this process.
     agent.undo();
     std::process::exit(0)
 }
 
-/// Writes messages to stdout on a thread of its own. The agent ends with the connection.
+/// Starts a thread that writes messages to stdout. It exits the agent when the connection breaks.
 fn write_messages(greeting: &Greeting) -> SyncSender<Message> {
     let (output, messages) = sync_channel::<Message>(MESSAGES_MAX);
     let first = protocol::to_line(greeting);
@@ -160,33 +160,33 @@ fn write_messages(greeting: &Greeting) -> SyncSender<Message> {
 fn run_with_input(command: &mut Command, input: &[u8]) -> io::Result<Output> {
     let piped = command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut child = piped.stderr(Stdio::piped()).spawn()?;
-    // Fails only if the program ends early, and then its own error says why.
+    // Fails only if the program exits early, and the program's error is then more useful.
     let _ = child.stdin.take().expect("it is a pipe").write_all(input);
     child.wait_with_output()
 }
 
-/// Identifies this machine since it was started, and this network namespace.
+/// An ID for the current boot of this machine and the current network namespace.
 fn machine() -> io::Result<String> {
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
     let network = fs::read_link("/proc/self/ns/net")?;
     Ok(format!("{} {}", boot.trim(), network.display()))
 }
 
-/// The same for the machine of the harness. `None` if it has no `/proc`.
+/// The `machine` ID of the harness's own machine. `None` if it has no `/proc`.
 pub fn this_machine() -> Option<String> {
     machine().ok()
 }
 
 impl Agent {
-    /// Ends the agent after a long silence, and keeps the faults of the network in force.
-    fn watch(&self) {
+    /// Watchdog loop: renews the firewall's lease, and exits the agent if the harness is silent for too long.
+    fn run_watchdog(&self) {
         let mut failures = 0;
         loop {
-            std::thread::sleep(RENEWAL);
-            if lock(&self.heard).elapsed() > SILENCE_MAX {
+            std::thread::sleep(LEASE_RENEWAL_INTERVAL);
+            if lock(&self.last_received).elapsed() > SILENCE_MAX {
                 std::process::exit(0);
             }
-            // Without it, nobody would undo anything after a later kill.
+            // Without the reaper, nothing would be undone if the agent were killed later.
             if !reaper::get().is_some_and(Reaper::is_alive) {
                 self.undo();
                 std::process::exit(1);
@@ -195,16 +195,17 @@ impl Agent {
                 .as_ref()
                 .map_or(Ok(()), Firewall::renew_lease);
             failures = if renewed.is_err() { failures + 1 } else { 0 };
-            // A fault that has ended by itself must not count as one in force.
+            // The lease is about to expire, and the harness must not believe that the faults are still
+            // active.
             if failures == 3 {
                 std::process::exit(1);
             }
         }
     }
 
-    /// Undoes everything that this agent did.
+    /// Undoes all effects of this agent.
     fn undo(&self) -> Healed {
-        // Otherwise it would be renewed.
+        // Drop the firewall first, so that its lease is not renewed.
         lock(&self.firewall).take();
         self.devices.unmount();
         undo::undo(&self.folder)
@@ -213,11 +214,11 @@ impl Agent {
     fn serve(self: &Arc<Self>) {
         let mut stdin = io::stdin().lock();
         while let Ok(Some(line)) = protocol::read_line(&mut stdin) {
-            *lock(&self.heard) = Instant::now();
+            *lock(&self.last_received) = Instant::now();
             let Ok(Request { id, call }) = serde_json::from_slice(&line) else {
                 return;
             };
-            // These may take seconds. All others have to stay in order.
+            // These calls may take seconds, so each gets a thread. All other calls must stay in order.
             if matches!(
                 call,
                 Call::Pause(_)
@@ -276,9 +277,9 @@ impl Agent {
                 Managed::Own(own) => own.kill(),
                 Managed::Service(service) => {
                     let killed = self.host()?.service.clone();
-                    // A kill begins with a stop, after which this process may end.
+                    // A kill begins with SIGSTOP, and the agent could die before it sends SIGKILL.
                     let stopped = service.roots().to_vec();
-                    self.note(|record| (record.killed, record.paused) = (killed, stopped))?;
+                    self.record_effect(|record| (record.killed, record.paused) = (killed, stopped))?;
                     service.kill();
                 }
             },
@@ -292,7 +293,7 @@ impl Agent {
                     Managed::Own(own) => own.terminate(signal),
                     Managed::Service(service) => {
                         let ended = self.host()?.service.clone();
-                        self.note(|record| record.killed = ended)?;
+                        self.record_effect(|record| record.killed = ended)?;
                         service.process().terminate(signal);
                     }
                 }
@@ -340,7 +341,7 @@ impl Agent {
     fn host(&self) -> Result<&Membership, Error> {
         self.host
             .get()
-            .ok_or_else(|| failure!("the host has joined no run"))
+            .ok_or_else(|| failure!("the host has not joined a run"))
     }
 
     fn process(&self, number: ProcessNumber) -> Result<Managed, Error> {
@@ -351,18 +352,18 @@ impl Agent {
             .ok_or_else(|| failure!("the process has ended"))
     }
 
-    /// Notes an effect before it begins.
-    fn note(&self, change: impl FnOnce(&mut Record)) -> Result<(), Error> {
+    /// Saves an effect in the undo record. Must be called before the effect begins.
+    fn record_effect(&self, change: impl FnOnce(&mut Record)) -> Result<(), Error> {
         let mut record = lock(&self.record);
         change(&mut record);
-        record.save(&self.folder).context("cannot note how to undo it")
+        record.save(&self.folder).context("cannot save the undo record")
     }
 
     fn join(&self, host: Membership) -> Result<(), Error> {
-        // Faults recognize hosts by their address, so it has to be the host's own.
+        // Faults identify hosts by address, so check that the address belongs to this host.
         if let Err(error) = std::net::UdpSocket::bind((host.address, 0)) {
             return Err(failure!(
-                "{} is no address of this host ({error}); set `address` to the one that the other hosts see",
+                "{} is not an address of this host ({error}); set `address` to the address that the other hosts see",
                 host.address
             ));
         }
@@ -378,7 +379,7 @@ impl Agent {
         };
         let Ok(host) = self.host() else { return Vec::new() };
         let packets = Firewall::examine(host).map(|()| "nftables".to_owned());
-        let delay = Firewall::examine_detour(host).map(|()| String::new());
+        let delay = Firewall::examine_userspace_path(host).map(|()| String::new());
         let mut abilities = vec![
             ability(AbilityKind::Packets, packets),
             ability(AbilityKind::Delay, delay),
@@ -393,7 +394,7 @@ impl Agent {
         let kill = match (&protected, &service.start) {
             (Some(reason), _) => Err(failure!("{reason}")),
             (None, None) => Err(failure!(
-                "nothing would start the service again; add `start` to `attach`"
+                "there is no command to restart the service; add `start` to `attach`"
             )),
             (None, Some(_)) => Ok("the service is started again".to_owned()),
         };
@@ -405,11 +406,11 @@ impl Agent {
         abilities
     }
 
-    /// The table of nftables, which is created when it is first needed.
+    /// Returns the firewall, creating its nftables table on first use.
     fn firewall(&self) -> Result<MutexGuard<'_, Option<Firewall>>, Error> {
         let mut firewall = lock(&self.firewall);
         if firewall.is_none() {
-            self.note(|record| record.has_table = true)?;
+            self.record_effect(|record| record.has_table = true)?;
             let table = lock(&self.record).table.clone();
             *firewall = Some(Firewall::create(&table, self.host()?)?);
         }
@@ -455,7 +456,7 @@ impl Agent {
         let reaper = reaper::get().expect("it was started first");
         if self.temporary.get().is_none() {
             let folder = reaper.temporary_folder(&host.node)?;
-            // Calls that start processes come one after another.
+            // Cannot fail, because calls that start processes are handled sequentially.
             let _ = self.temporary.set(folder);
         }
         let (dir, output) = (self.folder.join(NODE), self.output.clone());
@@ -464,7 +465,7 @@ impl Agent {
             fs::create_dir_all(data)?;
         }
         let watches = Watches::with_sink(move |stream, line, at| {
-            // A connection that is too slow must not slow down the node.
+            // Drop the line if the queue is full: a slow connection must not slow down the node.
             let _ = output.try_send(Message::Line {
                 process: number,
                 is_stderr: stream == LogStream::Stderr,
@@ -483,14 +484,14 @@ impl Agent {
             messages: None,
             has_stdin: false,
         };
-        let isolation = Isolation::Mark(reaper.mark(&host.node).into());
+        let scope = ProcessScope::Mark(reaper.mark(&host.node).into());
         let temporary = self.temporary.get().map(|folder| folder.0.as_path());
         let agent = Arc::clone(self);
         let on_exit = Box::new(move |exit: &Exit| agent.ended(number, exit));
-        // Held until the process is known, so that its end comes after its start.
+        // Held until the process is registered, so that its exit is handled after its start.
         let mut processes = lock(&self.processes);
         let in_the_runtime = self.runtime.enter();
-        let process = Process::start(&spec, &isolation, temporary, on_exit)?;
+        let process = Process::start(&spec, &scope, temporary, on_exit)?;
         drop(in_the_runtime);
         let pid = process.pid();
         processes.insert(number, Managed::Own(Arc::new(process)));
@@ -511,7 +512,7 @@ impl Agent {
         });
     }
 
-    /// Takes over the service that runs already, or starts it after a kill.
+    /// Attaches to the running service, or restarts it after a kill.
     fn attach(self: &Arc<Self>, number: ProcessNumber) -> Result<Answer, Error> {
         let service = self
             .host()?
@@ -523,7 +524,7 @@ impl Agent {
             true => service::start(&service)?,
             false => service::find(&service)?,
         };
-        self.note(|record| record.killed = None)?;
+        self.record_effect(|record| record.killed = None)?;
         let agent = Arc::clone(self);
         let mut processes = lock(&self.processes);
         let attached = Attached::new(tree, self.epoch, move |exit| agent.ended(number, exit));
@@ -537,7 +538,7 @@ impl Agent {
         let _pausing = lock(&self.pausing);
         if let Managed::Service(service) = &process {
             let paused = service.roots().to_vec();
-            self.note(|record| record.paused = paused)?;
+            self.record_effect(|record| record.paused = paused)?;
         }
         self.runtime
             .block_on(process.process().pause())
@@ -547,7 +548,7 @@ impl Agent {
     fn resume(&self, number: ProcessNumber) -> Result<Answer, Error> {
         let process = self.process(number)?;
         let resumed = self.runtime.block_on(process.process().resume())?;
-        self.note(|record| record.paused.clear())?;
+        self.record_effect(|record| record.paused.clear())?;
         Ok(Answer::Counted(resumed))
     }
 }

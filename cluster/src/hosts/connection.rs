@@ -1,14 +1,13 @@
-//! The harness's end of the connection to an agent: calls with their answers, and the reports about
-//! processes.
+//! The harness's side of the connection to an agent: calls, responses, and reports about processes.
 //!
-//! Each connection has three threads. One writes calls, and a question about the time when there is
-//! none, so that the agent knows that the harness lives. One reads answers. One passes on reports, which
-//! may have to wait for locks of callers.
+//! Each connection has three threads. The writer sends calls, and pings while idle so that the agent knows
+//! that the harness is alive. The reader receives responses and reports. The reporter dispatches the reports,
+//! which may have to wait for locks that callers hold.
 
 use super::offset::HostClock;
 use super::process::ProcessSink;
 use super::protocol::{
-    self, Answer, Call, Greeting, Message, ProcessNumber, Request, SIGN_INTERVAL, SILENCE_MAX,
+    self, Answer, Call, Greeting, Message, ProcessNumber, Request, HEARTBEAT_INTERVAL, SILENCE_MAX,
 };
 use super::transport::Agent;
 use crate::error::{Error, failure};
@@ -24,8 +23,8 @@ use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 use tokio::sync::watch;
 
-/// Time limit of a call. The agent answers those that take long after at most three seconds.
-const ANSWER_MAX: Duration = Duration::from_secs(15);
+/// Timeout of a call. The agent normally responds even to slow calls within three seconds.
+const CALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A connection. Dropping it ends the agent, which then undoes all faults.
 #[derive(Debug)]
@@ -37,25 +36,25 @@ pub struct Connection {
 struct Shared {
     node: String,
     greeting: Greeting,
-    /// Whether the node is a service that runs there already.
+    /// Whether the node is an attached service.
     has_service: bool,
-    /// The transport.
+    /// The transport process, such as `ssh`.
     child: Mutex<Child>,
     /// `None` once the connection is closed.
     calls: Mutex<Option<Sender<Request>>>,
     last_id: AtomicU64,
     waiting: Mutex<HashMap<u64, Sender<Result<Answer, Error>>>>,
-    /// Questions about the time that have no answer yet.
+    /// The send times of pings that have no response yet.
     asked: Mutex<HashMap<u64, Instant>>,
-    heard: Mutex<Instant>,
+    last_received: Mutex<Instant>,
     clock: Mutex<HostClock>,
     processes: Mutex<HashMap<ProcessNumber, ProcessSink>>,
-    /// Why the connection is lost.
+    /// Set to the reason when the connection is lost.
     lost: watch::Sender<Option<String>>,
 }
 
 impl Connection {
-    /// Takes over an agent. `epoch` is any moment before.
+    /// Takes ownership of a started agent. `epoch` is any earlier instant.
     pub fn new(node: &str, agent: Agent, has_service: bool, epoch: Instant) -> Connection {
         let (calls, queue) = channel();
         let shared = Arc::new(Shared {
@@ -67,7 +66,7 @@ impl Connection {
             last_id: AtomicU64::new(0),
             waiting: Mutex::default(),
             asked: Mutex::default(),
-            heard: Mutex::new(Instant::now()),
+            last_received: Mutex::new(Instant::now()),
             clock: Mutex::new(HostClock::new(epoch)),
             processes: Mutex::default(),
             lost: watch::Sender::new(None),
@@ -76,7 +75,7 @@ impl Connection {
         let (writer, reader, reporter) = (Arc::clone(&shared), Arc::clone(&shared), Arc::clone(&shared));
         std::thread::spawn(move || writer.write_calls(&queue, agent.stdin));
         std::thread::spawn(move || reader.read_messages(agent.stdout, &reports));
-        std::thread::spawn(move || reporter.pass_on(&received));
+        std::thread::spawn(move || reporter.dispatch_reports(&received));
         Connection { shared }
     }
 
@@ -88,16 +87,16 @@ impl Connection {
         &self.shared.greeting
     }
 
-    /// Whether the node is a service that runs there already.
+    /// Whether the node is an attached service.
     pub fn has_service(&self) -> bool {
         self.shared.has_service
     }
 
-    /// Compares the host's clock with this one.
+    /// Pings the agent to measure the offset of the host's clock.
     ///
     /// # Errors
-    /// If the agent does not answer.
-    pub fn ask_time(&self) -> Result<(), Error> {
+    /// If the agent does not respond.
+    pub fn sample_clock(&self) -> Result<(), Error> {
         let asked = Instant::now();
         if let Answer::Time(host_ns) = self.call(Call::Ping)? {
             lock(&self.shared.clock).add(asked, Instant::now(), host_ns);
@@ -105,48 +104,48 @@ impl Connection {
         Ok(())
     }
 
-    /// By how much the times of the host may be wrong here.
+    /// Maximum error of the host's timestamps after conversion to the local clock.
     pub fn uncertainty(&self) -> Option<Duration> {
         lock(&self.shared.clock).uncertainty()
     }
 
-    /// Why the connection is lost, as it happens.
+    /// Subscribes to the loss of the connection. The value is the reason.
     pub fn lost(&self) -> watch::Receiver<Option<String>> {
         self.shared.lost.subscribe()
     }
 
-    /// Makes a call and waits for the answer.
+    /// Makes a call and waits for the response.
     ///
     /// # Errors
-    /// What the agent could not do, or why it does not answer.
+    /// The agent's error, or the reason why the agent does not respond.
     pub fn call(&self, call: Call) -> Result<Answer, Error> {
-        let (sender, answer) = channel();
+        let (sender, response) = channel();
         let id = self.shared.next_id();
         lock(&self.shared.waiting).insert(id, sender);
         if !self.shared.send(Request { id, call }) {
             lock(&self.shared.waiting).remove(&id);
         }
-        // Other tasks of this thread go on elsewhere.
-        let answer = without_blocking(|| answer.recv_timeout(ANSWER_MAX));
+        // Let the runtime move other tasks off this thread while it blocks.
+        let response = without_blocking(|| response.recv_timeout(CALL_TIMEOUT));
         lock(&self.shared.waiting).remove(&id);
-        match answer {
+        match response {
             Ok(result) => result,
-            Err(RecvTimeoutError::Timeout) => Err(self.shared.reason("it does not answer")),
+            Err(RecvTimeoutError::Timeout) => Err(self.shared.reason("the agent does not respond")),
             Err(RecvTimeoutError::Disconnected) => Err(self.shared.reason("the connection is closed")),
         }
     }
 
-    /// Makes a call whose answer does not matter.
-    pub fn tell(&self, call: Call) {
+    /// Makes a call without waiting for the response.
+    pub fn call_without_waiting(&self, call: Call) {
         self.shared.send(Request {
             id: self.shared.next_id(),
             call,
         });
     }
 
-    /// Ends the agent, which then undoes all faults. Does not wait for that.
+    /// Ends the agent, which then undoes all faults. Returns immediately.
     pub fn close(&self) {
-        // Without calls, the writer closes the stdin of the agent.
+        // Dropping the sender makes the writer thread close the agent's stdin.
         lock(&self.shared.calls).take();
     }
 
@@ -170,7 +169,7 @@ impl Drop for Connection {
         let deadline = Instant::now() + Duration::from_secs(2);
         while matches!(child.try_wait(), Ok(None)) {
             if Instant::now() > deadline {
-                // Fails only if it has ended meanwhile.
+                // Fails only if the process has exited meanwhile.
                 let _ = child.kill();
                 let _ = child.wait();
                 break;
@@ -185,7 +184,7 @@ impl Shared {
         self.last_id.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// Queues a call. Returns whether there is still a connection.
+    /// Queues a call. Returns `false` if the connection is closed.
     fn send(&self, request: Request) -> bool {
         let calls = lock(&self.calls);
         calls.as_ref().is_some_and(|calls| calls.send(request).is_ok())
@@ -198,7 +197,7 @@ impl Shared {
     /// Writes calls to the agent until the connection is closed or lost.
     fn write_calls(&self, queue: &Receiver<Request>, mut stdin: ChildStdin) {
         loop {
-            let request = match queue.recv_timeout(SIGN_INTERVAL) {
+            let request = match queue.recv_timeout(HEARTBEAT_INTERVAL) {
                 Ok(request) => request,
                 Err(RecvTimeoutError::Disconnected) => return,
                 Err(RecvTimeoutError::Timeout) => {
@@ -207,8 +206,8 @@ impl Shared {
                     Request { id, call: Call::Ping }
                 }
             };
-            if lock(&self.heard).elapsed() > SILENCE_MAX {
-                return self.lose(format!("no sign of life for {} s", SILENCE_MAX.as_secs()));
+            if lock(&self.last_received).elapsed() > SILENCE_MAX {
+                return self.lose(format!("no response for {} s", SILENCE_MAX.as_secs()));
             }
             if let Err(error) = stdin.write_all(&protocol::to_line(&request)) {
                 return self.lose(error.to_string());
@@ -224,30 +223,30 @@ impl Shared {
                 Err(error) => break error.to_string(),
             };
             let now = Instant::now();
-            *lock(&self.heard) = now;
+            *lock(&self.last_received) = now;
             match serde_json::from_slice(&line) {
-                Ok(Message::Answer { id, result }) => self.answer(id, result.map_err(Error::new), now),
-                // Fails only if the thread for reports panicked.
+                Ok(Message::Answer { id, result }) => self.response(id, result.map_err(Error::new), now),
+                // Fails only if the reporter thread panicked.
                 Ok(report) => drop(reports.send(report)),
-                Err(error) => break format!("it sent something that no agent would: {error}"),
+                Err(error) => break format!("the agent sent an invalid message: {error}"),
             }
         };
         self.lose(reason);
     }
 
-    fn answer(&self, id: u64, result: Result<Answer, Error>, now: Instant) {
+    fn response(&self, id: u64, result: Result<Answer, Error>, now: Instant) {
         if let Some(asked) = lock(&self.asked).remove(&id) {
             if let Ok(Answer::Time(host_ns)) = result {
                 lock(&self.clock).add(asked, now, host_ns);
             }
         } else if let Some(waiting) = lock(&self.waiting).remove(&id) {
-            // Fails if the caller has given up.
+            // Fails if the caller has timed out.
             let _ = waiting.send(result);
         }
     }
 
-    /// Passes on what processes write and how they end.
-    fn pass_on(&self, reports: &Receiver<Message>) {
+    /// Dispatches output lines and exits to the sinks of their processes.
+    fn dispatch_reports(&self, reports: &Receiver<Message>) {
         for report in reports {
             match report {
                 Message::Line {
@@ -272,7 +271,7 @@ impl Shared {
                 Message::Answer { .. } => {}
             }
         }
-        // The reader has ended, so no process reports its end any more.
+        // The reader has stopped, so no more exits will be reported.
         let left: Vec<ProcessSink> = lock(&self.processes).drain().map(|(_, sink)| sink).collect();
         left.into_iter().for_each(|sink| sink.end(None, Instant::now()));
     }
@@ -287,7 +286,7 @@ impl Shared {
             });
         }
         lock(&self.waiting).clear();
-        // Fails only if it has ended. Otherwise the reader would wait for it.
+        // Kill the transport to unblock the reader. Fails only if it has already exited.
         let _ = lock(&self.child).kill();
     }
 }

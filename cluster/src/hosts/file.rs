@@ -4,9 +4,9 @@
 //! transport = "ssh {host}"            # the default; or "docker exec -i {host}"
 //!
 //! [[host]]
-//! name = "db1.example.com"            # what the transport gets; the node is called db1
-//! address = "10.0.0.11"               # at which the others reach it; by default looked up by the name
-//! attach = { unit = "mydb" }          # a service that runs already; without it, the harness starts the node
+//! name = "db1.example.com"            # replaces {host}; the node is called db1
+//! address = "10.0.0.11"               # used by the other hosts; by default resolved from the name
+//! attach = { unit = "mydb" }          # a running service; if omitted, the harness starts the node
 //! ```
 
 use super::protocol::{FoundBy, Service};
@@ -16,38 +16,38 @@ use serde::Deserialize;
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, ToSocketAddrs};
 
-/// Starts the unit `$0`. By default, systemd refuses a sixth start within ten seconds unless it forgets the
-/// earlier ones.
+/// Starts the unit `$0`. `reset-failed` clears systemd's rate limit, which by default refuses a sixth start
+/// within ten seconds.
 const START_UNIT: &str = r#"systemctl reset-failed "$0"; systemctl start "$0""#;
-/// The way to a host unless the file has another one.
+/// The default transport.
 pub const SSH: &str = "ssh {host}";
-/// Stands for the name of the host in the words of a transport.
+/// Placeholder for the host name in a transport command.
 const HOST: &str = "{host}";
 const HOSTS_MAX: usize = 99;
 
-/// The hosts of a run, and the way to them.
+/// The hosts of a run, and how to reach them.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostList {
-    /// The words of the command that runs a program on a host, with `{host}` in them.
+    /// The command that runs a program on a host, split into words. Contains `{host}`.
     pub transport: Vec<String>,
-    /// The harness's program on the hosts. Without it, this program is copied there.
+    /// Path of the harness executable on the hosts. If `None`, the running executable is copied there.
     pub program: Option<String>,
-    /// Folder on the hosts for the program and the data of nodes.
+    /// Directory on the hosts for the executable and the nodes' data.
     pub folder: Option<String>,
-    /// At least one.
+    /// The hosts. Never empty.
     pub hosts: Vec<HostSpec>,
 }
 
-/// A host, before the harness has reached it.
+/// The configuration of one host.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct HostSpec {
-    /// What the transport gets.
+    /// The name that replaces `{host}` in the transport command.
     pub name: String,
-    /// Name of its node.
+    /// Name of the node on this host.
     pub node: String,
-    /// `None` to look it up by the name.
+    /// This host's address as seen by the other hosts. If `None`, it is resolved from the name.
     pub address: Option<Ipv4Addr>,
-    /// The service that is the node, if it runs already.
+    /// The running service to attach to. If `None`, the harness starts the node.
     pub service: Option<Service>,
 }
 
@@ -81,18 +81,18 @@ struct Attach {
 }
 
 impl HostList {
-    /// Parses the file.
+    /// Parses a hosts file.
     ///
     /// # Errors
-    /// The line, and what is wrong there.
+    /// If the TOML or one of its values is invalid.
     pub fn parse(text: &str) -> Result<HostList, Error> {
         HostList::new(toml::from_str(text).map_err(|error| failure!("{}", error.to_string().trim_end()))?)
     }
 
-    /// Hosts that SSH reaches by these names.
+    /// Builds a list of hosts that are reached by SSH under these names.
     ///
     /// # Errors
-    /// The first invalid name.
+    /// Reports the first invalid name.
     pub fn of_names<'a>(names: impl Iterator<Item = &'a str>) -> Result<HostList, Error> {
         let entries = names.map(|name| Entry {
             name: name.to_owned(),
@@ -156,7 +156,7 @@ impl HostList {
             check_node_name(&host.node).context(format_args!("{}: node", host.name))?;
             if !names.insert(&host.name) {
                 return Err(failure!(
-                    "{} is listed twice; every node needs a host of its own",
+                    "{} is listed twice; every node needs a separate host",
                     host.name
                 ));
             }
@@ -170,7 +170,7 @@ impl HostList {
         Ok(self)
     }
 
-    /// Whether every node is a service that runs already.
+    /// Whether every node is an attached service.
     pub fn has_only_services(&self) -> bool {
         self.hosts.iter().all(|host| host.service.is_some())
     }
@@ -180,7 +180,7 @@ impl HostList {
         self.hosts.iter().any(|host| host.service.is_some())
     }
 
-    /// The command that runs a program on a host, without the program.
+    /// The transport command for a host. The caller appends the remote program.
     pub fn command(&self, host: &str) -> Vec<String> {
         self.transport
             .iter()
@@ -190,10 +190,10 @@ impl HostList {
 }
 
 impl HostSpec {
-    /// The address at which other hosts reach this one.
+    /// This host's address as seen by the other hosts.
     ///
     /// # Errors
-    /// If its name has none.
+    /// If no address is configured and the name does not resolve to an IPv4 address.
     pub fn find_address(&self, transport: &[String]) -> Result<Ipv4Addr, Error> {
         if let Some(address) = self.address {
             return Ok(address);
@@ -206,7 +206,7 @@ impl HostSpec {
             IpAddr::V6(_) => None,
         });
         addresses.next().ok_or_else(|| {
-            failure!("{name} has no IPv4 address that this machine knows; add `address` to the host in the file for --hosts")
+            failure!("{name} does not resolve to an IPv4 address; add `address` to the host in the file for --hosts")
         })
     }
 }
@@ -216,7 +216,7 @@ fn configured_name(host: &str, transport: &[String]) -> Option<String> {
     let ssh = transport
         .first()
         .filter(|program| program.rsplit('/').next() == Some("ssh"))?;
-    // The options, such as another configuration file, count as well.
+    // Pass the transport's options, which may select another configuration file.
     let options = transport[1..].iter().take_while(|word| !word.contains(HOST));
     let output = std::process::Command::new(ssh)
         .args(options)
@@ -228,7 +228,7 @@ fn configured_name(host: &str, transport: &[String]) -> Option<String> {
     Some(name.to_owned())
 }
 
-/// Refuses what a program could take for an option or a path.
+/// Rejects names that a program could mistake for an option or a path.
 fn check_host_name(name: &str) -> Result<(), Error> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_.@:/".contains(c);
     match name.starts_with(|c: char| c.is_ascii_alphanumeric())
@@ -237,16 +237,16 @@ fn check_host_name(name: &str) -> Result<(), Error> {
     {
         true => Ok(()),
         false => Err(failure!(
-            "{name:?} is no name of a host; it may have letters, digits and any of -_.@:/ after the first"
+            "{name:?} is not a valid host name; use letters, digits and, after the first character, any of -_.@:/"
         )),
     }
 }
 
-/// `db1` for `root@db1.example.com`.
+/// Derives a node name from a host name: `db1` from `root@db1.example.com`.
 fn node_name(host: &str) -> String {
     let host = host.rsplit(['@', '/']).next().unwrap_or(host);
     match host.parse::<Ipv4Addr>() {
-        // Its parts alone would be no name.
+        // The first component of an IP address would not be a useful name.
         Ok(address) => format!("host-{}", address.to_string().replace('.', "-")),
         Err(_) => host.split(['.', ':']).next().unwrap_or(host).to_owned(),
     }
@@ -260,7 +260,7 @@ impl Attach {
         let found_by = match (self.unit, self.pid_file, self.port) {
             (Some(unit), None, None) => {
                 if unit.starts_with('-') || unit.is_empty() {
-                    return Err(failure!("{unit:?} is no name of a unit"));
+                    return Err(failure!("{unit:?} is not a valid unit name"));
                 }
                 start.get_or_insert(["sh", "-c", START_UNIT, &unit].map(str::to_owned).to_vec());
                 FoundBy::Unit(unit)
@@ -268,7 +268,7 @@ impl Attach {
             (None, Some(file), None) if file.starts_with('/') => FoundBy::PidFile(file),
             (None, Some(_), None) => return Err(failure!("pid_file must be an absolute path")),
             (None, None, Some(22)) => {
-                return Err(failure!("port 22 is that of SSH, which the harness needs"));
+                return Err(failure!("port 22 is the SSH port, which the harness needs"));
             }
             (None, None, Some(port)) => FoundBy::Port(port),
             _ => return Err(failure!("it needs one of unit, pid_file and port")),
@@ -282,7 +282,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_short_file_suffices_and_names_of_nodes_come_from_those_of_hosts() {
+    fn a_minimal_file_derives_node_names_from_host_names() {
         let list = HostList::parse(
             "[[host]]\nname = \"root@db1.example.com\"\n[[host]]\nname = \"10.0.0.2\"\n[[host]]\nname = \"db3\"\nnode = \"n3\"",
         )
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_attached_by_one_trait_and_may_be_the_same_everywhere() {
+    fn attach_can_be_set_for_all_hosts_and_overridden_per_host() {
         let list = HostList::parse(
             "attach = { unit = \"mydb\" }\n[[host]]\nname = \"a\"\n[[host]]\nname = \"b\"\nattach = { port = 7000, start = \"run\" }",
         )
@@ -311,11 +311,11 @@ mod tests {
     }
 
     #[test]
-    fn a_wrong_file_is_refused_with_the_place_and_a_way_out() {
+    fn an_invalid_file_is_refused_with_a_helpful_error() {
         for (text, expected) in [
             ("", "there is no host"),
-            ("[[host]]\nname = \"-oProxyCommand=x\"", "is no name of a host"),
-            ("[[host]]\nname = \"a b\"", "is no name of a host"),
+            ("[[host]]\nname = \"-oProxyCommand=x\"", "is not a valid host name"),
+            ("[[host]]\nname = \"a b\"", "is not a valid host name"),
             ("[[host]]\nname = \"a\"\n[[host]]\nname = \"a\"", "listed twice"),
             (
                 "[[host]]\nname = \"a.x\"\n[[host]]\nname = \"a.y\"",
@@ -328,7 +328,7 @@ mod tests {
             ("transport = \"ssh\"\n[[host]]\nname = \"a\"", "with {host}"),
             ("transport = \"{host}\"\n[[host]]\nname = \"a\"", "with {host}"),
             ("program = \"harness\"\n[[host]]\nname = \"a\"", "absolute path"),
-            ("[[host]]\nname = \"a\"\nattach = { port = 22 }", "that of SSH"),
+            ("[[host]]\nname = \"a\"\nattach = { port = 22 }", "is the SSH port"),
             (
                 "[[host]]\nname = \"a\"\nattach = { }",
                 "one of unit, pid_file and port",

@@ -1,25 +1,25 @@
-//! Rules for nodes on other machines. Each host disturbs its own packets; this file decides which host has
-//! to do what, and collects the counters.
+//! Network rules for nodes on other machines. Each host applies faults to its own packets; this module
+//! assigns the faults to hosts and collects the counters.
 //!
-//! The host that receives a packet disturbs it. Packets to the harness are disturbed by the host that sends
-//! them, since nothing is changed on this machine.
+//! The receiving host applies a fault. For packets to the harness, the sending host applies it, because the
+//! harness never changes its own machine.
 
 use crate::error::Error;
 use crate::hosts::protocol::{Answer, Call, PacketCounts, PacketFault};
-use crate::hosts::{Hosts, unexpected_answer};
+use crate::hosts::{Hosts, unexpected_response};
 use crate::network::{
-    Backend, Counters, HostId, LinkIds, LinkRule, RuleId, RuleStats, Rules, Transport, Worker,
+    Backend, Counters, EndpointId, LinkIds, LinkRule, RuleId, RuleStats, Rules, Transport, Worker,
 };
 use crate::threads::{in_parallel, lock, without_blocking};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-/// The faults of all hosts.
+/// The packet faults of all hosts.
 #[derive(Debug)]
 pub struct HostRules {
     hosts: Arc<Hosts>,
-    /// The nodes in their order, then the client.
+    /// The node names in order, then the client.
     names: Arc<[String]>,
     seed: u64,
     counters: Arc<Counters>,
@@ -29,12 +29,12 @@ pub struct HostRules {
 #[derive(Debug, Default)]
 struct State {
     last_number: u64,
-    /// By the host that carries them out.
-    faults: BTreeMap<HostId, Vec<PacketFault>>,
+    /// The faults, keyed by the host that applies them.
+    faults: BTreeMap<EndpointId, Vec<PacketFault>>,
     meters: BTreeMap<u64, Meter>,
 }
 
-/// Where the counters of a fault go.
+/// Maps the counters of a fault to its rule and link.
 #[derive(Debug, Clone)]
 struct Meter {
     rule: u64,
@@ -54,10 +54,10 @@ impl HostRules {
         }
     }
 
-    /// Lets the hosts disturb packets on the links of a rule. It is in force when this returns.
+    /// Installs a rule on the hosts of its links. The rule is active when this returns.
     ///
     /// # Errors
-    /// If a host does not do it. Then none does.
+    /// If any host fails. The rule is then removed from all hosts.
     fn add(&self, rule: u64, what: &LinkRule, stats: &Arc<RuleStats>) -> Result<(), Error> {
         let client = self.names.len() - 1;
         let mut state = self.lock();
@@ -104,8 +104,8 @@ impl HostRules {
         result
     }
 
-    /// Brings these hosts to the current faults.
-    fn apply(&self, state: &mut State, hosts: &[HostId]) -> Result<(), Error> {
+    /// Sends the current list of faults to these hosts.
+    fn apply(&self, state: &mut State, hosts: &[EndpointId]) -> Result<(), Error> {
         let mut hosts = hosts.to_vec();
         hosts.sort_unstable();
         hosts.dedup();
@@ -129,21 +129,21 @@ impl HostRules {
 
     fn call_all(
         &self,
-        hosts: &[HostId],
-        call: impl Fn(HostId) -> Call + Sync,
-    ) -> Vec<(HostId, Result<PacketCounts, Error>)> {
-        let ask = |host: HostId| {
+        hosts: &[EndpointId],
+        call: impl Fn(EndpointId) -> Call + Sync,
+    ) -> Vec<(EndpointId, Result<PacketCounts, Error>)> {
+        let ask = |host: EndpointId| {
             let connection = self.hosts.connection(&self.names[host]);
             match connection.expect("every node has a host").call(call(host))? {
                 Answer::Packets(counts) => Ok(counts),
-                _ => Err(unexpected_answer()),
+                _ => Err(unexpected_response()),
             }
         };
-        // Otherwise the clients would stand still meanwhile.
+        // Blocking the runtime's thread would stall the clients.
         without_blocking(|| in_parallel(hosts, |&host| (host, ask(host))))
     }
 
-    fn record(&self, state: &mut State, host: HostId, counts: &PacketCounts) {
+    fn record(&self, state: &mut State, host: EndpointId, counts: &PacketCounts) {
         for (number, meter) in &mut state.meters {
             let Some(counted) = counts.faults.get(number) else {
                 continue;
@@ -169,7 +169,7 @@ impl HostRules {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        // It is held during calls.
+        // The lock is held during remote calls, so this may block for long.
         without_blocking(|| lock(&self.state))
     }
 }
@@ -179,8 +179,8 @@ impl Transport for HostRules {
         Backend::Hosts
     }
 
-    /// The harness itself has no address there that matters.
-    fn address(&self, _viewer: HostId, host: HostId) -> Ipv4Addr {
+    /// Returns the unspecified address for the harness itself, because no caller needs that address.
+    fn address(&self, _viewer: EndpointId, host: EndpointId) -> Ipv4Addr {
         self.hosts
             .address(&self.names[host])
             .unwrap_or(Ipv4Addr::UNSPECIFIED)
@@ -194,7 +194,7 @@ impl Transport for HostRules {
 
     fn heal(&self, rule: u64) {
         if let Err(reason) = self.remove(&mut self.lock(), rule) {
-            // The host heals itself, and the run ends.
+            // The host heals itself when the connection is lost, and the run ends.
             tracing::warn!("a fault was not healed: {reason}");
         }
     }
@@ -205,7 +205,7 @@ impl Transport for HostRules {
 
     fn refresh_counters(&self) {
         let mut state = self.lock();
-        let hosts: Vec<HostId> = (0..self.names.len() - 1).collect();
+        let hosts: Vec<EndpointId> = (0..self.names.len() - 1).collect();
         let counted = self.call_all(&hosts, |_| Call::Count);
         counted.into_iter().for_each(|(host, result)| match result {
             Ok(counts) => self.record(&mut state, host, &counts),

@@ -1,17 +1,17 @@
-//! The clock of a host, as seen from here: when something happened there, on the run's own clock.
+//! Converts timestamps of a host to the harness's clock.
 //!
-//! A question and its answer bracket the time that the answer names. The shorter both took, the less
-//! the offset can be wrong: at most by half of the round trip.
+//! The remote timestamp of a ping lies between request and response. So the error of the estimated offset is
+//! at most half the round-trip time.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// Number of latest questions that count. Clocks drift apart in the long run.
+/// Number of recent samples to keep. Older samples are discarded because clocks drift.
 const SAMPLES_MAX: usize = 64;
 
 #[derive(Debug)]
 pub struct HostClock {
-    /// When the host's clock was zero, relative to this, in nanoseconds.
+    /// The local reference instant. A sample's `offset_ns` is the host's time zero relative to this instant.
     epoch: Instant,
     samples: VecDeque<Sample>,
 }
@@ -30,7 +30,7 @@ impl HostClock {
         }
     }
 
-    /// Adds an answer: the host's time, which lies between `asked` and `answered`.
+    /// Adds a sample: the host read the time `host_ns` between `asked` and `answered`.
     pub fn add(&mut self, asked: Instant, answered: Instant, host_ns: u64) {
         let round_trip = answered.saturating_duration_since(asked);
         let middle = asked.saturating_duration_since(self.epoch) + round_trip / 2;
@@ -47,12 +47,12 @@ impl HostClock {
         self.samples.iter().min_by_key(|sample| sample.round_trip)
     }
 
-    /// By how much times of the host may be wrong. `None` before the first answer.
+    /// Maximum error of converted timestamps. `None` before the first sample.
     pub fn uncertainty(&self) -> Option<Duration> {
         Some(self.best()?.round_trip / 2)
     }
 
-    /// The moment of a time on the host's clock. It is never in the future.
+    /// Converts a host timestamp to a local instant, capped at `now`.
     pub fn at(&self, host_ns: u64, now: Instant) -> Instant {
         let Some(best) = self.best() else { return now };
         let since_epoch = (i128::from(host_ns) + best.offset_ns).max(0);
@@ -66,12 +66,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_fastest_answer_decides_and_bounds_the_error() {
+    fn the_shortest_round_trip_determines_offset_and_error() {
         let epoch = Instant::now();
         let at = |ms: u64| epoch + Duration::from_millis(ms);
         let mut clock = HostClock::new(epoch);
         assert_eq!((clock.uncertainty(), clock.at(5, at(9))), (None, at(9)));
-        // The host's clock began one second after ours.
+        // The host's clock started one second after the local clock.
         clock.add(at(2_000), at(2_100), 1_010_000_000);
         clock.add(at(3_000), at(3_002), 2_001_000_000);
         clock.add(at(4_000), at(4_300), 3_290_000_000);

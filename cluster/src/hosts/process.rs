@@ -1,9 +1,9 @@
-//! A process on a host, as the harness sees it. Its output goes to the same files as that of a process
-//! on this machine, with times on the run's clock.
+//! The harness's handle to a process on a host. Output goes to the same log files as for a local process,
+//! with timestamps on the run's clock.
 
 use super::connection::Connection;
 use super::protocol::{Answer, Call, HostExit, ProcessNumber};
-use super::unexpected_answer;
+use super::unexpected_response;
 use crate::error::Error;
 use crate::log::{self, LogStream};
 use crate::process::{Control, End, Exit, OnExit, Process, ProcessCount, ProcessSpec};
@@ -27,7 +27,7 @@ pub struct HostProcess {
     number: ProcessNumber,
 }
 
-/// Where the reports about a process go.
+/// Receives the output and the exit of a remote process.
 pub struct ProcessSink {
     epoch: Instant,
     logs: [OpenLog; 2],
@@ -46,7 +46,7 @@ struct OpenLog {
 }
 
 impl HostProcess {
-    /// Starts a process, or takes over the service that runs already.
+    /// Starts a process, or attaches to the running service.
     pub fn start(host: &Arc<Connection>, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
         let open = |stream, name| -> io::Result<OpenLog> {
             Ok(OpenLog {
@@ -76,13 +76,13 @@ impl HostProcess {
             Ok(Answer::Started { pid }) => pid,
             other => {
                 host.unregister(number);
-                let reason = other.err().unwrap_or_else(unexpected_answer);
+                let reason = other.err().unwrap_or_else(unexpected_response);
                 return Err(io::Error::other(reason));
             }
         };
         let uncertainty = host.uncertainty().unwrap_or_default();
         let note = format!(
-            "started, pid {pid}; times are those of the harness, give or take {:.1} ms",
+            "started, pid {pid}; timestamps are on the harness's clock, give or take {:.1} ms",
             uncertainty.as_secs_f64() * 1000.0
         );
         log::note(&note_log, spec.epoch.elapsed(), &note)?;
@@ -94,7 +94,7 @@ impl HostProcess {
     fn counted(&self, call: Call) -> Result<ProcessCount, Error> {
         match self.host.call(call)? {
             Answer::Counted(count) => Ok(count),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 }
@@ -102,7 +102,7 @@ impl HostProcess {
 impl Control for HostProcess {
     fn signal(&self, signal: Signal) {
         let process = self.number;
-        self.host.tell(match signal {
+        self.host.call_without_waiting(match signal {
             Signal::SIGKILL => Call::Kill(process),
             _ => Call::Terminate {
                 process,
@@ -112,7 +112,7 @@ impl Control for HostProcess {
     }
 
     fn release(&self) {
-        self.host.tell(Call::Release(self.number));
+        self.host.call_without_waiting(Call::Release(self.number));
     }
 
     fn pause(&self) -> Result<ProcessCount, Error> {
@@ -147,7 +147,7 @@ impl ProcessSink {
         }
     }
 
-    /// Reports its end. Without an `exit`, only the connection has ended.
+    /// Reports the end of the process. `exit` is `None` if the connection was lost.
     pub fn end(self, exit: Option<HostExit>, at: Instant) {
         let at = at.saturating_duration_since(self.epoch);
         let end = match &exit {
@@ -162,7 +162,7 @@ impl ProcessSink {
             out_of_memory: exit.as_ref().is_some_and(|exit| exit.out_of_memory),
             stderr: exit.map(|exit| exit.stderr).unwrap_or_default(),
         };
-        // The run goes on without the note.
+        // A failure to write the note does not affect the run.
         let _ = log::note(&self.logs[1].file, at, &format!("ended: {}", exit.ending()));
         (self.on_exit)(&exit);
         self.exit.send_replace(Some(exit));

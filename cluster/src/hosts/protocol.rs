@@ -1,8 +1,8 @@
-//! What the harness and its agent on a host say to each other: one JSON document a line, on the stdin
-//! and stdout of the agent.
+//! The protocol between the harness and an agent: one JSON document per line, on the agent's stdin and
+//! stdout.
 //!
-//! The harness calls, the agent answers each call once, and reports what its processes do. The first
-//! line of the agent is its [`Greeting`]. Neither end trusts the length of a line.
+//! The harness sends calls. The agent sends one response per call, and reports the output and exits of its
+//! processes. The agent's first line is its [`Greeting`]. Both sides limit the length of a line.
 
 use crate::clock::ClockReading;
 use crate::network::{Effect, LinkRule, RuleLinkCounters, Traffic};
@@ -18,17 +18,17 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
 
 pub const LINE_BYTES_MAX: u64 = 8 << 20;
-/// Bytes of a file in one call.
+/// Maximum number of file bytes in one call.
 pub const CHUNK_BYTES: usize = 1 << 20;
-/// Interval between two signs of life of the harness.
-pub const SIGN_INTERVAL: Duration = Duration::from_millis(500);
-/// Silence of the harness after which the agent undoes all faults and ends.
+/// Interval between the harness's heartbeats.
+pub const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
+/// If the agent receives nothing from the harness for this long, it undoes all faults and exits.
 pub const SILENCE_MAX: Duration = Duration::from_secs(6);
 
-/// Number of a process, which the harness chooses.
+/// Identifies a process in calls and reports. Chosen by the harness.
 pub type ProcessNumber = u64;
 
-/// A call of the harness.
+/// A call from the harness, with the ID that its response will carry.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Request {
     pub id: u64,
@@ -38,21 +38,21 @@ pub struct Request {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Call {
-    /// Answered with the time of the host.
+    /// Returns the host's time.
     Ping,
-    /// Who the host is in this run. Precedes all calls below.
+    /// Configures the host's role in this run. Must precede all calls below.
     Join(Membership),
-    /// Says what a run could do on this host. Changes nothing.
+    /// Reports which faults the host supports. Changes nothing.
     Examine {
-        /// The command of the node, if its program is one of the host.
+        /// The node's command, if its program is installed on the host.
         argv: Option<Vec<String>>,
     },
-    /// Adds to a file in the run's folder, and creates it first.
+    /// Writes or appends to a file in the run's directory.
     Write {
-        /// Below the run's folder.
+        /// Relative to the run's directory.
         path: String,
         content: String,
-        /// Whether the content continues the file.
+        /// Whether to append to the file instead of replacing it.
         is_more: bool,
         is_program: bool,
     },
@@ -60,12 +60,12 @@ pub enum Call {
     ClearData,
     Start {
         process: ProcessNumber,
-        /// `None` for the service that runs already.
+        /// `None` to attach to the running service.
         command: Option<CommandLine>,
         companion: Option<String>,
     },
     Kill(ProcessNumber),
-    /// Kills a process that is not needed any more. The service goes on without faults.
+    /// Kills a process that is no longer needed. An attached service is resumed and left running instead.
     Release(ProcessNumber),
     Terminate {
         process: ProcessNumber,
@@ -74,18 +74,18 @@ pub enum Call {
     Pause(ProcessNumber),
     Resume(ProcessNumber),
     Listening(ProcessNumber),
-    /// Replaces all faults of the network.
+    /// Replaces all network faults.
     Disturb {
         faults: Vec<PacketFault>,
-        /// Of the random choices.
+        /// Seed for the faults' random choices.
         seed: u64,
     },
     /// Reads the packet counters.
     Count,
     Device(DeviceCall),
-    /// Undoes everything that this agent did.
+    /// Undoes all effects of this agent.
     Leave,
-    /// Undoes everything that any agent did on this host, and ends the others.
+    /// Undoes the effects of all other agents on this host, and kills those agents.
     Heal,
 }
 
@@ -93,7 +93,7 @@ pub enum Call {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DeviceCall {
-    /// Precedes the first start. The files that the node has by then count as synced.
+    /// Must precede the first start. Files that already exist count as synced.
     MountDisk(DiskSpec),
     InstallDiskFault {
         effect: DiskEffect,
@@ -104,48 +104,49 @@ pub enum DeviceCall {
         then_requests: u32,
         freeze: bool,
     },
-    /// Answered with the progress of the breakpoint with this number: when it has made this much, or soon.
+    /// Waits briefly for the breakpoint with this number to reach the given progress, and returns its actual
+    /// progress.
     AwaitBreakpoint(u64, Progress),
     RemoveBreakpoint(u64),
     CutPower,
     LosePower(LossPolicy),
-    /// Precedes the first start.
+    /// Must precede the first start.
     CreateClock,
     SetClock(ClockEffect),
     MeasureClock,
 }
 
-/// The host's part in a run.
+/// A host's role in a run.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Membership {
     pub node: String,
     pub address: Ipv4Addr,
-    /// The other hosts by their name, and the harness as `client`, if it has an address.
+    /// The addresses of the other hosts by node name, and of the harness as `client`, if it has an address.
     pub others: BTreeMap<String, Ipv4Addr>,
-    /// The ports on which the nodes listen. Only their packets are disturbed.
+    /// The ports on which the nodes listen. Faults only affect packets from and to these ports.
     pub ports: Vec<u16>,
-    /// The service that is the node, if it runs already.
+    /// The running service to attach to, if any.
     pub service: Option<Service>,
 }
 
-/// How to find a service that runs already, and how to start it again.
+/// How to find a running service, and how to restart it.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Service {
-    /// What identifies it.
+    /// How to find the service's processes.
     pub found_by: FoundBy,
-    /// The command that starts it after a kill.
+    /// The command that restarts the service after a kill.
     pub start: Option<Vec<String>>,
 }
 
-/// What identifies a service.
+/// A way to find the processes of a service.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum FoundBy {
-    /// A unit of systemd.
+    /// A systemd unit.
     Unit(String),
-    /// The file with its process ID.
+    /// The path of a PID file.
     PidFile(String),
-    /// The TCP port on which it listens.
+    /// The TCP port on which the service listens.
     Port(u16),
 }
 
@@ -159,21 +160,21 @@ impl fmt::Display for FoundBy {
     }
 }
 
-/// A fault on the packets that arrive from another host, or that leave for the harness.
+/// A fault on the packets that a host receives from a peer, or sends to the harness.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct PacketFault {
-    /// Unique among the faults of this host, also those of the past.
+    /// Unique among all current and past faults of this host.
     pub number: u64,
-    /// Name of the other end.
+    /// Name of the peer.
     pub other: String,
-    /// Whether packets to the other end are meant, not those from it.
+    /// Whether the fault affects packets to the peer, instead of packets from the peer.
     pub is_outgoing: bool,
     pub effect: Effect,
     pub matching: Option<PacketMatch>,
 }
 
 impl PacketFault {
-    /// The fault as a rule, on the host of `node`.
+    /// Converts the fault to a rule for the host of `node`.
     pub fn rule(&self, node: &str) -> LinkRule {
         let (own, other) = (node.to_owned(), self.other.clone());
         LinkRule {
@@ -187,8 +188,8 @@ impl PacketFault {
         }
     }
 
-    /// The share of lost packets in percent and the number of those lost in a row, if the kernel can bring
-    /// about the fault by itself. All others take the [detour](crate::network::detour).
+    /// Returns the loss rate in percent and the burst length, if the kernel can implement the fault by
+    /// itself. All other faults need the [userspace path](crate::network::userspace_path).
     pub fn plain_loss(&self) -> Option<(u8, u16)> {
         match (&self.effect, &self.matching) {
             (Effect::Fault(PacketEffect::Drop), None) => Some((100, 1)),
@@ -198,20 +199,20 @@ impl PacketFault {
     }
 }
 
-/// The first line of the agent.
+/// The first line that the agent sends.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Greeting {
-    /// Of the agent's program. Both ends have to be the same.
+    /// The agent's version, which must equal the harness's version.
     pub version: String,
-    /// Identifies the machine since it was started, and its network namespace. No two hosts share both.
+    /// The machine's boot ID and network namespace. Unique for each host.
     pub machine: String,
-    /// The run's folder on the host, an absolute path.
+    /// Absolute path of the run's directory on the host.
     pub folder: String,
-    /// The agent's program, an absolute path.
+    /// Absolute path of the agent's executable.
     pub program: String,
 }
 
-/// A line of the agent.
+/// A message from the agent.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
@@ -223,7 +224,7 @@ pub enum Message {
     Line {
         process: ProcessNumber,
         is_stderr: bool,
-        /// On the host's clock.
+        /// Timestamp on the host's clock.
         at_ns: u64,
         /// In base64, because it may contain any bytes.
         text: String,
@@ -250,11 +251,11 @@ pub enum Answer {
     Healed(Healed),
     DiskFault(DiskFaultId),
     DiskCounters(DiskFaultCounters),
-    /// Its number.
+    /// The number of the new breakpoint.
     Breakpoint(u64),
     Progress(Progress),
     Lost(Lost),
-    /// Of a strobe that has ended.
+    /// The number of jumps of the strobe that has just ended.
     Jumps(u64),
     Reading(ClockReading),
 }
@@ -262,7 +263,7 @@ pub enum Answer {
 /// How a process on a host ended.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct HostExit {
-    /// As `wait(2)` returns it. `None` for services, of which only their parent learns it.
+    /// The status from `wait(2)`. `None` for a service, because only its parent can get the status.
     pub status: Option<i32>,
     pub at_ns: u64,
     pub out_of_memory: bool,
@@ -272,45 +273,45 @@ pub struct HostExit {
 /// Packets and bytes since the start of the run.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PacketCounts {
-    /// Packets that arrived from each other host.
+    /// Packets received from each peer.
     pub arrived: BTreeMap<String, Traffic>,
-    /// Packets that left for each other host.
+    /// Packets sent to each peer.
     pub sent: BTreeMap<String, Traffic>,
-    /// What each fault did, by its number.
+    /// The counters of each fault, by fault number.
     pub faults: BTreeMap<u64, RuleLinkCounters>,
 }
 
-/// What a run can do on a host, or why not.
+/// The result of checking whether a host supports a feature.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ability {
-    /// What it is.
+    /// The feature that was checked.
     pub kind: AbilityKind,
-    /// A detail, or the reason and what to do.
+    /// Details if the feature is supported, or else the reason and the remedy.
     pub result: Result<String, String>,
 }
 
-/// Something that tests do to hosts.
+/// A feature that a host may support.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum AbilityKind {
-    /// The node can run there at all.
+    /// The node can run on the host.
     Node,
-    /// The node can be stopped for a while.
+    /// The node can be paused.
     Pause,
-    /// It can be killed, because something starts it again.
+    /// The node can be killed, because there is a way to restart it.
     Kill,
     /// Packets can be dropped.
     Packets,
-    /// Packets can be delayed, and disturbed in all other ways.
+    /// Packets can be delayed. All other packet effects are then available too.
     Delay,
-    /// The node can have a disk that fails.
+    /// Disk faults are available.
     Disk,
-    /// It can have a wrong clock.
+    /// Clock faults are available.
     Clock,
 }
 
 impl AbilityKind {
-    /// Its name for users.
+    /// The name shown to users.
     pub fn name(self) -> &'static str {
         match self {
             AbilityKind::Node => "node",
@@ -324,19 +325,19 @@ impl AbilityKind {
     }
 }
 
-/// What was found on a host and removed.
+/// The result of cleaning up a host.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Healed {
-    /// Each in a phrase: `table harness_7 of nftables`.
+    /// A description of each removed item, such as an nftables table.
     pub removed: Vec<String>,
-    /// What is still there, with the reason. Empty if the host is as it was.
+    /// The items that could not be removed, with the reason. Empty if the host is fully restored.
     pub left: Vec<String>,
 }
 
-/// Reads a line without its newline. `None` at the end of the stream.
+/// Reads a line without its newline. Returns `None` at the end of the stream.
 ///
 /// # Errors
-/// Those of the stream, and a line that is too long.
+/// If reading fails or the line is too long.
 pub fn read_line(stream: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
     let mut line = Vec::new();
     stream.take(LINE_BYTES_MAX).read_until(b'\n', &mut line)?;
@@ -346,12 +347,12 @@ pub fn read_line(stream: &mut impl BufRead) -> io::Result<Option<Vec<u8>>> {
         Some(_) if line.len() as u64 + 1 == LINE_BYTES_MAX => {
             Err(io::Error::new(io::ErrorKind::InvalidData, "the line is too long"))
         }
-        // The other end died while it wrote.
+        // The other side died in the middle of a line.
         Some(_) => Ok(None),
     }
 }
 
-/// A document as a line.
+/// Serialises a value as one line of JSON.
 pub fn to_line(document: &impl Serialize) -> Vec<u8> {
     let mut line = serde_json::to_vec(document).expect("these types are plain JSON");
     line.push(b'\n');

@@ -1,7 +1,7 @@
-//! Starts the agent on a host: runs a shell there through the transport, which finds or receives the
-//! harness's program and becomes the agent.
+//! Starts the agent on a host. The transport runs a shell there, which finds or receives the harness
+//! executable and then execs it as the agent.
 //!
-//! The shell gets its commands on stdin. So the same words work for SSH, which passes a command line to
+//! The shell reads its commands from stdin. So the same script works for SSH, which passes a command line to
 //! another shell, and for `docker exec`, which passes arguments. Nothing else has to be installed.
 
 use super::file::HostList;
@@ -18,25 +18,25 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-/// Time for the connection and a shell on the host.
+/// Timeout for connecting and starting a shell on the host.
 const CONNECT_MAX: Duration = Duration::from_secs(20);
-/// Time for the program to arrive there.
+/// Timeout for copying the executable to the host.
 const COPY_MAX: Duration = Duration::from_secs(300);
-/// Prefix of the lines that the shell writes for us. Login scripts may write others.
+/// Prefix of the script's status lines. It distinguishes them from the output of login scripts.
 const MARK: &str = "harness: ";
-/// Bytes of stderr that an error may quote.
+/// Maximum number of stderr bytes kept for error messages.
 const STDERR_BYTES: u64 = 4096;
 
-/// The harness's own program, to be copied.
+/// The harness executable, which is copied to the hosts.
 #[derive(Debug, Clone)]
 pub struct OwnProgram<'a> {
-    /// Its file.
+    /// Path of the executable.
     pub path: &'a Path,
     /// SHA-256 of the file in hexadecimal digits.
     pub digest: &'a str,
 }
 
-/// An agent that has introduced itself.
+/// A started agent that has sent its greeting.
 pub struct Agent {
     pub child: Child,
     pub stdin: ChildStdin,
@@ -47,7 +47,7 @@ pub struct Agent {
 /// Starts the agent on a host.
 ///
 /// # Errors
-/// What did not work, with the last words of the transport.
+/// Names the failed step, and quotes the transport's last line on stderr.
 pub fn start_agent(
     list: &HostList,
     host: &str,
@@ -57,10 +57,10 @@ pub fn start_agent(
     let words = list.command(host);
     let mut child = spawn(&words).map_err(|error| failure!("cannot run {}: {error}", words[0]))?;
     let stderr = child.stderr.take().expect("it is a pipe");
-    let last_words = collect(stderr);
+    let stderr_text = collect(stderr);
     let mut stdin = child.stdin.take().expect("it is a pipe");
     let stdout = child.stdout.take().expect("it is a pipe");
-    let result = introduce(list, own, has_devices, &mut stdin, stdout);
+    let result = handshake(list, own, has_devices, &mut stdin, stdout);
     match result {
         Ok((stdout, greeting)) => Ok(Agent {
             child,
@@ -69,21 +69,21 @@ pub fn start_agent(
             greeting,
         }),
         Err(reason) => {
-            // Both fail only if it has ended already.
+            // Both calls fail only if the transport has already exited.
             let _ = child.kill();
             let _ = child.wait();
-            let said = last_words
+            let last_line = stderr_text
                 .recv_timeout(Duration::from_secs(1))
                 .unwrap_or_default();
-            let said = said.lines().rev().find(|line| !line.trim().is_empty());
-            let said = said.map_or(String::new(), |line| format!(": {}", visible(line.trim(), 300)));
-            Err(failure!("{reason}{said}; try `{} true`", words.join(" ")))
+            let last_line = last_line.lines().rev().find(|line| !line.trim().is_empty());
+            let last_line = last_line.map_or(String::new(), |line| format!(": {}", visible(line.trim(), 300)));
+            Err(failure!("{reason}{last_line}; try `{} true`", words.join(" ")))
         }
     }
 }
 
-/// Starts the transport so that it dies with the harness, but not of a Ctrl-C, after which faults still
-/// have to be healed. It has no terminal, so it cannot ask for a password.
+/// Starts the transport process. It dies with the harness but does not receive Ctrl-C, because faults must
+/// still be healed after an interrupt. It has no terminal, so it cannot prompt for a password.
 fn spawn(words: &[String]) -> io::Result<Child> {
     let mut command = Command::new(&words[0]);
     command
@@ -96,20 +96,20 @@ fn spawn(words: &[String]) -> io::Result<Child> {
     spawner::run(move || command.spawn())
 }
 
-/// Reads the beginning of stderr and the rest of it to the end, so that nobody blocks.
+/// Captures the beginning of stderr, and drains the rest so that the transport never blocks.
 fn collect(mut stderr: impl Read + Send + 'static) -> Receiver<String> {
     let (sender, receiver) = channel();
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
         let _ = (&mut stderr).take(STDERR_BYTES).read_to_end(&mut bytes);
-        // Nobody waits for it if the agent started.
+        // The receiver is gone if the agent started successfully.
         let _ = sender.send(String::from_utf8_lossy(&bytes).into_owned());
         let _ = io::copy(&mut stderr, &mut io::sink());
     });
     receiver
 }
 
-fn introduce(
+fn handshake(
     list: &HostList,
     own: &OwnProgram<'_>,
     has_devices: bool,
@@ -123,19 +123,19 @@ fn introduce(
         .write_all(script(list, own.digest, bytes, has_devices).as_bytes())
         .and_then(|()| stdin.flush())
         .map_err(lost)?;
-    let mut answers = Answers::new(stdout);
-    if answers.next(CONNECT_MAX)? == "send" {
+    let mut output = HostOutput::new(stdout);
+    if output.next(CONNECT_MAX)? == "send" {
         let copied = io::copy(&mut file, stdin).and_then(|_| stdin.flush());
-        // If the shell has given up, its reason matters more.
-        answers.next(COPY_MAX)?;
+        // If the script failed, report its error instead of the copy error.
+        output.next(COPY_MAX)?;
         copied.context("the program was not copied")?;
     }
-    answers.greeting()
+    output.greeting()
 }
 
-/// The commands for the shell on the host. One function, so that no shell reads ahead while a command
-/// reads the program from the same stdin. A program that is there is never replaced, because another host
-/// with the same folder may run it already.
+/// Builds the shell script for the host. The script is a single function, so that the shell has parsed all of
+/// it before a command reads the executable from the same stdin. An existing executable is never replaced,
+/// because another host that shares the directory may be running it.
 fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> String {
     let devices = if has_devices { " --devices" } else { "" };
     let folder = match &list.folder {
@@ -152,7 +152,7 @@ fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> Strin
              if ! [ -x \"$p\" ]; then\n\
              echo '{MARK}send'\n\
              head -c {bytes} >\"$p.$$\" && s=$(sha256sum <\"$p.$$\") && [ \"${{s%% *}}\" = {digest} ] && \
-             chmod 700 \"$p.$$\" || {{ rm -f \"$p.$$\"; fail \"the program did not arrive whole\"; }}\n\
+             chmod 700 \"$p.$$\" || {{ rm -f \"$p.$$\"; fail \"the copy of the program is incomplete\"; }}\n\
              ln \"$p.$$\" \"$p\" 2>/dev/null || [ -x \"$p\" ] || mv \"$p.$$\" \"$p\"\n\
              rm -f \"$p.$$\"\n\
              fi"
@@ -171,15 +171,15 @@ fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> Strin
     )
 }
 
-/// The lines from the host, read by a thread, because a pipe has no time limit.
-struct Answers {
+/// Reads lines from the host on a separate thread, because reads from a pipe have no timeout.
+struct HostOutput {
     lines: Receiver<Result<(String, BufReader<ChildStdout>), Error>>,
     next: std::sync::mpsc::Sender<BufReader<ChildStdout>>,
     stdout: Option<BufReader<ChildStdout>>,
 }
 
-impl Answers {
-    fn new(stdout: ChildStdout) -> Answers {
+impl HostOutput {
+    fn new(stdout: ChildStdout) -> HostOutput {
         let (next, readers) = channel::<BufReader<ChildStdout>>();
         let (sender, lines) = channel();
         std::thread::spawn(move || {
@@ -194,7 +194,7 @@ impl Answers {
                 }
             }
         });
-        Answers {
+        HostOutput {
             lines,
             next,
             stdout: Some(BufReader::new(stdout)),
@@ -210,12 +210,12 @@ impl Answers {
             .send(stdout)
             .map_err(|_| failure!("the connection ended"))?;
         let line = self.lines.recv_timeout(time_max);
-        let (line, stdout) = line.map_err(|_| failure!("no answer within {} s", time_max.as_secs()))??;
+        let (line, stdout) = line.map_err(|_| failure!("no response within {} s", time_max.as_secs()))??;
         self.stdout = Some(stdout);
         Ok(line)
     }
 
-    /// The next word of the shell: `send` or `ready`.
+    /// Reads the script's next status: `send` or `ready`.
     fn next(&mut self, time_max: Duration) -> Result<String, Error> {
         loop {
             let line = self.line(time_max)?;
@@ -233,13 +233,13 @@ impl Answers {
         let line = self.line(CONNECT_MAX)?;
         let greeting: Greeting = serde_json::from_str(&line).map_err(|_| {
             failure!(
-                "the program there is no agent of this harness: {}",
+                "the program on the host is not a harness agent: {}",
                 visible(&line, 100)
             )
         })?;
         if greeting.version != super::VERSION {
             return Err(failure!(
-                "the program there has version {}, and this one {}; install the same, or omit `program`",
+                "the program on the host has version {}, but this harness has {}; install the same version, or omit `program`",
                 visible(&greeting.version, 60),
                 super::VERSION
             ));
@@ -254,7 +254,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn no_message_of_the_script_is_a_command() {
+    fn the_script_is_valid_shell_without_backticks() {
         let list = HostList::of_names(["db1"].into_iter()).unwrap();
         let with_program = HostList {
             program: Some("/opt/it's $HOME".to_owned()),

@@ -1,9 +1,8 @@
-//! Waits for a line in a node's log, so that a fault can start at that moment, or reports all lines of
-//! a kind.
+//! Subscriptions to a node's log: wait for a matching line, so that a fault can start at that moment, or
+//! receive all matching lines.
 //!
-//! The thread that reads a node's output matches each line before it writes it anywhere. That
-//! leaves two thread wake-ups between the node's write and the waiting task. Notes of the harness
-//! are not matched.
+//! The thread that reads a node's output matches each line before writing it to the log. So there are only
+//! two thread wake-ups between the node's write and the waiting task. Notes from the harness are not matched.
 
 use crate::threads::lock;
 use history::text::visible;
@@ -28,15 +27,15 @@ pub enum LogStream {
 /// A matching line.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LogMatch {
-    /// The stream it appeared on.
+    /// The stream on which the line appeared.
     pub stream: LogStream,
-    /// When its end arrived, in nanoseconds on the run's clock.
+    /// When the end of the line arrived, in nanoseconds on the run's clock.
     pub at_ns: u64,
-    /// Its text, safe to print on a terminal and cut after 300 characters.
+    /// The line's text, safe to print on a terminal and truncated to 300 characters.
     pub line: String,
 }
 
-/// A pending wait for a line. Dropping it cancels the wait.
+/// A subscription to the next matching line. Dropping it cancels the subscription.
 #[derive(Debug)]
 pub struct LogWatch {
     matched: mpsc::UnboundedReceiver<LogMatch>,
@@ -49,15 +48,15 @@ impl LogWatch {
     }
 }
 
-/// The pending waits for lines of one node.
+/// The log subscriptions of one node.
 #[derive(Debug, Default, Clone)]
 pub struct Watches(Arc<Inner>);
 
 #[derive(Debug, Default)]
 struct Inner {
-    /// Gets every line.
+    /// Receives every line.
     sink: Option<LineSink>,
-    /// Whether any wait may be pending, so that unwatched logs need no lock.
+    /// Whether there may be a subscription. Lets logs without subscribers skip the lock.
     any: AtomicBool,
     waiting: Mutex<Vec<Waiter>>,
 }
@@ -77,12 +76,13 @@ impl std::fmt::Debug for LineSink {
 struct Waiter {
     pattern: Regex,
     matches: mpsc::UnboundedSender<LogMatch>,
-    /// Whether it wants all lines that match, or only the next one.
+    /// Whether the subscriber wants all matching lines or only the next.
     wants_all: bool,
 }
 
 impl Watches {
-    /// Passes on every line, for an observer on another machine.
+    /// Forwards every line to `sink`. The agent uses this, because the subscribers are on the harness's
+    /// machine.
     pub fn with_sink(sink: impl Fn(LogStream, &[u8], Duration) + Send + Sync + 'static) -> Watches {
         Watches(Arc::new(Inner {
             sink: Some(LineSink(Box::new(sink))),
@@ -90,9 +90,8 @@ impl Watches {
         }))
     }
 
-    /// Waits for the next line that matches, starting now. The pattern is applied to the bytes of
-    /// the line without its newline, at most [`super::LINE_BYTES_MAX`] of them. Matching takes
-    /// linear time for any pattern.
+    /// Subscribes to the next matching line. The pattern is applied to the first [`super::LINE_BYTES_MAX`]
+    /// bytes of a line, without its newline. Matching takes linear time for any pattern.
     pub fn add(&self, pattern: Regex) -> LogWatch {
         let matched = self.push(pattern, false);
         LogWatch { matched }

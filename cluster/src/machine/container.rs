@@ -20,10 +20,12 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-/// Words in the errors of programs that may not change to another user.
+/// Names of system calls. An error that mentions one suggests that the program could not change to another
+/// user.
 const USER_CHANGE_CALLS: [&str; 5] = ["chown", "setuid", "setgid", "setgroups", "setresuid"];
 
-/// The fields are dropped in order: the disk is unmounted, the namespaces end, and then the files are cleaned up.
+/// Field order matters on drop: the disk is unmounted, the namespaces are closed, and then the files are
+/// cleaned up.
 #[derive(Debug)]
 pub struct Container {
     number: usize,
@@ -103,7 +105,7 @@ impl Machine for Container {
 
     fn clear_data(&self, recipe: &NodeRecipe) -> Result<(), Error> {
         let (image, data) = (image(recipe), self.data());
-        // The directories themselves have to stay, because the node has mounted them.
+        // Keep the directories themselves, because they are mounted in the container.
         let cleared = image
             .volumes(data)
             .iter()
@@ -129,7 +131,7 @@ impl Machine for Container {
     fn change_version(&self, recipe: &NodeRecipe, variables: &NodeVariables<'_>) -> Result<(), Error> {
         let root = self.root(recipe, variables);
         let user = &image(recipe).user;
-        // Root needs no id maps: in the sandbox, everybody is root.
+        // Root needs no ID maps, because processes in the sandbox already run as root.
         let maps = Some((user.user, user.group))
             .filter(|ids| *ids != (0, 0))
             .map(UserMaps::new);

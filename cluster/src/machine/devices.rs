@@ -3,7 +3,7 @@
 use super::MachineSpec;
 use crate::clock::{Clock, ClockReading, Library};
 use crate::error::Error;
-use crate::process::{Isolation, OnExit, Process, ProcessSpec};
+use crate::process::{ProcessScope, OnExit, Process, ProcessSpec};
 use crate::sandbox::Namespaces;
 use descriptor::CommandLine;
 use disk::{Breakpoint, Disk, DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress};
@@ -33,13 +33,14 @@ pub trait NodeDisk: Any + Debug + Send + Sync {
     /// See [`Disk::lose_power`].
     fn lose_power(&self, policy: LossPolicy) -> Result<Lost, Error>;
 
-    /// Whether it is known that no process has written to the disk.
+    /// Whether the disk is known to have had no writes.
     fn is_unused(&self) -> bool;
 }
 
 /// A [`Breakpoint`] on any machine. Dropping it removes it.
 pub trait NodeBreakpoint: Debug + Send + Sync {
-    /// Waits until this much progress was made. That never happens if the machine is lost.
+    /// Waits until the breakpoint reaches `progress`. Never completes if the connection to the machine is
+    /// lost.
     fn wait_for(&self, progress: Progress) -> BoxFuture<'_, ()>;
 }
 
@@ -51,7 +52,7 @@ pub trait NodeClock: Debug + Send + Sync {
     /// See [`Clock::measure`]. The offset is relative to the clock of the node's machine.
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>>;
 
-    /// Restores the true time. Returns how often a strobe has jumped.
+    /// Restores the true time. Returns the number of jumps if a strobe was running.
     fn heal(&self) -> Result<u64, Error> {
         self.set(ClockEffect::Offset { ms: 0 })
     }
@@ -117,7 +118,7 @@ impl Devices {
         Ok(Devices { disk, clock })
     }
 
-    /// Lets a command see the clock. `image` is the file system of its container image.
+    /// Sets up a command to use the node's clock. `image` is the root file system of its container image.
     pub fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Error> {
         if let Some(clock) = &self.clock {
             clock
@@ -128,7 +129,7 @@ impl Devices {
         Ok(())
     }
 
-    /// Starts a process in the node's namespaces. The main process gets a fresh state of libfaketime.
+    /// Starts a process in the node's namespaces. The main process gets fresh libfaketime files.
     pub fn spawn(
         &self,
         spec: &ProcessSpec<'_>,
@@ -141,7 +142,7 @@ impl Devices {
         }
         Process::start(
             spec,
-            &Isolation::Namespaces(Arc::clone(namespaces)),
+            &ProcessScope::Namespaces(Arc::clone(namespaces)),
             temporary,
             on_exit,
         )

@@ -1,7 +1,8 @@
-//! A node that runs the programs of this machine.
+//! A node that runs programs installed on this machine.
 //!
-//! In the sandbox, namespaces give the node its own processes, shared memory and `/tmp`. Without the sandbox, the
-//! node has only a directory for temporary files, and its processes carry a mark in their environment.
+//! In the sandbox, namespaces give the node private process IDs, shared memory and `/tmp`. Without the
+//! sandbox, the node only gets a private temporary directory, and its processes are identified by a marker in
+//! their environment.
 
 use super::devices::Devices;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
@@ -11,7 +12,7 @@ use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
 use crate::probe::{self, Capability};
 use crate::process::reaper::{self, TemporaryFolder};
-use crate::process::{self, Isolation, OnExit, Process, ProcessSpec};
+use crate::process::{self, ProcessScope, OnExit, Process, ProcessSpec};
 use crate::sandbox::{self, Files, Namespaces, Needs, SandboxError};
 use descriptor::{CommandLine, NodeRecipe, NodeVariables};
 use nix::unistd::geteuid;
@@ -21,7 +22,7 @@ use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-/// Where nodes in the sandbox have their temporary files.
+/// The temporary directory of nodes in the sandbox.
 const TMP: &str = "/tmp";
 
 /// A node in the sandbox.
@@ -142,13 +143,13 @@ impl Machine for Local {
 #[derive(Debug)]
 pub struct Unsandboxed {
     paths: Paths,
-    isolation: Isolation,
+    scope: ProcessScope,
     temporary: TemporaryFolder,
 }
 
 impl Unsandboxed {
     pub fn new(spec: &MachineSpec<'_>) -> Result<Unsandboxed, Error> {
-        // An ordinary user needs no other user: the nodes do not run as root then.
+        // If the harness is not root, the nodes are not root either, so `user` can be ignored.
         if let Some(user) = spec.recipe.user.as_ref().filter(|_| geteuid().is_root()) {
             return Err(failure!(
                 "cannot run the nodes as {user}: without the sandbox, nodes run as the user who runs the harness, which is \
@@ -158,7 +159,7 @@ impl Unsandboxed {
         let reaper = reaper::require()?;
         Ok(Unsandboxed {
             paths: spec.local_paths()?,
-            isolation: Isolation::Mark(reaper.mark(spec.node).into()),
+            scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
             temporary: reaper
                 .temporary_folder(spec.node)
                 .map_err(Error::directory(spec.dir))?,
@@ -180,7 +181,7 @@ impl Machine for Unsandboxed {
     }
 
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
-        Process::start(spec, &self.isolation, Some(&self.temporary.0), on_exit)
+        Process::start(spec, &self.scope, Some(&self.temporary.0), on_exit)
     }
 
     fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
@@ -212,7 +213,7 @@ fn words(command: &CommandLine) -> impl Iterator<Item = String> {
         .chain(command.working_dir.iter().map(|dir| dir.display().to_string()))
 }
 
-/// The id maps with which a node's programs are this user.
+/// The ID maps that make a node's programs run as this user.
 fn maps_of_user(name: &str) -> Result<UserMaps, Error> {
     let context = format!("cannot run the nodes as {name}");
     sandbox::maps_of_user(name).context(&context)?.ok_or_else(|| {
@@ -235,7 +236,7 @@ pub struct LocalCapabilities {
 impl LocalCapabilities {
     pub fn new(commands: Vec<CommandLine>) -> LocalCapabilities {
         LocalCapabilities::with_check(move || {
-            // The check uses the PATH of the harness, which does not apply to a command with its own.
+            // Skip commands that set `PATH`, because the check uses the harness's `PATH`.
             let mut commands = commands
                 .iter()
                 .filter(|command| !command.env.contains_key("PATH"));

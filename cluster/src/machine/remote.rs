@@ -53,7 +53,7 @@ impl Remote {
         }
     }
 
-    /// Copies the files of the descriptor's directory that these commands name.
+    /// Copies the files in the descriptor's directory that these commands refer to.
     fn copy_named_files(&self, commands: &[&CommandLine]) -> Result<(), Error> {
         if self.paths.descriptor.is_empty() {
             return Ok(());
@@ -102,7 +102,7 @@ impl Machine for Remote {
     }
 
     fn clear_data(&self, _: &NodeRecipe) -> Result<(), Error> {
-        self.host.done(Call::ClearData).context(self.host.node())
+        self.host.call_expecting_done(Call::ClearData).context(self.host.node())
     }
 
     fn install(
@@ -128,7 +128,7 @@ impl Machine for Remote {
         HostProcess::start(&self.host, spec, on_exit)
     }
 
-    /// The agent does this when the disk loses power.
+    /// Nothing to do: the agent empties the temporary directory when the disk loses power.
     fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
         Ok(())
     }
@@ -142,7 +142,7 @@ impl Machine for Remote {
     }
 }
 
-/// Copies a file, or all files of a folder. What does not exist may be for the node to create.
+/// Copies a file, or a directory recursively. A missing path is skipped, because the node may create it.
 fn copy(host: &Connection, from: &Path, to: &str) -> Result<(), Error> {
     let failed = Error::directory(from);
     let Ok(metadata) = fs::metadata(from) else {

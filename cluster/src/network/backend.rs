@@ -1,11 +1,11 @@
-//! The ways to connect nodes: the interface of a running backend, and the declaration of its capabilities.
+//! Network backends: the interface of a running backend, and the declaration of its capabilities.
 //!
 //! Read next: `switch`, `proxy`, `messages` and `remote`, which each have a [`BackendInfo`].
 
 use super::messages::Messages;
 use super::rules::{RuleId, Rules};
 use super::worker::Worker;
-use super::{HostId, LinkRule, messages, proxy, remote, switch};
+use super::{EndpointId, LinkRule, messages, proxy, remote, switch};
 use crate::capabilities::{Capabilities, Need};
 use crate::error::Error;
 use std::fmt;
@@ -25,12 +25,12 @@ pub enum Backend {
     /// The nodes' stdin and stdout, on which they speak Maelstrom's protocol. Needs no privileges,
     /// and works on whole messages.
     Messages,
-    /// The network between other machines, whose kernels and agents disturb packets.
+    /// The real network between remote hosts. Their kernels and agents apply the faults.
     Hosts,
 }
 
 impl Backend {
-    /// What the backend can do.
+    /// The backend's capabilities.
     pub fn info(self) -> &'static BackendInfo {
         match self {
             Backend::Switch => &switch::INFO,
@@ -61,11 +61,11 @@ pub struct BackendInfo {
     pub(super) obstacle: fn(Need) -> Option<&'static str>,
     /// Checks the names of the nodes, and the ports on which they listen.
     pub check: fn(&[String], &[u16]) -> Result<(), Error>,
-    /// The unsupported faults in one line, if there are any.
+    /// A one-line summary of the unsupported faults, if there are any.
     pub limits: Option<&'static str>,
     /// Whether the backend runs in the sandbox. The others need the reaper.
     pub needs_sandbox: bool,
-    /// Whether nodes talk over connections, and so exchange packets even when they have nothing to say.
+    /// Whether nodes communicate over connections, and so exchange packets even while idle.
     pub has_connections: bool,
     /// Whether traffic on ports that the descriptor does not list escapes all faults.
     pub misses_unlisted_ports: bool,
@@ -85,7 +85,7 @@ impl Capabilities for BackendInfo {
     }
 }
 
-/// The obstacles that all backends on this machine have outside the sandbox.
+/// The limits that all local backends have outside the sandbox.
 pub(super) fn obstacle_without_sandbox(need: Need) -> Option<&'static str> {
     match need {
         Need::Disk => Some("disk faults need a file system that is mounted in the sandbox"),
@@ -98,10 +98,10 @@ pub(super) fn obstacle_without_sandbox(need: Need) -> Option<&'static str> {
 pub(crate) trait Transport: fmt::Debug + Send + Sync {
     fn backend(&self) -> Backend;
 
-    /// The address at which `viewer` reaches `host`.
-    fn address(&self, viewer: HostId, host: HostId) -> Ipv4Addr;
+    /// An endpoint's address as seen by the endpoint `viewer`.
+    fn address(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr;
 
-    /// Adds a rule to `rules`. It is in force when this returns.
+    /// Adds a rule to `rules`. The rule is active when this returns.
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error>;
 
     /// Removes the rule with this number. Its counters are final when this returns.
@@ -110,14 +110,14 @@ pub(crate) trait Transport: fmt::Debug + Send + Sync {
     /// The thread that moves the packets, if they pass through the harness.
     fn worker(&self) -> Option<&Worker>;
 
-    /// Notes whether a node has a process, for backends that refuse connections in its place.
-    fn set_running(&self, _host: HostId, _is_running: bool) {}
+    /// Sets whether a node is running, for backends that refuse connections on behalf of a stopped node.
+    fn set_running(&self, _host: EndpointId, _is_running: bool) {}
 
-    /// Fetches link counters that are kept elsewhere.
+    /// Fetches link counters that are kept on remote hosts.
     fn refresh_counters(&self) {}
 
-    /// The network namespace of a host, if each has one.
-    fn namespace(&self, _host: HostId) -> Option<&Arc<OwnedFd>> {
+    /// The network namespace of an endpoint, if the backend uses namespaces.
+    fn namespace(&self, _host: EndpointId) -> Option<&Arc<OwnedFd>> {
         None
     }
 

@@ -1,10 +1,10 @@
-//! Writes the packets of a network to a pcapng file. The writer is a thread behind a bounded
-//! channel: a slow disk never slows down the network, because packets that do not fit are left out
+//! Writes the packets of a network to a pcapng file. The writer is a thread behind a bounded channel, so a
+//! slow disk never slows down the network: packets that do not fit in the channel are omitted from the file
 //! and counted.
 //!
-//! A packet is written at the end of its way: on the interface of the receiving host when it is
-//! delivered, and on that of the sending host when it is dropped. Its comments say what rules did
-//! to it, in prose and as a [`PacketNote`].
+//! A packet is recorded once its fate is known: on the receiver's interface if it is delivered, and on the
+//! sender's interface if it is dropped. Its comments describe the actions of rules, in prose and as a
+//! [`PacketNote`].
 //!
 //! Read next: `pcapng` for the file format.
 
@@ -25,10 +25,10 @@ use std::sync::mpsc::{Receiver, SyncSender, TryRecvError, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, SystemTime};
 
-/// Largest number of packets that may wait to be written.
+/// Maximum number of packets in the writer's queue.
 const WAITING_PACKETS_MAX: usize = 16_384;
 
-/// Largest number of bytes that these packets may have together.
+/// Maximum total size of the packets in the writer's queue.
 const WAITING_BYTES_MAX: usize = 16 << 20;
 
 /// A running capture. Ends with [`Network::stop_capture`](super::Network::stop_capture), or with
@@ -49,15 +49,15 @@ pub struct CaptureSummary {
     pub path: PathBuf,
     /// Number of packets in the file.
     pub packets: u64,
-    /// Number of packets left out because the disk was slower than the network. The file has this
-    /// number too.
+    /// Number of packets omitted because the disk was slower than the network. The file also records this
+    /// number.
     pub left_out: u64,
 }
 
-/// Number of packets left out, for each host.
+/// Number of omitted packets, per endpoint.
 type LeftOut = [AtomicU64];
 
-/// The end of a capture that copies packets to its writer.
+/// The sending side of a capture, which copies packets to the writer thread.
 #[derive(Debug)]
 pub struct Tap {
     records: SyncSender<Record>,
@@ -65,7 +65,7 @@ pub struct Tap {
     left_out: Arc<LeftOut>,
 }
 
-/// Why a packet that no rule dropped was not delivered.
+/// The reason why a packet was not delivered, although no rule dropped it.
 #[derive(Debug, Clone, Copy)]
 pub enum StrayReason {
     Spoofed,
@@ -74,7 +74,7 @@ pub enum StrayReason {
 }
 
 struct Record {
-    host: usize,
+    endpoint: usize,
     direction: Direction,
     time: SystemTime,
     bytes: Vec<u8>,
@@ -109,12 +109,12 @@ pub fn start(network: u64, path: &Path, names: &[String]) -> io::Result<(Capture
     Ok((capture, tap))
 }
 
-fn tap(hosts: usize) -> (Tap, Receiver<Record>) {
+fn tap(endpoints: usize) -> (Tap, Receiver<Record>) {
     let (sender, receiver) = sync_channel(WAITING_PACKETS_MAX);
     let tap = Tap {
         records: sender,
         waiting_bytes: Arc::default(),
-        left_out: (0..hosts).map(|_| AtomicU64::new(0)).collect(),
+        left_out: (0..endpoints).map(|_| AtomicU64::new(0)).collect(),
     };
     (tap, receiver)
 }
@@ -139,7 +139,7 @@ impl Capture {
 }
 
 impl Tap {
-    /// Records a packet that arrives.
+    /// Records a delivered packet.
     pub fn delivered(&self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
         self.record(link.to, Direction::Inbound, bytes, actions, None);
     }
@@ -149,14 +149,14 @@ impl Tap {
         self.record(link.from, Direction::Outbound, bytes, actions, None);
     }
 
-    /// Records a packet that was not delivered for another reason than a rule.
+    /// Records a packet that was not delivered, although no rule dropped it.
     pub fn strayed(&self, from: usize, bytes: &[u8], reason: StrayReason) {
         self.record(from, Direction::Outbound, bytes, &[], Some(reason));
     }
 
     fn record(
         &self,
-        host: usize,
+        endpoint: usize,
         direction: Direction,
         bytes: &[u8],
         actions: &[ActionRecord],
@@ -165,7 +165,7 @@ impl Tap {
         let waiting = self.waiting_bytes.fetch_add(bytes.len(), Ordering::Relaxed) + bytes.len();
         let fits = waiting <= WAITING_BYTES_MAX;
         let record = || Record {
-            host,
+            endpoint,
             direction,
             time: SystemTime::now(),
             bytes: bytes.to_vec(),
@@ -174,7 +174,7 @@ impl Tap {
         };
         if !fits || self.records.try_send(record()).is_err() {
             self.waiting_bytes.fetch_sub(bytes.len(), Ordering::Relaxed);
-            self.left_out[host].fetch_add(1, Ordering::Relaxed);
+            self.left_out[endpoint].fetch_add(1, Ordering::Relaxed);
         }
     }
 }
@@ -186,12 +186,11 @@ struct Writer {
     left_out: Arc<LeftOut>,
 }
 
-/// Size at which the buffer is written to the file.
+/// The buffer is flushed when it reaches this size.
 const BUFFER_BYTES: usize = 64 << 10;
 
-/// Time for which the writer sleeps when no packets are left. If it blocked on the channel instead,
-/// the switch would have to wake it for every packet, which takes longer than forwarding the
-/// packet.
+/// How long the writer sleeps when its queue is empty. If it blocked on the channel instead, the switch would
+/// have to wake it for every packet, which takes longer than forwarding the packet.
 const PAUSE: Duration = Duration::from_millis(20);
 
 impl Writer {
@@ -216,8 +215,8 @@ impl Writer {
             }
         }
         let now = since_1970(SystemTime::now());
-        for (host, count) in self.left_out.iter().enumerate() {
-            pcapng::add_left_out(&mut self.buffer, host as u32, now, count.load(Ordering::Relaxed));
+        for (endpoint, count) in self.left_out.iter().enumerate() {
+            pcapng::add_left_out(&mut self.buffer, endpoint as u32, now, count.load(Ordering::Relaxed));
         }
         self.flush()?;
         Ok(packets)
@@ -228,7 +227,7 @@ impl Writer {
             .fetch_sub(record.bytes.len(), Ordering::Relaxed);
         pcapng::add_packet(
             &mut self.buffer,
-            record.host as u32,
+            record.endpoint as u32,
             record.direction,
             since_1970(record.time),
             &record.bytes,
@@ -244,13 +243,13 @@ impl Writer {
 }
 
 impl Record {
-    /// Prose for people, then a [`PacketNote`] for programs. The prose comes first because many
-    /// readers show only the first comment.
+    /// The packet's comments: prose for people, then a [`PacketNote`] for programs. The prose comes first
+    /// because many pcapng viewers show only the first comment.
     fn comments(&self) -> Vec<String> {
         let stray = self.stray.map(|reason| match reason {
-            StrayReason::Spoofed => "dropped: not from the host's own address".to_owned(),
-            StrayReason::Unroutable => "dropped: to an address that no other host has".to_owned(),
-            StrayReason::Undeliverable => "dropped: the receiving host's interface refuses it".to_owned(),
+            StrayReason::Spoofed => "dropped: not from the endpoint's own address".to_owned(),
+            StrayReason::Unroutable => "dropped: to an address that no other endpoint has".to_owned(),
+            StrayReason::Undeliverable => "dropped: the receiving endpoint's interface refuses it".to_owned(),
         });
         let parts: Vec<_> = self
             .actions
@@ -268,7 +267,7 @@ fn since_1970(time: SystemTime) -> Duration {
     time.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default()
 }
 
-/// Wraps an error of the file.
+/// Returns a function that adds the capture's path to a write error.
 pub fn write_error(path: &Path) -> impl FnOnce(io::Error) -> Error {
     move |source| failure!("cannot write the capture {}: {source}", path.display())
 }
@@ -297,14 +296,14 @@ mod tests {
         let comments: Vec<_> = records.try_iter().map(|record| record.comments()).collect();
         let expected: [&[&str]; 3] = [
             &["dropped by rule 2", r#"harness:{"dropped":true,"delay_ns":0}"#],
-            &["dropped: to an address that no other host has"],
+            &["dropped: to an address that no other endpoint has"],
             &[],
         ];
         assert_eq!(comments, expected);
     }
 
     #[test]
-    fn packets_that_a_slow_disk_cannot_take_are_left_out_and_counted_by_host() {
+    fn packets_beyond_the_queue_limit_are_omitted_and_counted_per_endpoint() {
         let (tap, records) = tap(2);
         for _ in 0..WAITING_PACKETS_MAX + 3 {
             tap.delivered(LINK, &[1; 40], &[]);

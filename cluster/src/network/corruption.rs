@@ -1,4 +1,4 @@
-//! Flips bits of a packet, with a checksum that either reveals or hides it.
+//! Flips bits in a packet, and either leaves the checksum invalid or recomputes it.
 
 use super::headers::{Headers, Protocol};
 use etherparse::checksum::Sum16BitWords;
@@ -10,12 +10,12 @@ use std::ops::Range;
 /// Number of flipped bits in a corrupted packet.
 const BITS: usize = 3;
 
-/// Flips [`BITS`] different bits, or all of them if there are fewer. Returns false when the packet
-/// has no bits that may be flipped.
+/// Flips [`BITS`] distinct bits, or all bits if there are fewer. Returns false if the packet has no eligible
+/// bits.
 ///
-/// Past the checksum, the program receives the corrupted data. This models a bit flip in the memory
-/// of a router, and changes only the payload of whole TCP and UDP packets. Otherwise the receiving
-/// kernel discards the packet (unless it is a UDP packet without a checksum).
+/// With `past_checksum`, the checksum is recomputed, so the program receives the corrupted data. This models
+/// a bit flip in a router's memory, and only changes the payload of unfragmented TCP and UDP packets.
+/// Otherwise the receiving kernel discards the packet, unless it is a UDP packet without a checksum.
 pub fn corrupt(packet: &mut [u8], past_checksum: bool, rng: &mut impl Rng) -> bool {
     let headers = Headers::parse(packet);
     if past_checksum {
@@ -35,9 +35,8 @@ pub fn corrupt(packet: &mut [u8], past_checksum: bool, rng: &mut impl Rng) -> bo
     !range.is_empty()
 }
 
-/// The part of a packet in which the checksum reveals every flip. For UDP, that leaves out the
-/// length, which decides how much is summed, and the checksum, which could become the zero that
-/// means "none".
+/// The part of a packet in which the checksum detects every flip. For UDP, this excludes the length, which
+/// determines the summed range, and the checksum, which could become zero and so mean "no checksum".
 fn reliably_summed(headers: &Headers) -> Range<usize> {
     match headers.protocol {
         Some(Protocol::Udp) if headers.ports.is_some() => {
@@ -64,7 +63,7 @@ fn flip(bytes: &mut [u8], bits: usize, rng: &mut impl Rng) -> bool {
     available > 0
 }
 
-/// Computes the checksum of a whole TCP or UDP packet.
+/// Recomputes the checksum of an unfragmented TCP or UDP packet.
 pub fn set_checksum(packet: &mut [u8], headers: &Headers) {
     let Some((source, destination)) = super::packet::addresses(packet) else {
         return;

@@ -7,9 +7,9 @@ use rand_distr::{Distribution as _, Exp1, Normal, Pareto};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// The longest delay of a distribution with a tail.
+/// Upper limit for delays from an unbounded distribution.
 const DELAY_MAX: Duration = Duration::from_secs(120);
-/// The longest exponential latency.
+/// Upper limit for exponential latencies.
 const LATENCY_MAX: Duration = Duration::from_secs(600);
 
 /// A prepared distribution of delays.

@@ -10,22 +10,22 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::time::{Duration, Instant};
 
-/// The length of a slow link's queue, in time. A full queue drops packets.
+/// Queue length of a rate-limited link, as transmission time. A full queue drops packets.
 const RATE_QUEUE: Duration = Duration::from_millis(500);
-/// The data that passes a slow link at once after a pause: about two full packets.
+/// Burst size of a rate-limited link after an idle period: about two full packets.
 const RATE_BURST_BYTES: u64 = 3_000;
 
 /// What to do with a packet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum PacketAction {
     Pass,
-    /// Pass the packet on; its bytes were changed already.
+    /// Forward the packet, which has already been corrupted in place.
     PassCorrupted,
     Drop,
     DelayUntil(Instant),
-    /// Pass the packet on, and a copy after it.
+    /// Forward the packet, followed by a copy.
     Duplicate,
-    /// Pass the packet on after this number of others, or after a while.
+    /// Forward the packet after this many other packets, or after a timeout.
     HoldBack {
         gap_packets: u32,
     },
@@ -44,7 +44,7 @@ pub struct LinkEffect {
 
 #[derive(Debug)]
 enum EffectState {
-    /// The same for every packet, independently of the others.
+    /// Applies the action to each packet independently, with a fixed probability.
     Independent {
         probability: f64,
         action: PacketAction,
@@ -59,7 +59,7 @@ enum EffectState {
         sampler: Sampler,
         last_due: Option<Instant>,
     },
-    /// As long for each packet as if it were the only one, so packets may overtake each other.
+    /// Delays each packet independently, so packets may overtake each other.
     Latency(Sampler),
     Corrupt {
         probability: f64,
@@ -95,7 +95,7 @@ impl EffectState {
             } => EffectState::independent(percent, PacketAction::Drop),
             PacketEffect::Loss { percent, burst } => {
                 let burst = f64::from(burst);
-                // Beyond this, no packet would remain between two bursts.
+                // Cap the loss rate, because at least one packet must pass between two bursts.
                 let lost = share(percent).min(burst / (burst + 1.0));
                 EffectState::BurstLoss {
                     // In the long run, a share of enter / (enter + leave) is lost.
@@ -144,7 +144,7 @@ fn share(percent: u8) -> f64 {
 }
 
 impl LinkEffect {
-    /// `seed` is that of the run, and `stream` a number that is unique to the rule and link.
+    /// `seed` is the run's seed, and `stream` is a number that is unique to the rule and link.
     pub fn new(effect: &Effect, seed: u64, stream: u64) -> LinkEffect {
         let mut rng = ChaCha8Rng::seed_from_u64(seed);
         rng.set_stream(stream);
@@ -212,7 +212,7 @@ fn happens(rng: &mut ChaCha8Rng, probability: f64) -> bool {
     rng.random_bool(probability.min(1.0))
 }
 
-/// A token bucket, stored as the time at which the link has carried everything that came so far.
+/// A token bucket, stored as the time when the link will have transmitted all admitted packets.
 #[derive(Debug)]
 struct TokenBucket {
     seconds_per_byte: f64,
@@ -242,7 +242,7 @@ impl TokenBucket {
 
     fn admit(&mut self, bytes: usize, now: Instant) -> PacketAction {
         let transmission = Duration::from_secs_f64(bytes as f64 * self.seconds_per_byte);
-        // After a pause the link may have been idle for as long as a burst takes, but not longer.
+        // Idle time earns credit for at most one burst.
         let earliest = now.checked_sub(self.burst).unwrap_or(now);
         let due = self
             .idle_from
@@ -252,7 +252,7 @@ impl TokenBucket {
             self.idle_from = Some(due);
             return PacketAction::Pass;
         }
-        // Until `due` the link carries everything in the queue, including this packet.
+        // `due - now` is the transmission time of the whole queue, including this packet.
         if due - now > self.queue {
             return PacketAction::Drop;
         }

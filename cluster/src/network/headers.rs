@@ -1,17 +1,17 @@
-//! Parses the headers of a packet. A packet may lie about itself, so a header that contradicts the
-//! packet's real length is treated as missing, and all ranges stay within the packet.
+//! Parses the headers of a packet. Packets are untrusted: a header that contradicts the packet's real length
+//! is treated as missing, and all ranges stay within the packet.
 
 use etherparse::{IpNumber, Ipv4HeaderSlice, TcpSlice, UdpSlice};
 use std::ops::Range;
 
-/// A protocol above IP.
+/// A transport protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Protocol {
     Tcp,
     Udp,
 }
 
-/// What the headers of a packet say, and where its parts are.
+/// The header fields of a packet, and the byte ranges of its parts.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Headers {
     pub protocol: Option<Protocol>,
@@ -23,7 +23,7 @@ pub struct Headers {
     pub is_whole: bool,
     /// Everything after the IP header.
     pub body: Range<usize>,
-    /// Data of the program that sent the packet; equal to `body` when the protocol is unknown.
+    /// The application data. Equal to `body` if the protocol is unknown.
     pub payload: Range<usize>,
 }
 
@@ -71,7 +71,7 @@ impl Headers {
                 }
             }
             Some(Protocol::Udp) => {
-                // Lax, because the length in the UDP header is that of all fragments together.
+                // Parse leniently, because the length in the UDP header covers all fragments together.
                 if let Ok(datagram) = UdpSlice::from_slice_lax(body) {
                     headers.ports = Some((datagram.source_port(), datagram.destination_port()));
                     headers.payload = start + datagram.header_slice().len()..end;

@@ -1,19 +1,19 @@
-//! A rule: which packets, on which links, and what happens to them.
+//! Rules, which apply an effect to selected packets on selected links.
 //!
-//! [`Network::install`](super::Network::install) gives it to the thread that moves packets;
-//! [`RuleCounters`](super::RuleCounters) count what it did. Packets pass the rules of their link in
-//! the order in which the rules were installed, each rule once.
+//! [`Network::install`](super::Network::install) passes a rule to the thread that moves packets;
+//! [`RuleCounters`](super::RuleCounters) count its actions. A packet passes each rule of its link once, in
+//! order of installation.
 //!
-//! Read next: `matching` for how packets are recognised, `effect` for how effects work.
+//! Read next: `matching` for how packets are selected, `effect` for how effects work.
 
 use history::fault::{Link, PacketEffect, PacketMatch};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-/// An effect on some packets of some links.
+/// An effect on selected packets of selected links.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LinkRule {
-    /// Directed links, as sending and receiving host. Duplicates are ignored.
+    /// Directed links, as pairs of sending and receiving endpoint. Duplicates are ignored.
     pub links: Vec<Link>,
     /// Selects packets on these links; all by default.
     pub matching: Option<PacketMatch>,
@@ -24,15 +24,15 @@ pub struct LinkRule {
 /// What happens to a packet.
 #[derive(Debug, Clone, PartialEq, serde::Serialize, serde::Deserialize)]
 pub enum Effect {
-    /// It is counted and passes unchanged. For [`Network::matched`](super::Network::matched).
+    /// The packet is counted and passes unchanged. For [`Network::matched`](super::Network::matched).
     Pass,
-    /// It suffers a fault.
+    /// A fault is applied to the packet.
     Fault(PacketEffect),
-    /// It arrives later. Others may overtake it.
+    /// The packet is delayed, and other packets may overtake it.
     Latency(Latency),
-    /// It waits for a link of this bandwidth, which carries nothing at once.
+    /// The packet passes through a rate limit that allows no bursts.
     Trickle {
-        /// Bytes of packets, including IP headers.
+        /// The bandwidth, including IP headers.
         bytes_per_second: u64,
     },
 }
@@ -42,7 +42,7 @@ pub enum Effect {
 pub enum Latency {
     /// All times in the range are equally likely.
     Uniform(RangeInclusive<Duration>),
-    /// Many short times and some long ones, of up to ten minutes, with this mean.
+    /// An exponential distribution with this mean, capped at ten minutes.
     Exponential(Duration),
 }
 

@@ -1,11 +1,12 @@
-//! One localhost for all hosts of the switch, for programs with fixed addresses such as `localhost:5002`.
+//! A shared localhost for all endpoints of the switch, for programs with fixed addresses such as
+//! `localhost:5002`.
 //!
-//! Each host keeps its own network namespace, but routes 127.0.0.0/8 to the switch instead of its loopback
-//! interface. Every port belongs to one host: the listed ports to their nodes, and a separate range of ephemeral
-//! ports to each host. So the switch finds the receiver by the destination port, and changes no packet. The
-//! kernel of the receiver refuses connections, as it does on a real localhost.
+//! Each endpoint keeps its network namespace, but routes 127.0.0.0/8 to the switch instead of its loopback
+//! interface. Every port belongs to one endpoint: listed ports belong to their nodes, and each endpoint gets
+//! a separate range of ephemeral ports. So the switch finds the receiver by destination port, without
+//! rewriting packets. The receiver's kernel refuses connections to closed ports, as on a real localhost.
 
-use super::HostId;
+use super::EndpointId;
 use super::headers::Headers;
 use super::netlink;
 use nix::errno::Errno;
@@ -13,50 +14,50 @@ use std::collections::HashMap;
 use std::io;
 use std::ops::RangeInclusive;
 
-/// Linux's default range of ephemeral ports, which the hosts share.
+/// Linux's default range of ephemeral ports, which is divided among the endpoints.
 const EPHEMERAL: RangeInclusive<u16> = 32768..=60999;
 
-/// The largest IP packet. Fragments would have no ports.
+/// The maximum size of an IP packet. This avoids fragments, which have no ports to route by.
 const MTU: u32 = 65_535;
 
 /// The routing table with the route to the switch.
 const TABLE: u8 = 100;
 
-/// The owners of all ports.
+/// Maps each port to the endpoint that owns it.
 #[derive(Debug, Clone)]
 pub struct PortOwners {
-    listed: HashMap<u16, HostId>,
-    hosts: usize,
+    listed: HashMap<u16, EndpointId>,
+    endpoints: usize,
 }
 
 impl PortOwners {
-    /// `ports` has those of each node. The client is the last host, and has none.
+    /// `ports` lists the ports of each node. The client is the last endpoint and has no listed ports.
     pub fn new(ports: &[Vec<u16>]) -> PortOwners {
         let owned = ports
             .iter()
             .enumerate()
-            .flat_map(|(host, ports)| ports.iter().map(move |port| (*port, host)));
+            .flat_map(|(endpoint, ports)| ports.iter().map(move |port| (*port, endpoint)));
         PortOwners {
             listed: owned.collect(),
-            hosts: ports.len() + 1,
+            endpoints: ports.len() + 1,
         }
     }
 
-    fn ports_per_host(&self) -> usize {
-        EPHEMERAL.len() / self.hosts
+    fn ports_per_endpoint(&self) -> usize {
+        EPHEMERAL.len() / self.endpoints
     }
 
-    fn owner(&self, port: u16) -> Option<HostId> {
-        let ephemeral = || Some(usize::from(port.checked_sub(*EPHEMERAL.start())?) / self.ports_per_host());
+    fn owner(&self, port: u16) -> Option<EndpointId> {
+        let ephemeral = || Some(usize::from(port.checked_sub(*EPHEMERAL.start())?) / self.ports_per_endpoint());
         self.listed
             .get(&port)
             .copied()
             .or_else(ephemeral)
-            .filter(|host| *host < self.hosts)
+            .filter(|endpoint| *endpoint < self.endpoints)
     }
 
     /// The receiver of a packet to 127.0.0.0/8. A port without an owner is private to the sender.
-    pub fn receiver(&self, sender: HostId, packet: &[u8]) -> HostId {
+    pub fn receiver(&self, sender: EndpointId, packet: &[u8]) -> EndpointId {
         const ICMP: u8 = 1;
         const ICMP_HEADER_BYTES: usize = 8;
         let headers = Headers::parse(packet);
@@ -70,14 +71,14 @@ impl PortOwners {
         port.and_then(|port| self.owner(port)).unwrap_or(sender)
     }
 
-    /// Sets up the calling thread's network namespace as this host, with this interface to the switch.
-    pub fn configure(&self, host: HostId, interface: &str) -> io::Result<()> {
-        let first = usize::from(*EPHEMERAL.start()) + host * self.ports_per_host();
+    /// Configures the calling thread's network namespace for an endpoint. `interface` leads to the switch.
+    pub fn configure(&self, endpoint: EndpointId, interface: &str) -> io::Result<()> {
+        let first = usize::from(*EPHEMERAL.start()) + endpoint * self.ports_per_endpoint();
         let listed: Vec<String> = self.listed.keys().map(u16::to_string).collect();
         for (setting, value) in [
             (
                 "ip_local_port_range",
-                format!("{first} {}", first + self.ports_per_host() - 1),
+                format!("{first} {}", first + self.ports_per_endpoint() - 1),
             ),
             ("ip_local_reserved_ports", listed.join(",")),
             // Closed connections would use up the small range.
@@ -90,11 +91,11 @@ impl PortOwners {
         }
         netlink::set_mtu(interface, MTU)?;
         netlink::add_localhost_route(TABLE, interface)?;
-        // The rule for local addresses comes first by default. It moves behind the new one.
+        // By default, the routing rule for local addresses comes first. Move it behind the new rule.
         netlink::add_rule(2, netlink::LOCAL_TABLE, None)?;
         netlink::add_rule(1, TABLE, Some("lo"))?;
         match netlink::delete_first_local_rule() {
-            // The client's namespace has had another network before.
+            // An earlier network has already deleted the rule from the client's namespace.
             Err(Errno::ENOENT) => Ok(()),
             deleted => Ok(deleted?),
         }

@@ -1,23 +1,23 @@
 //! Decides whether a rule acts on a packet, and counts matches for the rule's window.
 //!
-//! Packets are not reassembled: text that a sender split over two segments is not found. A TCP
-//! segment that starts at the same sequence number as an earlier match is the same match, and shares
-//! its fate. So a held message does not slip through as its own retransmission.
+//! Packets are not reassembled, so text that is split across two segments is not found. A TCP segment with
+//! the same sequence number as an earlier match counts as the same match and is treated the same way. So a
+//! retransmission cannot carry a held message past the rule.
 
 use super::headers::Headers;
 use history::fault::PacketMatch;
 use regex::bytes::Regex;
 use std::collections::{HashMap, VecDeque};
 
-/// Number of matches with a payload among which a rule recognises retransmissions.
+/// Number of recent matching segments that a rule remembers to recognise retransmissions.
 const REMEMBERED_SEGMENTS: usize = 4096;
 
-/// A compiled [`PacketMatch`], and the matches that it has counted.
+/// A compiled [`PacketMatch`] with its match count.
 #[derive(Debug)]
 pub struct Matcher {
-    /// Searched in the payload. `None` matches every packet.
+    /// The pattern to search for in the payload. `None` matches every packet.
     payload: Option<Regex>,
-    /// First match that the rule acts on, from 1.
+    /// Number of the first match that the rule acts on, starting at 1.
     first: u64,
     at_most: Option<u64>,
     matches: u64,
@@ -58,7 +58,7 @@ impl Matcher {
         number >= self.first && self.at_most.is_none_or(|at_most| number - self.first < at_most)
     }
 
-    /// Number of a match, from 1. A retransmission has the number of the first segment.
+    /// Number of a match, starting at 1. A retransmission gets the number of the original segment.
     fn match_number(&mut self, link: usize, headers: &Headers) -> u64 {
         let segment = match (headers.ports, headers.sequence) {
             (Some(ports), Some(sequence)) if !headers.payload.is_empty() => (link, ports, sequence),

@@ -1,24 +1,24 @@
-//! The names and addresses of the hosts of a network.
+//! The names and addresses of a network's endpoints.
 
-use super::HostId;
+use super::EndpointId;
 use crate::error::{Error, failure};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 
-/// Name of the host that the harness's own clients run on.
+/// Name of the endpoint that the harness's clients use.
 pub const CLIENT: &str = "client";
 
-/// Largest number of nodes: each needs an address in 10.0.0.0/24, beside the client's.
+/// Maximum number of nodes. The nodes and the client each need an address in 10.0.0.0/24.
 pub const NODES_MAX: usize = 250;
 
-/// The nodes in their order, then the client.
-pub fn host_names(nodes: &[String]) -> Arc<[String]> {
+/// The endpoint names: the nodes in order, then the client.
+pub fn endpoint_names(nodes: &[String]) -> Arc<[String]> {
     nodes.iter().cloned().chain([CLIENT.to_owned()]).collect()
 }
 
 /// 10.0.0.1 for the first node and so on; 10.0.0.254 for the client, which comes after the nodes.
-pub fn address(host: HostId, nodes: usize) -> Ipv4Addr {
-    let last = if host == nodes { 254 } else { host + 1 };
+pub fn address(endpoint: EndpointId, nodes: usize) -> Ipv4Addr {
+    let last = if endpoint == nodes { 254 } else { endpoint + 1 };
     Ipv4Addr::new(
         10,
         0,
@@ -27,7 +27,7 @@ pub fn address(host: HostId, nodes: usize) -> Ipv4Addr {
     )
 }
 
-/// Checks node names, which become directories, words in commands and parts of lines.
+/// Validates node names, which are used as directory names, in commands and in log lines.
 pub fn check_names(nodes: &[String]) -> Result<(), Error> {
     if nodes.len() > NODES_MAX {
         return Err(failure!(
@@ -59,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_could_be_a_path_or_another_host_are_refused() {
+    fn unsafe_reserved_and_duplicate_names_are_refused() {
         for bad in [
             &["../n1"][..],
             &["n1", "n1"],
@@ -79,9 +79,9 @@ mod tests {
     }
 
     #[test]
-    fn every_host_has_an_address_of_its_own() {
+    fn every_endpoint_has_a_unique_address() {
         let all: std::collections::BTreeSet<_> =
-            (0..=NODES_MAX).map(|host| address(host, NODES_MAX)).collect();
+            (0..=NODES_MAX).map(|endpoint| address(endpoint, NODES_MAX)).collect();
         assert_eq!(all.len(), NODES_MAX + 1);
         assert_eq!(address(0, 5), Ipv4Addr::new(10, 0, 0, 1));
         assert_eq!(address(5, 5), Ipv4Addr::new(10, 0, 0, 254));

@@ -8,14 +8,12 @@ use nix::sys::socket::{
 };
 use std::os::fd::{AsRawFd, OwnedFd};
 
-/// Sets how many packets the kernel queues for an interface in the calling thread's network
-/// namespace. The older ioctl for it needs privileges on the whole machine, which a user in a namespace
-/// does not have.
+/// Sets the transmit queue length of an interface in the calling thread's network namespace. The older ioctl
+/// for this needs system-wide privileges, which root in a user namespace lacks.
 pub fn set_queue_length(interface: &str, packets: u32) -> Result<(), Errno> {
     set_link(interface, libc::IFLA_TXQLEN, packets)
 }
 
-/// Sets the size of the largest packet of an interface.
 pub fn set_mtu(interface: &str, bytes: u32) -> Result<(), Errno> {
     set_link(interface, libc::IFLA_MTU, bytes)
 }
@@ -33,10 +31,10 @@ fn set_link(interface: &str, kind: u16, value: u32) -> Result<(), Errno> {
     request(&route_socket()?, libc::RTM_NEWLINK, &body)
 }
 
-/// The routing table of the machine's own addresses.
+/// The routing table for local addresses.
 pub const LOCAL_TABLE: u8 = libc::RT_TABLE_LOCAL;
 
-// linux/fib_rules.h, which the crate libc lacks.
+// From linux/fib_rules.h; missing in the libc crate.
 const FRA_IIFNAME: u16 = 3;
 const FRA_PRIORITY: u16 = 6;
 const FR_ACT_TO_TBL: u8 = 1;

@@ -7,16 +7,16 @@ use std::time::{Duration, Instant};
 
 /// Longest phase, as a multiple of the mean.
 const LONGEST: f64 = 10.0;
-/// After this many phases without a packet, the link starts over with a random phase. This bounds
-/// the work after a long pause, and no packet can tell the difference.
+/// After this many phases without a packet, the link restarts with a random phase. This bounds the work after
+/// a long idle period, and is statistically indistinguishable.
 const UNSEEN_PHASES: u32 = 1_000;
 
-/// An exponential on-off process. Phases are drawn only when packets come.
+/// An exponential on-off process. Phases are drawn lazily, when a packet arrives.
 #[derive(Debug)]
 pub struct OnOffLink {
-    /// Mean length of a phase in which the link stalls.
+    /// Mean length of a stalled phase.
     stalled: Duration,
-    /// Mean length of a phase in which it flows.
+    /// Mean length of a flowing phase.
     flowing: Duration,
     phase: Option<Phase>,
 }
@@ -36,7 +36,7 @@ impl OnOffLink {
         }
     }
 
-    /// Passes a packet that comes now, or delays it until the link flows again.
+    /// Passes a packet that arrives now, or delays it until the link flows again.
     pub fn admit(&mut self, now: Instant, rng: &mut impl Rng) -> PacketAction {
         let mut phase = match self.phase {
             Some(phase) => phase,
@@ -57,7 +57,7 @@ impl OnOffLink {
         }
     }
 
-    /// The phase of a link that has been alternating for a long time.
+    /// Draws a phase from the stationary distribution.
     fn random_phase(&self, now: Instant, rng: &mut impl Rng) -> Phase {
         let share = self.stalled.as_secs_f64() / (self.stalled + self.flowing).as_secs_f64();
         let is_stalled = rng.random_bool(share);
@@ -84,8 +84,8 @@ mod tests {
 
     const MS: Duration = Duration::from_millis(1);
 
-    /// Sends a packet every millisecond. Returns how long each waits, and when it arrives after the
-    /// beginning, in microseconds.
+    /// Sends a packet every millisecond. Returns the delay and the arrival time of each packet, in
+    /// microseconds.
     fn arrivals(stalled: Duration, flowing: Duration, packets: u32) -> Vec<(u128, u128)> {
         let (begin, mut rng) = (Instant::now(), ChaCha8Rng::seed_from_u64(5));
         let mut link = OnOffLink::new(stalled, flowing);
@@ -108,7 +108,8 @@ mod tests {
         assert!((late - 0.75).abs() < 0.02, "{late}");
         let waits: u128 = arrivals.iter().map(|(waits, _)| waits).sum();
         let mean_ms = waits as f64 / 1e3 / (late * arrivals.len() as f64);
-        // The rest of an exponential time has the same mean as the whole.
+        // The exponential distribution is memoryless, so the remaining stall has the same mean as a whole
+        // stall.
         assert!((mean_ms - 30.0).abs() < 3.0, "{mean_ms}");
     }
 

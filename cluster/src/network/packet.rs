@@ -3,7 +3,7 @@
 
 use std::net::Ipv4Addr;
 
-/// Larger than any IPv4 packet, and so than any packet of an interface.
+/// Larger than any IPv4 packet, so a buffer of this size fits every packet.
 pub const PACKET_BYTES_MAX: usize = 65_536;
 
 /// Source and destination of an IPv4 packet (RFC 791, 3.1). `None` for anything else.

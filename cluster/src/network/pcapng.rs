@@ -1,8 +1,8 @@
-//! Encodes the blocks of a pcapng file, after draft-ietf-opsawg-pcapng, sections 4.1 to 4.4 and
-//! 4.6. Wireshark, tshark and tcpdump open it.
+//! Encodes the blocks of a pcapng file, following draft-ietf-opsawg-pcapng, sections 4.1 to 4.4 and 4.6.
+//! Wireshark, tshark and tcpdump can read the result.
 //!
-//! The older pcap format has neither packet comments nor named interfaces. With comments, Wireshark
-//! shows what rules did to a packet, and finds it: `frame.comment contains "rule 3"`.
+//! The older pcap format has neither packet comments nor named interfaces. With comments, Wireshark can show
+//! and filter by the actions of rules: `frame.comment contains "rule 3"`.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ const INTERFACE_DESCRIPTION: u32 = 1;
 const INTERFACE_STATISTICS: u32 = 5;
 const ENHANCED_PACKET: u32 = 6;
 
-// Codes of options. Codes above 1 have a different meaning in each kind of block.
+// Option codes. Codes above 1 have a different meaning in each kind of block.
 const END_OF_OPTIONS: u16 = 0;
 const COMMENT: u16 = 1;
 const SECTION_USER_APPLICATION: u16 = 4;
@@ -26,11 +26,11 @@ const PACKET_FLAGS: u16 = 2;
 /// for that type differs.
 const LINKTYPE_IPV4: u16 = 228;
 
-/// Longest packet that libpcap (and so tcpdump) and Wireshark read; they refuse the rest of a file
-/// with a longer one. Only messages of Maelstrom's protocol can be that long.
+/// Maximum packet length that libpcap (and so tcpdump) and Wireshark accept; they stop reading a file at a
+/// longer packet. Only Maelstrom messages can be that long.
 pub const CAPTURED_BYTES_MAX: usize = 262_144;
 
-/// Direction of a packet through the interface of a host.
+/// Direction of a packet through an endpoint's interface.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Direction {
     Inbound,
@@ -68,7 +68,7 @@ pub fn file_header<'a>(interfaces: impl IntoIterator<Item = &'a str>) -> Vec<u8>
     file
 }
 
-/// Adds a packet, cut to [`CAPTURED_BYTES_MAX`]. `time` is the time since 1970.
+/// Adds a packet, truncated to [`CAPTURED_BYTES_MAX`]. `time` is the time since the Unix epoch.
 pub fn add_packet(
     file: &mut Vec<u8>,
     interface: u32,
@@ -97,7 +97,7 @@ pub fn add_packet(
     block(file, ENHANCED_PACKET, &packet);
 }
 
-/// Adds the number of packets of an interface that were left out of the file.
+/// Adds a statistics block with the number of an interface's packets that were omitted from the file.
 pub fn add_left_out(file: &mut Vec<u8>, interface: u32, time: Duration, packets: u64) {
     let mut statistics = Vec::new();
     interface_and_time(&mut statistics, interface, time);

@@ -1,9 +1,9 @@
-//! Passes packets through the rules of their links, and keeps those that wait. Does no I/O and
+//! Passes packets through the rules of their links, and stores delayed and held packets. Does no I/O and
 //! reads no clock: the caller provides both.
 //!
-//! Packets pass the rules of their link in the order in which the rules were installed. A packet
-//! that was delayed or held continues after the rule that kept it, so it also meets rules that were
-//! installed in the meantime: once a link is cut, nothing arrives on it, even if it was under way.
+//! Packets pass the rules of their link in order of installation. A delayed or held packet continues after
+//! the rule that stopped it, so it also meets rules that were installed in the meantime. Once a link is cut,
+//! nothing arrives on it, not even packets that were in flight.
 //!
 //! Read next: `matching` for which packets a rule acts on, `effect` for what it does to them.
 
@@ -16,18 +16,18 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The longest time for which a packet waits to be overtaken.
+/// Maximum time that a reordered packet waits to be overtaken.
 const REORDER_WAIT_MAX: Duration = Duration::from_millis(100);
 
-/// Takes the packets that leave the pipeline.
+/// Receives the packets that leave the pipeline.
 pub trait PacketSink {
     /// Delivers a packet to its receiver.
     fn deliver(&mut self, link: Link, bytes: &[u8], actions: &[ActionRecord]);
-    /// Notes a packet that a rule dropped.
+    /// Records a packet that a rule dropped.
     fn discard(&mut self, link: Link, bytes: &[u8], actions: &[ActionRecord]);
 }
 
-/// A rule in force. A `link_index` is the index of a link in the rule.
+/// An installed rule. A `link_index` is the index of a link in the rule.
 #[derive(Debug)]
 pub struct ActiveRule {
     id: u64,
@@ -106,11 +106,11 @@ struct RuleOnLink {
     link_index: usize,
 }
 
-/// All rules and all waiting packets of a network.
+/// All rules and all queued packets of a network.
 #[derive(Debug)]
 pub struct Pipeline {
-    hosts: usize,
-    /// In the order of their numbers.
+    endpoints: usize,
+    /// Sorted by rule number.
     rules: Vec<ActiveRule>,
     /// Rules of each link, in the same order.
     by_link: Vec<Vec<RuleOnLink>>,
@@ -119,11 +119,11 @@ pub struct Pipeline {
 }
 
 impl Pipeline {
-    pub fn new(hosts: usize) -> Pipeline {
+    pub fn new(endpoints: usize) -> Pipeline {
         Pipeline {
-            hosts,
+            endpoints,
             rules: Vec::new(),
-            by_link: vec![Vec::new(); hosts * hosts],
+            by_link: vec![Vec::new(); endpoints * endpoints],
             queue: Queue::default(),
             waiting: WaitingBytes::default(),
         }
@@ -134,7 +134,7 @@ impl Pipeline {
         self.by_link[self.position(link)].is_empty()
     }
 
-    /// Takes a packet from its sender.
+    /// Accepts a packet from its sender.
     pub fn enter(&mut self, link: Link, bytes: &[u8], now: Instant, sink: &mut impl PacketSink) {
         // Otherwise this packet could overtake earlier ones only because the timer is a little
         // late.
@@ -142,24 +142,24 @@ impl Pipeline {
         self.pass(Packet::new(link, bytes.to_vec()), now, sink);
     }
 
-    /// Continues all delayed packets that are due by `now`.
+    /// Resumes all delayed packets that are due by `now`.
     pub fn pass_due(&mut self, now: Instant, sink: &mut impl PacketSink) {
         while let Some((due, packet)) = self.queue.take_due(now) {
             self.waiting.release(&packet);
-            // Later rules see the time at which the packet was due, so that late timers do not add
+            // Later rules see the packet's due time, not the current time, so that timer delays do not add
             // up.
             self.pass(packet, due, sink);
         }
     }
 
-    /// Continues all delayed packets, however late they are due.
+    /// Resumes all delayed packets immediately, whenever they are due.
     pub fn flush(&mut self, sink: &mut impl PacketSink) {
         while let Some(due) = self.next_due() {
             self.pass_due(due, sink);
         }
     }
 
-    /// Time at which the next delayed packet is due.
+    /// Due time of the next delayed packet.
     pub fn next_due(&self) -> Option<Instant> {
         self.queue.next_due()
     }
@@ -171,8 +171,7 @@ impl Pipeline {
         self.index_rules();
     }
 
-    /// Removes a rule and releases the packets that it holds, in the order in which they came. Packets
-    /// that it delayed stay delayed.
+    /// Removes a rule and releases its held packets in arrival order. Packets that it delayed stay delayed.
     pub fn heal(&mut self, rule: u64, now: Instant, sink: &mut impl PacketSink) {
         let Ok(index) = self.rules.binary_search_by_key(&rule, |known| known.id) else {
             return;
@@ -193,8 +192,8 @@ impl Pipeline {
         }
     }
 
-    /// Passes a packet through its remaining rules, until one of them drops or keeps it. Adds
-    /// packets that must follow it to `pending`.
+    /// Passes a packet through its remaining rules, until a rule drops, delays or holds it. Adds packets that
+    /// must follow it to `pending`.
     fn pass_one(
         &mut self,
         mut packet: Packet,
@@ -265,8 +264,8 @@ impl Pipeline {
         sink.deliver(packet.link, &packet.bytes, &packet.actions);
     }
 
-    /// Counts a packet that overtakes those that a rule holds back on a link. Moves the ones that
-    /// enough packets have overtaken to `pending`.
+    /// Counts one overtaking packet for each packet that a rule holds back on a link. Moves packets that have
+    /// been overtaken often enough to `pending`.
     fn release_overtaken(&mut self, entry: RuleOnLink, pending: &mut VecDeque<Packet>) {
         let held_back = &mut self.rules[entry.rule_index].held_back[entry.link_index];
         held_back.retain_mut(|late| {
@@ -274,7 +273,7 @@ impl Pipeline {
             if late.gap_packets > 0 {
                 return true;
             }
-            // It is no longer in the queue if it has waited for its longest time.
+            // The packet has already left the queue if its wait timed out.
             if let Some(packet) = self.queue.remove(late.key) {
                 self.waiting.release(&packet);
                 pending.push_back(packet);
@@ -283,8 +282,8 @@ impl Pipeline {
         });
     }
 
-    /// Counts a dropped packet in the later cuts of its link too: each cut counts what it blocks,
-    /// even if an earlier one has dropped it already.
+    /// Counts a dropped packet in the later cuts of its link too: each cut counts every packet that it would
+    /// block, even if an earlier rule has already dropped the packet.
     fn count_in_later_cuts(&mut self, link: usize, first: usize, packet: &Packet) {
         for entry in &self.by_link[link][first..] {
             let rule = &mut self.rules[entry.rule_index];
@@ -297,11 +296,11 @@ impl Pipeline {
 
     /// Index of a link in [`Pipeline::by_link`].
     fn position(&self, link: Link) -> usize {
-        link.from * self.hosts + link.to
+        link.from * self.endpoints + link.to
     }
 
     fn index_rules(&mut self) {
-        let mut by_link = vec![Vec::new(); self.hosts * self.hosts];
+        let mut by_link = vec![Vec::new(); self.endpoints * self.endpoints];
         for (rule_index, rule) in self.rules.iter().enumerate() {
             for (link_index, link) in rule.stats.links.iter().enumerate() {
                 by_link[self.position(*link)].push(RuleOnLink {
@@ -320,8 +319,8 @@ fn forged_packets(resets: Resets, rule: u64, link: Link) -> impl Iterator<Item =
         action: Action::Forged,
         rule,
     }];
-    // The reset to the receiver continues in place of the segment, after this rule. The one to the
-    // sender passes all rules of the opposite link, as an answer would.
+    // The reset to the receiver replaces the segment and continues after this rule. The reset to the sender
+    // passes all rules of the opposite link, as a real reply would.
     let to_receiver = resets.to_receiver.map(|bytes| Packet {
         next_rule: rule + 1,
         actions: actions.clone(),

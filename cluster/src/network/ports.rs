@@ -1,11 +1,12 @@
-//! The switch's ends of all interfaces. Packets enter and leave the switch here, and are counted.
+//! The switch's ports: the TUN devices through which packets enter and leave the switch, and where they are
+//! counted.
 
 use super::capture::{StrayReason, Tap};
 use super::counters::{ActionRecord, Counters};
 use super::localhost::PortOwners;
 use super::pipeline::PacketSink;
 use super::queue::Link;
-use super::{HostId, packet};
+use super::{EndpointId, packet};
 use nix::errno::Errno;
 use nix::unistd::{read, write};
 use std::fs::File;
@@ -13,13 +14,13 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-/// One port per host.
+/// One port per endpoint.
 #[derive(Debug)]
 pub struct Ports {
     devices: Vec<File>,
     addresses: Vec<Ipv4Addr>,
-    /// Host of each address in 10.0.0.0/24, by its last byte.
-    by_last_byte: [Option<HostId>; 256],
+    /// The endpoint of each address in 10.0.0.0/24, indexed by the last byte.
+    by_last_byte: [Option<EndpointId>; 256],
     localhost: Option<PortOwners>,
     counters: Arc<Counters>,
     /// Capture that gets a copy of every packet.
@@ -27,7 +28,7 @@ pub struct Ports {
 }
 
 impl Ports {
-    /// `devices` and `addresses` are indexed by host.
+    /// `devices` and `addresses` are indexed by endpoint.
     pub fn new(
         devices: Vec<File>,
         addresses: Vec<Ipv4Addr>,
@@ -35,9 +36,9 @@ impl Ports {
         counters: Arc<Counters>,
     ) -> Ports {
         let mut by_last_byte = [None; 256];
-        for (host, address) in addresses.iter().enumerate() {
+        for (endpoint, address) in addresses.iter().enumerate() {
             let [.., last] = address.octets();
-            by_last_byte[usize::from(last)] = Some(host);
+            by_last_byte[usize::from(last)] = Some(endpoint);
         }
         Ports {
             devices,
@@ -53,12 +54,11 @@ impl Ports {
         &self.devices
     }
 
-    /// Reads the next packet of a host and returns its length. `None` when there is none at
-    /// present.
+    /// Reads the next packet from an endpoint and returns its length, or `None` if no packet is waiting.
     ///
     /// # Errors
-    /// When the interface is gone: a node that is root in its own namespace can remove it.
-    pub fn receive(&self, from: HostId, packet: &mut [u8]) -> nix::Result<Option<usize>> {
+    /// When the interface is gone. A node that is root in its namespace can remove it.
+    pub fn receive(&self, from: EndpointId, packet: &mut [u8]) -> nix::Result<Option<usize>> {
         loop {
             match read(&self.devices[from], packet) {
                 Ok(bytes) => return Ok(Some(bytes)),
@@ -69,9 +69,9 @@ impl Ports {
         }
     }
 
-    /// The link of a packet that a host sent. A packet that belongs to no link is counted as a
-    /// stray. One that a host sends to itself on a shared localhost is delivered at once.
-    pub fn link_of(&self, from: HostId, packet: &[u8]) -> Option<Link> {
+    /// Determines the link of a packet that an endpoint sent. A packet that belongs to no link is counted as
+    /// a stray. On a shared localhost, a packet from an endpoint to itself is delivered immediately.
+    pub fn link_of(&self, from: EndpointId, packet: &[u8]) -> Option<Link> {
         let counters = &self.counters;
         let Some((source, destination)) = packet::addresses(packet) else {
             counters.not_ipv4.fetch_add(1, Ordering::Relaxed);
@@ -85,7 +85,7 @@ impl Ports {
             return (to != from).then_some(Link { from, to });
         }
         if source != self.addresses[from] {
-            // Going by its source, the packet would count, and be cut, on the link of another host.
+            // Drop spoofed packets, which the receiver would attribute to a different link than the rules do.
             counters.spoofed.fetch_add(1, Ordering::Relaxed);
             self.capture_stray(from, packet, StrayReason::Spoofed);
             return None;
@@ -101,7 +101,7 @@ impl Ports {
         Some(Link { from, to })
     }
 
-    fn capture_stray(&self, from: HostId, packet: &[u8], reason: StrayReason) {
+    fn capture_stray(&self, from: EndpointId, packet: &[u8], reason: StrayReason) {
         if let Some(tap) = &self.tap {
             tap.strayed(from, packet, reason);
         }
@@ -110,7 +110,7 @@ impl Ports {
 
 impl PacketSink for Ports {
     fn deliver(&mut self, link: Link, bytes: &[u8], actions: &[ActionRecord]) {
-        // Captured before it is written, so that the receiver's answer comes later in the file.
+        // Capture before writing, so that the receiver's reply comes later in the file.
         if let Some(tap) = &self.tap {
             tap.delivered(link, bytes, actions);
         }

@@ -1,19 +1,19 @@
-//! The proxies: one thread that accepts the connections of hosts, opens its own to the hosts that
-//! they mean, and passes the data through the rules of its link.
+//! The TCP proxies: one thread that accepts connections from endpoints, connects to the intended destination,
+//! and passes the data through the rules of its link.
 //!
-//! A directed link is one direction of all connections between two hosts, whichever of them
-//! connected. The hosts' kernels speak TCP with the harness, not with each other, so the harness
-//! simulates what is between: SYN, data, FIN and reset travel along links as *chunks*, each written
-//! as the TCP segment that could have carried it ([`segment`]), and the rules treat these as
-//! packets. Chunks that a cut drops are retransmitted until they arrive, as by a kernel ([`flow`]).
+//! A directed link is one direction of all connections between two endpoints, regardless of which endpoint
+//! connected. Programs have TCP connections to the harness, not to each other, so the harness simulates the
+//! network in between. SYN, data, FIN and reset travel along links as *chunks*, each encoded as a synthetic
+//! TCP segment ([`segment`]), which the rules treat as a packet. Chunks that a cut drops are retransmitted
+//! until they arrive, as a kernel would do ([`flow`]).
 //!
-//! On a link without rules, data goes from socket to socket, in chunks of at most 64 KiB.
+//! On a link without rules, data goes directly from socket to socket, in chunks of at most 64 KiB.
 //!
-//! Limits: [`flow::WINDOW_BYTES`] per direction of a connection, [`BUFFERED_BYTES_MAX`] for all
+//! Limits: [`flow::WINDOW_BYTES`] per direction of a connection, [`BUFFERED_BYTES_MAX`] for all connections
 //! together, and [`CONNECTIONS_MAX`] connections.
 //!
-//! Read next: [`loopback`] for addresses, [`listeners`] for the listening sockets, [`connection`]
-//! for the connected ones, [`event_loop`] for the thread.
+//! Read next: [`loopback`] for addresses, [`listeners`] for the listening sockets, [`connection`] for the
+//! connected sockets, [`event_loop`] for the thread.
 
 mod chunks;
 mod connection;
@@ -42,10 +42,10 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Instant;
 
-/// Largest number of connections. The limit on open files may allow fewer.
+/// Maximum number of connections. The limit on open files may allow fewer.
 pub const CONNECTIONS_MAX: usize = 4096;
 
-/// Number of bytes, buffered for all connections together, at which the proxies stop reading.
+/// The proxies stop reading when this many bytes are buffered for all connections together.
 pub const BUFFERED_BYTES_MAX: u64 = 64 << 20;
 
 /// Largest chunk on a link without rules.
@@ -54,10 +54,10 @@ const CHUNK_BYTES_MAX: usize = 64 << 10;
 /// Number of open files to reserve for everything but the proxies.
 const OTHER_FILES: u64 = 256;
 
-/// Starts proxies for these hosts, the last of which is the client, on these ports.
+/// Starts proxies on `ports` for these endpoints. The last endpoint is the client.
 ///
 /// # Errors
-/// When an address is in use, or the kernel refuses a step.
+/// When an address is in use, or a system call fails.
 pub fn start(
     block: Arc<Block>,
     names: &[String],
@@ -75,12 +75,12 @@ pub fn start(
             tracing::error!("cannot wake the proxies: {why}");
         }
     };
-    let hosts = names.len();
+    let endpoints = names.len();
     Worker::start("proxies", wake, move |commands| {
         let proxies = Proxies {
             poll,
             block,
-            pipeline: Pipeline::new(hosts),
+            pipeline: Pipeline::new(endpoints),
             outbox: Outbox::new(counters),
             listeners,
             connections: HashMap::new(),
@@ -98,8 +98,8 @@ pub fn start(
     .map_err(failed)
 }
 
-/// Raises the limit on open files if this many listeners need it. Returns the number of connections
-/// that it allows.
+/// Raises the limit on open files if necessary for this many listeners. Returns the number of connections
+/// that the limit allows.
 fn reserve_files(listeners: usize) -> Result<usize, Error> {
     let failed = |source: nix::Error| {
         failure!(
@@ -109,7 +109,7 @@ fn reserve_files(listeners: usize) -> Result<usize, Error> {
     };
     let (mut soft, hard) = getrlimit(Resource::RLIMIT_NOFILE).map_err(failed)?;
     let taken = listeners as u64 + OTHER_FILES;
-    // Nodes inherit the limit, so it stays as it is where it suffices.
+    // Nodes inherit the limit, so leave it unchanged if it suffices.
     if soft < taken + 1024 {
         soft = hard.min(taken + 2 * CONNECTIONS_MAX as u64).max(soft);
         setrlimit(Resource::RLIMIT_NOFILE, soft, hard).map_err(failed)?;
@@ -126,7 +126,7 @@ fn reserve_files(listeners: usize) -> Result<usize, Error> {
     }
 }
 
-/// Identifies a connection: the hosts and ports of the dialer and of the dialled.
+/// Identifies a connection by the endpoints and ports of the dialer and the dialled side.
 type ConnectionKey = ([usize; 2], [u16; 2]);
 
 /// State of the proxies' thread. Its methods are in [`event_loop`], [`chunks`] and [`sockets`].
@@ -142,7 +142,7 @@ struct Proxies {
     retries: BTreeSet<(Instant, u64, usize)>,
     /// Connections and sides that may have data to read.
     readable: BTreeSet<(u64, usize)>,
-    /// Indexes of listeners that have to try again to accept a connection.
+    /// Indexes of listeners that must retry a failed `accept`.
     accept_retries: BTreeSet<usize>,
     /// Number of bytes that are buffered for all connections.
     buffered: u64,

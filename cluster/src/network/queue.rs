@@ -1,6 +1,6 @@
-//! Packets under way: the queue of delayed packets, and the limit on the bytes that may wait.
+//! Packets in flight: the queue of delayed packets, and the limit on buffered bytes.
 
-use super::HostId;
+use super::EndpointId;
 use super::counters::ActionRecord;
 use std::collections::BTreeMap;
 use std::time::Instant;
@@ -8,12 +8,12 @@ use std::time::Instant;
 /// A directed link.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Link {
-    pub from: HostId,
-    pub to: HostId,
+    pub from: EndpointId,
+    pub to: EndpointId,
 }
 
 impl Link {
-    pub fn new(from: HostId, to: HostId) -> Link {
+    pub fn new(from: EndpointId, to: EndpointId) -> Link {
         Link { from, to }
     }
 
@@ -22,7 +22,7 @@ impl Link {
     }
 }
 
-/// A packet on its way past the rules of its link.
+/// A packet in transit through the rules of its link.
 #[derive(Debug, Clone)]
 pub struct Packet {
     pub link: Link,
@@ -30,9 +30,9 @@ pub struct Packet {
     pub bytes: Vec<u8>,
     /// Number of the first rule that the packet has yet to pass.
     pub next_rule: u64,
-    /// Whether a rule made it as a copy of another packet.
+    /// Whether a rule created the packet as a duplicate.
     pub is_copy: bool,
-    /// What rules did to it so far.
+    /// The actions of rules on the packet so far.
     pub actions: Vec<ActionRecord>,
 }
 
@@ -49,13 +49,13 @@ impl Packet {
     }
 }
 
-/// Largest number of bytes that may wait in a network, for all of its rules together.
+/// Maximum number of bytes of delayed and held packets, for all rules of a network together.
 pub const WAITING_BYTES_MAX: usize = 64 << 20;
 
-/// Generous estimate of the memory that a waiting packet takes beside its bytes.
+/// Generous estimate of the memory overhead of a buffered packet.
 const OVERHEAD_BYTES: usize = 256;
 
-/// Number of bytes that wait, kept at or below [`WAITING_BYTES_MAX`].
+/// Number of buffered bytes, kept at or below [`WAITING_BYTES_MAX`].
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct WaitingBytes {
     reserved: usize,
@@ -72,7 +72,7 @@ impl WaitingBytes {
         fits
     }
 
-    /// Releases the memory of a packet that no longer waits.
+    /// Releases the memory of a packet that is no longer buffered.
     pub fn release(&mut self, packet: &Packet) {
         self.reserved -= cost(packet);
     }
@@ -82,11 +82,11 @@ fn cost(packet: &Packet) -> usize {
     packet.bytes.len() + OVERHEAD_BYTES
 }
 
-/// Key of a packet in the queue: the time at which it is due, and a sequence number that keeps
-/// packets with the same time in order.
+/// Key of a packet in the queue: its due time, and a sequence number that keeps packets with the same due
+/// time in order.
 pub type QueueKey = (Instant, u64);
 
-/// Delayed packets, ordered by the time at which they are due.
+/// Delayed packets, ordered by due time.
 #[derive(Debug, Default)]
 pub struct Queue {
     packets: BTreeMap<QueueKey, Packet>,
@@ -101,7 +101,7 @@ impl Queue {
         key
     }
 
-    /// Takes the first packet that is due by `now`, with the time at which it was due.
+    /// Takes the first packet that is due by `now`, with its due time.
     pub fn take_due(&mut self, now: Instant) -> Option<(Instant, Packet)> {
         let first = self.packets.first_entry()?;
         let (due, _) = *first.key();
@@ -113,7 +113,7 @@ impl Queue {
         self.packets.remove(&key)
     }
 
-    /// Time at which the next packet is due.
+    /// Due time of the next packet.
     pub fn next_due(&self) -> Option<Instant> {
         self.packets.first_key_value().map(|((due, _), _)| *due)
     }

@@ -12,7 +12,7 @@ pub static INFO: BackendInfo = BackendInfo {
     obstacle,
     check: |_, ports| match ports {
         [] => Err(failure!(
-            "--hosts needs the ports that nodes use, because no others are disturbed: add them to the descriptor, as \
+            "--hosts needs the ports that nodes use, because faults only affect those ports: add them to the descriptor, as \
              in [node] ports = [7000, 7001]"
         )),
         _ => Ok(()),
@@ -30,7 +30,7 @@ fn obstacle(need: Need) -> Option<&'static str> {
         }) => Some("corrupted data could stay on the hosts"),
         Need::PacketInspection => Some("packets between hosts do not pass through the harness"),
         Need::Reset => Some("the harness cannot tell when the packets of an earlier round are gone"),
-        Need::LeaveRunning => Some("no node that the harness starts stays behind there"),
+        Need::LeaveRunning => Some("nodes on remote hosts always end with the run"),
         _ => None,
     }
 }

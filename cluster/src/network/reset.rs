@@ -1,23 +1,23 @@
 //! Forges the resets that end a TCP connection, one for each end (RFC 9293, 3.5.2).
 //!
-//! The reset to the sender carries the sequence number that it expects next, unless more is under way
-//! to it. The one to the receiver is in sequence unless earlier segments are missing. A reset out of
-//! sequence is challenged (RFC 5961); the peer, whose connection is gone, answers the challenge with a
-//! reset in sequence.
+//! The reset to the sender has the sequence number that the sender expects next, unless more data is in
+//! flight to it. The reset to the receiver is in sequence unless earlier segments are missing. An
+//! out-of-sequence reset triggers a challenge ACK (RFC 5961), to which the peer, whose connection is gone,
+//! replies with an in-sequence reset.
 
 use super::headers::{Headers, Protocol};
 use etherparse::{PacketBuilder, TcpSlice};
 
-/// Resets of a connection, each in the name of the other end.
+/// The two resets for a connection. Each appears to come from the other end.
 #[derive(Debug, PartialEq, Eq)]
 pub struct Resets {
     pub to_sender: Vec<u8>,
-    /// For its receiver. `None` for the first segment of a connection, which the receiver does not
-    /// know yet.
+    /// `None` for the first segment of a connection, because the receiver does not know the connection yet.
     pub to_receiver: Option<Vec<u8>>,
 }
 
-/// Resets that answer a packet. `None` unless it is a whole TCP segment, and not a reset itself.
+/// Forges the resets for a packet. `None` unless the packet is an unfragmented TCP segment and not itself a
+/// reset.
 pub fn resets_for(packet: &[u8]) -> Option<Resets> {
     let headers = Headers::parse(packet);
     if headers.protocol != Some(Protocol::Tcp) || !headers.is_whole {
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn resets_and_other_protocols_are_not_answered() {
+    fn no_resets_are_forged_for_resets_or_other_protocols() {
         let answer = resets_for(&tcp(1, b"hello")).unwrap();
         assert_eq!(resets_for(&answer.to_sender), None);
         assert_eq!(resets_for(&udp(b"hello")), None);

@@ -1,7 +1,7 @@
 //! Numbers the rules of a network, and creates their counters. `pipeline`
 //! applies them to packets.
 
-use super::HostId;
+use super::EndpointId;
 use super::counters::RuleStats;
 use super::effect::LinkEffect;
 use super::link_rule::LinkRule;
@@ -16,8 +16,8 @@ use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-/// Handle of a rule in force. It cannot be copied, and healing consumes it, so that no rule is
-/// healed twice.
+/// Handle of an installed rule. It cannot be copied, and healing consumes it, so that no rule is healed
+/// twice.
 #[derive(Debug)]
 pub struct RuleId {
     network: u64,
@@ -33,7 +33,7 @@ impl fmt::Display for RuleId {
 }
 
 impl RuleId {
-    /// Number of the rule. Rules are numbered from 0, in the order in which they are installed.
+    /// Number of the rule. Rules are numbered from 0, in order of installation.
     pub fn number(&self) -> u64 {
         self.number
     }
@@ -65,8 +65,8 @@ impl Rules {
         self.network
     }
 
-    /// Numbers a rule, and passes it to `install`. Rules are passed on one at a time, in
-    /// the order of their numbers.
+    /// Numbers a rule and passes it to `install`. Calls to `install` are serialised, in the order of the
+    /// rule numbers.
     ///
     /// # Errors
     /// When the rule is invalid in this network. It then gets no number.
@@ -114,10 +114,10 @@ impl Rules {
     fn find_links(&self, names: &[(String, String)]) -> Result<Vec<Link>, Error> {
         let (mut links, mut seen) = (Vec::new(), HashSet::new());
         for (from, to) in names {
-            let link = Link::new(self.find_host(from)?, self.find_host(to)?);
+            let link = Link::new(self.find_endpoint(from)?, self.find_endpoint(to)?);
             if link.from == link.to {
                 return Err(failure!(
-                    "{from} has no link to itself: such packets do not leave the host"
+                    "{from} has no link to itself: such packets do not leave the endpoint"
                 ));
             }
             if seen.insert((link.from, link.to)) {
@@ -127,9 +127,9 @@ impl Rules {
         Ok(links)
     }
 
-    fn find_host(&self, name: &str) -> Result<HostId, Error> {
-        let host = self.names.iter().position(|known| known == name);
-        host.ok_or_else(|| failure!("unknown host {name:?}; the hosts are {}", self.names.join(", ")))
+    fn find_endpoint(&self, name: &str) -> Result<EndpointId, Error> {
+        let endpoint = self.names.iter().position(|known| known == name);
+        endpoint.ok_or_else(|| failure!("unknown endpoint {name:?}; the endpoints are {}", self.names.join(", ")))
     }
 }
 

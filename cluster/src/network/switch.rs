@@ -1,20 +1,19 @@
-//! The switch: one thread that reads the packets of every host, passes them through the rules of
-//! their link, and writes them to their receiver.
+//! The switch: one thread that reads the packets of every endpoint, passes them through the rules of their
+//! link, and writes them to their receiver.
 //!
-//! A packet on a link without rules takes two system calls, no allocation and no lock. Commands are
-//! executed between two rounds of reading: when
-//! [`PendingCommand::wait`](super::worker::PendingCommand::wait) returns, the command applies to
-//! every packet that comes. Delayed packets wake the thread by a kernel timer of the finest
-//! resolution.
+//! A packet on a link without rules takes two system calls, no allocation and no lock. Commands are executed
+//! between two rounds of reading: once [`PendingCommand::wait`](super::worker::PendingCommand::wait) returns,
+//! the command applies to all later packets. A high-resolution kernel timer wakes the thread for delayed
+//! packets.
 //!
-//! Read next: `ports` for reading and writing packets, `pipeline` for the rules between.
+//! Read next: `ports` for reading and writing packets, `pipeline` for the rules.
 
 mod transport;
 
 pub use transport::{INFO, SwitchTransport};
 
-use super::HostId;
-use super::host::QUEUE_PACKETS;
+use super::EndpointId;
+use super::endpoint::QUEUE_PACKETS;
 use super::packet::PACKET_BYTES_MAX;
 use super::pipeline::{PacketSink, Pipeline};
 use super::ports::Ports;
@@ -28,11 +27,10 @@ use std::io;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Number of packets to forward from one host before the other hosts and delayed packets get a
-/// turn.
+/// Number of packets to forward from one endpoint before other endpoints and delayed packets get a turn.
 const BATCH_PACKETS: usize = 64;
 
-/// Epoll data of the event that signals a command. The data of a host's device is the host's index.
+/// Epoll data of the event that signals a command. For a TUN device, the data is the endpoint's index.
 const COMMAND: u64 = u64::MAX;
 
 /// Epoll data of the timer for delayed packets.
@@ -41,7 +39,7 @@ const TIMER: u64 = u64::MAX - 1;
 /// Starts the switch between these ports.
 ///
 /// # Errors
-/// When the kernel refuses a descriptor or the thread.
+/// When a file descriptor or the thread cannot be created.
 pub fn start(ports: Ports) -> io::Result<Worker> {
     let signal = Arc::new(EventFd::from_flags(
         EfdFlags::EFD_NONBLOCK | EfdFlags::EFD_CLOEXEC,
@@ -53,8 +51,8 @@ pub fn start(ports: Ports) -> io::Result<Worker> {
     let epoll = Epoll::new(EpollCreateFlags::EPOLL_CLOEXEC)?;
     epoll.add(&*signal, EpollEvent::new(EpollFlags::EPOLLIN, COMMAND))?;
     epoll.add(&timer, EpollEvent::new(EpollFlags::EPOLLIN, TIMER))?;
-    for (host, device) in ports.devices().iter().enumerate() {
-        epoll.add(device, EpollEvent::new(EpollFlags::EPOLLIN, host as u64))?;
+    for (endpoint, device) in ports.devices().iter().enumerate() {
+        epoll.add(device, EpollEvent::new(EpollFlags::EPOLLIN, endpoint as u64))?;
     }
     let sender = Arc::clone(&signal);
     let wake = move || {
@@ -105,7 +103,7 @@ impl Switch {
                 match event.data() {
                     COMMAND => {}
                     TIMER => drop(self.timer.wait()),
-                    host => self.forward_batch(host as HostId)?,
+                    endpoint => self.forward_batch(endpoint as EndpointId)?,
                 }
                 self.pass_due();
             }
@@ -115,8 +113,8 @@ impl Switch {
 
     /// Executes all waiting commands. Returns false when the thread has to end.
     fn run_commands(&mut self, commands: &Commands) -> bool {
-        // Reset before looking for commands. The other way round, the signal of a command that
-        // comes in between would be lost.
+        // Reset the signal before looking for commands. In the opposite order, the signal of a command that
+        // arrives in between would be lost.
         let _ = self.signal.read();
         commands.run_all(|command| self.run_command(command))
     }
@@ -127,13 +125,13 @@ impl Switch {
             Command::Install(rule) => self.pipeline.install(*rule),
             Command::Heal(rule) => self.pipeline.heal(rule, now, &mut self.ports),
             Command::SetTap(tap) => self.ports.tap = tap,
-            // The kernel refuses connections in the host's own namespace.
+            // Nothing to do: the kernel refuses connections in the endpoint's namespace.
             Command::Open(_) | Command::Close(_) => {}
             Command::Flush => self.flush(),
         }
     }
 
-    /// Delivers the packets that wait in the interfaces or for their time.
+    /// Delivers all packets that are queued in the interfaces or delayed.
     fn flush(&mut self) {
         for from in 0..self.ports.devices().len() {
             for _ in 0..QUEUE_PACKETS {
@@ -146,16 +144,16 @@ impl Switch {
         self.pipeline.flush(&mut self.ports);
     }
 
-    /// Forwards up to a batch of packets from a host. Epoll reports the host again if there are
+    /// Forwards up to one batch of packets from an endpoint. Epoll reports the endpoint again if there are
     /// more.
-    fn forward_batch(&mut self, from: HostId) -> nix::Result<()> {
+    fn forward_batch(&mut self, from: EndpointId) -> nix::Result<()> {
         for _ in 0..BATCH_PACKETS {
             match self.ports.receive(from, &mut self.packet) {
                 Ok(Some(bytes)) => self.forward(from, bytes),
                 Ok(None) => break,
                 Err(why) => {
-                    // The other hosts stay connected.
-                    tracing::error!("host {from} has lost its network interface: {why}");
+                    // The other endpoints stay connected.
+                    tracing::error!("endpoint {from} has lost its network interface: {why}");
                     self.epoll.delete(&self.ports.devices()[from])?;
                     break;
                 }
@@ -165,7 +163,7 @@ impl Switch {
     }
 
     /// Forwards the packet in the buffer.
-    fn forward(&mut self, from: HostId, bytes: usize) {
+    fn forward(&mut self, from: EndpointId, bytes: usize) {
         let packet = &self.packet[..bytes];
         let Some(link) = self.ports.link_of(from, packet) else {
             return;

@@ -1,17 +1,17 @@
-//! The thread that moves packets, seen from the threads that control it. All three backends have
-//! one: the switch, the proxies and the message router run the same [`Command`]s.
+//! The control interface of the thread that moves packets. The switch, the proxies and the message router
+//! each have such a thread, and execute the same [`Command`]s.
 
 use super::capture::Tap;
 use super::pipeline::ActiveRule;
 use super::rules::{RuleId, Rules};
-use super::{HostId, LinkRule};
+use super::{EndpointId, LinkRule};
 use crate::error::Error;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 use std::{fmt, io};
 
-/// Longest time to wait for a command. A thread that works needs microseconds.
+/// Timeout for a command. A healthy thread needs only microseconds.
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A command to the thread that moves packets.
@@ -23,11 +23,11 @@ pub enum Command {
     Heal(u64),
     /// Copy every packet to this capture; `None` ends the capture.
     SetTap(Option<Tap>),
-    /// Accept connections to a host: it has a process now.
-    Open(HostId),
-    /// Refuse connections to a host: it has no process any more.
-    Close(HostId),
-    /// Deliver all packets that are under way, however late they are due.
+    /// Accept connections to an endpoint, because its node has started.
+    Open(EndpointId),
+    /// Refuse connections to an endpoint, because its node has exited.
+    Close(EndpointId),
+    /// Deliver all packets in flight immediately, whenever they are due.
     Flush,
 }
 
@@ -42,8 +42,8 @@ impl PendingCommand {
     /// Waits until the command has taken effect.
     ///
     /// # Panics
-    /// When the thread has ended or hangs. Otherwise a rule that is never applied would count as
-    /// installed.
+    /// When the thread has ended or hangs. Returning instead would make a rule that is never applied
+    /// count as installed.
     pub fn wait(self) {
         let worker = self.worker;
         match self.completed.recv_timeout(COMMAND_TIMEOUT) {
@@ -98,11 +98,11 @@ impl Worker {
         Ok(id)
     }
 
-    /// Starts the thread, which executes `run`. `wake` interrupts its waiting, so that it looks for
+    /// Starts a thread that executes `run`. `wake` must interrupt the thread's wait, so that it checks for
     /// commands.
     ///
     /// # Errors
-    /// When the kernel refuses the thread.
+    /// When the thread cannot be started.
     pub fn start(
         name: &'static str,
         wake: impl Fn() + Send + Sync + 'static,
@@ -110,8 +110,7 @@ impl Worker {
     ) -> io::Result<Worker> {
         let (commands, receiver) = channel();
         let thread = std::thread::Builder::new().name(name.to_owned()).spawn(move || {
-            // `run` drops the receiver when it returns, so that nobody waits for a thread that is
-            // gone.
+            // `run` drops the receiver when it returns, so that callers do not wait for a dead thread.
             if let Err(why) = run(Commands(receiver)) {
                 tracing::error!("the {name} thread stopped, and nodes can no longer reach each other: {why}");
             }
@@ -124,8 +123,7 @@ impl Worker {
         })
     }
 
-    /// Sends a command. Commands take effect one after the other, in the order in which they were
-    /// sent.
+    /// Sends a command without waiting. Commands take effect sequentially, in FIFO order.
     ///
     /// # Panics
     /// When the thread has ended.

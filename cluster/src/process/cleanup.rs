@@ -1,4 +1,4 @@
-//! Kills what is left of a node when its main process ends: its process group and all other
+//! Kills the leftover processes of a node when its main process exits: the process group and all other
 //! processes of the node.
 
 use super::supervised;
@@ -10,11 +10,11 @@ use nix::unistd::Pid;
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-/// How long to wait until they are gone.
+/// How long to wait for the killed processes to exit.
 const GONE_MAX: Duration = Duration::from_secs(1);
 
-/// Kills and reaps the rest of a process tree. Its orphans become our children: in the sandbox
-/// because we are process 1, elsewhere because we are a subreaper.
+/// Kills and reaps the rest of a process tree. Its orphans become children of the harness, which is PID 1 in
+/// the sandbox and a subreaper elsewhere.
 pub async fn kill_remaining(tree: &ProcessTree) {
     let group = tree.leader;
     let any_in_group = Pid::from_raw(-group.as_raw());
@@ -31,8 +31,8 @@ pub async fn kill_remaining(tree: &ProcessTree) {
                 tracing::warn!("cannot list the processes left by process {group}: {error}");
                 BTreeMap::new()
             }
-            // The runtime is shutting down and accepts no more work. Kill what is left and do not
-            // wait for it.
+            // The runtime is shutting down and accepts no more work. Kill the remaining processes without
+            // waiting.
             Err(error) if error.is_cancelled() => {
                 kill_all(tree.members().unwrap_or_default().keys());
                 return;
@@ -49,8 +49,8 @@ pub async fn kill_remaining(tree: &ProcessTree) {
             tokio::time::sleep(Duration::from_millis(1)).await;
         }
     }
-    // A process that is leaving its namespaces is not a zombie yet, so it cannot be reaped, and its
-    // children are not ours yet.
+    // A process that is still leaving its namespaces is not a zombie yet, so it cannot be reaped, and its
+    // children have not been reparented yet.
     while Instant::now() < deadline {
         killed.retain(|pid| {
             supervised::reap_orphan(*pid);
@@ -65,7 +65,7 @@ pub async fn kill_remaining(tree: &ProcessTree) {
 
 fn kill_all<'a>(pids: impl Iterator<Item = &'a Pid>) {
     for pid in pids {
-        // Fails only if it is gone.
+        // Fails only if the process has exited.
         let _ = kill(*pid, Signal::SIGKILL);
     }
 }
@@ -73,7 +73,7 @@ fn kill_all<'a>(pids: impl Iterator<Item = &'a Pid>) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::process::tree::Isolation;
+    use crate::process::tree::ProcessScope;
     use std::os::unix::process::CommandExt;
     use std::process::Command;
     use std::sync::mpsc;
@@ -84,7 +84,7 @@ mod tests {
         let leader = Pid::from_raw(child.id().try_into().unwrap());
         child.wait().unwrap();
         let tree = ProcessTree {
-            isolation: Isolation::Session,
+            scope: ProcessScope::Session,
             leader,
         };
         let runtime = tokio::runtime::Builder::new_multi_thread()

@@ -1,16 +1,16 @@
-//! Addresses at which the processes of a node listen, as the kernel reports them.
+//! The addresses on which the processes of a node listen, as reported by the kernel.
 //!
-//! They explain why nothing answers at an expected port. [`super::tree`] finds the processes.
+//! They help to explain why an expected port is closed. [`super::tree`] finds the processes.
 
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
-/// Limit of the file descriptors read per process.
+/// Maximum number of file descriptors inspected per process.
 const DESCRIPTORS_MAX: usize = 10_000;
 
-/// The kernel's tables of a protocol's sockets, and the state of those that wait for requests.
+/// A protocol's socket tables in `/proc`, and the state code of a listening socket.
 #[derive(Clone, Copy)]
 pub struct Protocol {
     tables: [&'static str; 2],
@@ -26,8 +26,8 @@ pub const UDP: Protocol = Protocol {
     state: "07",
 };
 
-/// Returns the addresses at which these processes listen, given their directories in `/proc`.
-/// Processes that are gone or not readable count as not listening.
+/// Returns the listening addresses of these processes, given their directories in `/proc`. Processes that
+/// have exited or are not readable count as not listening.
 pub fn addresses(members: impl Iterator<Item = PathBuf>, protocol: Protocol) -> BTreeSet<SocketAddr> {
     members
         .flat_map(|entry| process_addresses(&entry, protocol))
@@ -59,7 +59,7 @@ fn process_addresses(entry: &Path, protocol: Protocol) -> Vec<SocketAddr> {
         .collect()
 }
 
-/// The local address in a line of the table, if one of these sockets listens there.
+/// The local address in a line of the table, if the line describes a listening socket in `own`.
 fn listener(line: &str, own: &BTreeSet<String>, protocol: Protocol) -> Option<SocketAddr> {
     let fields: Vec<&str> = line.split_ascii_whitespace().collect();
     let (address, state, inode) = (fields.get(1)?, fields.get(3)?, fields.get(9)?);
@@ -68,7 +68,7 @@ fn listener(line: &str, own: &BTreeSet<String>, protocol: Protocol) -> Option<So
         .flatten()
 }
 
-/// Parses `0100007F:1F90`: the address in words of the machine's byte order, and the port.
+/// Parses `0100007F:1F90`: the address as 32-bit words in native byte order, then the port.
 fn parse_address(text: &str) -> Option<SocketAddr> {
     let (ip, port) = text.split_once(':')?;
     let words = (0..ip.len()).step_by(8).map(|at| ip.get(at..at + 8));
@@ -102,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_line_is_no_address() {
+    fn a_malformed_address_is_rejected() {
         for text in [
             "",
             "0100007F",

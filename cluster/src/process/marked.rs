@@ -1,5 +1,5 @@
-//! Finds processes by a mark in their environment, by session and by parent, for nodes without
-//! namespaces of their own.
+//! Finds processes by a marker in their environment, by session and by parent. Used for nodes without
+//! namespaces.
 
 use crate::procfs::Stat;
 use nix::unistd::Pid;
@@ -8,10 +8,10 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 
-/// The environment variable that holds a node's mark.
+/// The environment variable that holds a node's marker.
 pub const MARK_VARIABLE: &str = "HARNESS_NODE";
 
-/// Limit of the environment read per process: Linux's default limit for arguments and environment.
+/// Maximum number of environment bytes read per process: Linux's default limit for arguments and environment.
 const ENVIRONMENT_BYTES_MAX: u64 = 2 << 20;
 
 struct ProcessInfo {
@@ -20,8 +20,8 @@ struct ProcessInfo {
     is_ours: bool,
 }
 
-/// Returns the processes whose [`MARK_VARIABLE`] satisfies `is_ours`, those in the given sessions,
-/// and all their descendants. Excludes zombies and the caller.
+/// Returns the processes with a [`MARK_VARIABLE`] that satisfies `is_ours`, the processes in the given
+/// sessions, and all their descendants. Excludes zombies and the caller.
 pub fn find(is_ours: impl Fn(&[u8]) -> bool, sessions: &BTreeSet<Pid>) -> io::Result<BTreeMap<Pid, PathBuf>> {
     with_descendants(|_, session, entry| {
         sessions.contains(&session) || read_mark(entry).is_some_and(|mark| is_ours(&mark))

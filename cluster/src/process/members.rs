@@ -1,9 +1,9 @@
-//! Lists the processes of a node by its network namespace. A node has the namespace to itself, and
-//! its children cannot leave it, even if they change process group or lose their parent.
+//! Lists the processes of a node by its network namespace. No other process uses that namespace, and the
+//! node's children cannot leave it, even if they change process group or are orphaned.
 //!
-//! Works with the sandbox's own `/proc` and with the machine's, which remains visible where a
-//! container hides parts of it. Processes are read by their number in `/proc` and signalled by
-//! their pid in our own PID namespace.
+//! Works with the sandbox's `/proc` and with the machine's `/proc`, which remains in use where a container
+//! hides parts of it. Processes are read by their number in `/proc` and signalled by their pid in the
+//! harness's PID namespace.
 
 use crate::procfs::Stat;
 use nix::sys::stat::fstat;

@@ -17,22 +17,22 @@ use std::time::{Duration, Instant};
 /// How long to wait for the kernel's confirmation.
 pub const CONFIRM_MAX: Duration = Duration::from_secs(2);
 
-/// Interval between two looks at `/proc`.
+/// Interval between two scans of `/proc`.
 const POLL_INTERVAL: Duration = Duration::from_micros(200);
 
 /// Number of processes that were stopped or resumed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct ProcessCount {
     pub processes: usize,
-    /// Number of their threads.
+    /// Total number of threads in these processes.
     pub threads: usize,
 }
 
 /// Stops all processes of a node.
 ///
 /// # Errors
-/// A phrase: there is no process, or some still run after [`CONFIRM_MAX`]. All of them are resumed
-/// then.
+/// If the node has no process, or some processes still run after [`CONFIRM_MAX`]. All processes are
+/// then resumed.
 pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, Error> {
     // Otherwise the node would continue while its processes are listed, which takes milliseconds.
     tree.signal(Signal::SIGSTOP);
@@ -52,20 +52,20 @@ pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, Error> {
             let states = thread_states(entry);
             counted.threads += states.len();
             if !are_stopped(&states) {
-                // Once more, in case another process resumed it before it was stopped itself.
+                // Signal again, in case another process resumed this process before being stopped itself.
                 let _ = kill(*pid, Signal::SIGSTOP);
                 running.push(describe(*pid, &states));
             }
         }
         let all: Vec<_> = members.keys().copied().collect();
-        // Two equal listings in a row are needed: one can miss a child that was forked while it was
-        // read, by a process that had not been stopped yet.
+        // Require two equal listings in a row, because a single listing can miss a child that a still-running
+        // process forks during the scan.
         let steady = running.is_empty() && confirmed.as_ref() == Some(&all);
         confirmed = running.is_empty().then_some(all);
         if steady { Ok(counted) } else { Err(running) }
     });
     if outcome.is_err() {
-        // The error of the stop matters more than one of the resume.
+        // Report the error of the stop, not any error of the resume.
         tree.signal(Signal::SIGCONT);
         let _ = resume(tree);
     }
@@ -74,11 +74,11 @@ pub fn stop(tree: &ProcessTree) -> Result<ProcessCount, Error> {
 
 /// Resumes all processes of a node.
 ///
-/// Each gets SIGCONT, whatever its state. One in an uninterruptible wait has not taken its SIGSTOP yet,
-/// and would otherwise stop for good when the wait is over.
+/// Each process gets SIGCONT, regardless of its state. A process in an uninterruptible wait has not
+/// handled its SIGSTOP yet, and would otherwise stop permanently when the wait ends.
 ///
 /// # Errors
-/// A phrase: there is no process, or some are still stopped after [`CONFIRM_MAX`].
+/// If the node has no process, or some processes are still stopped after [`CONFIRM_MAX`].
 pub fn resume(tree: &ProcessTree) -> Result<ProcessCount, Error> {
     let mut signalled = BTreeSet::new();
     retry_until_confirmed(tree, |members| {
@@ -135,11 +135,11 @@ fn retry_until_confirmed(
     }
 }
 
-/// Whether a process that was sent SIGSTOP no longer runs its program.
+/// Whether a process that was sent SIGSTOP no longer runs user code.
 ///
-/// One thread in state `T` shows that the stop signal reached all threads. A thread in an
-/// uninterruptible wait (`D`, such as a slow disk) stops before it returns to the program. While no
-/// thread is in `T`, one that did not take the signal may still run.
+/// One thread in state `T` shows that the stop signal has reached all threads. A thread in an uninterruptible
+/// wait (`D`, such as on a slow disk) stops before it returns to user code. If no thread is in `T`, a thread
+/// that did not receive the signal may still run.
 fn are_stopped(states: &[char]) -> bool {
     let cannot_run = |state: &char| matches!(state, 'T' | 't' | 'D' | 'Z' | 'X');
     let got_signal = states.len() == 1 || states.iter().any(|state| matches!(state, 'T' | 't'));

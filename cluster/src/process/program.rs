@@ -1,11 +1,11 @@
-//! A helper program of the harness, such as a client. It reads lines from stdin and writes lines to
-//! stdout; its stderr goes to a log.
+//! A helper program of the harness, such as a client. It reads lines from stdin and writes lines to stdout;
+//! its stderr goes to a log.
 //!
-//! Callers interpret the lines. The program is not trusted: lines have a maximum length, and
-//! everything it started is killed with it.
+//! Callers interpret the lines. The program is not trusted: lines have a maximum length, and its descendants
+//! are killed with it.
 
-use super::tree::{Isolation, ProcessTree};
-use super::{Exit, Supervisor, environment, memory_kills, spawn, supervised, wait_for_exit};
+use super::tree::{ProcessScope, ProcessTree};
+use super::{Exit, Supervisor, environment, oom_kills, spawn, supervised, wait_for_exit};
 use crate::log;
 use crate::process::reaper;
 use descriptor::CommandLine;
@@ -32,14 +32,13 @@ pub struct ProgramSpec<'a> {
     pub dir: &'a Path,
     /// File that stderr is appended to.
     pub log: &'a Path,
-    /// Zero of the run's clock, for the log.
+    /// Time zero of the run's clock, for the log.
     pub epoch: Instant,
-    /// Name for threads and marks.
+    /// Name for threads and the process marker.
     pub name: &'a str,
 }
 
-/// A started program. Dropping it kills it, together with everything it started that is still in
-/// its session.
+/// A started program. Dropping it kills the program and all descendants that are still in its session.
 #[derive(Debug)]
 pub struct Program {
     tree: ProcessTree,
@@ -49,7 +48,7 @@ pub struct Program {
     exit: watch::Receiver<Option<Exit>>,
 }
 
-/// Signals a started program from elsewhere. Without effect once the program has exited.
+/// A handle for signalling a program from other tasks. Has no effect once the program has exited.
 #[derive(Debug, Clone)]
 pub struct ProgramHandle {
     leader: Pid,
@@ -62,7 +61,7 @@ impl ProgramHandle {
         self.signal(Signal::SIGSTOP);
     }
 
-    /// Lets the program go on after a pause (SIGCONT).
+    /// Resumes the program after a pause (SIGCONT).
     pub fn resume(&self) {
         self.signal(Signal::SIGCONT);
     }
@@ -135,13 +134,13 @@ impl Program {
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(stderr_end);
-        let isolation = match reaper::get() {
-            Some(reaper) => Isolation::Mark(reaper.mark(spec.name).into()),
-            None => Isolation::Session,
+        let scope = match reaper::get() {
+            Some(reaper) => ProcessScope::Mark(reaper.mark(spec.name).into()),
+            None => ProcessScope::Session,
         };
         let (mut child, leader, supervised) =
-            supervised::start(|| Ok(spawn(command, &isolation, spec.dir)?.0))?;
-        let tree = ProcessTree { isolation, leader };
+            supervised::start(|| Ok(spawn(command, &scope, spec.dir)?.0))?;
+        let tree = ProcessTree { scope, leader };
         reaper::get().inspect(|reaper| reaper.session_started(leader));
         // An error from here on does not leak the child: dropping it kills it.
         log::note(&note_log, spec.epoch.elapsed(), &format!("started, pid {leader}"))?;
@@ -166,7 +165,7 @@ impl Program {
             // The caller reads stdout.
             other_log: None,
             epoch: spec.epoch,
-            memory_kills: memory_kills(),
+            oom_kills: oom_kills(),
         };
         let (exit_sender, exit) = watch::channel(None);
         tokio::spawn(async move {

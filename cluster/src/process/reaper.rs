@@ -1,19 +1,18 @@
-//! The reaper: a small process beside the harness that kills leftover nodes when the harness dies
-//! for any reason.
+//! The reaper: a small helper process that kills leftover nodes when the harness dies for any reason.
 //!
-//! In the sandbox the kernel does this. Outside it there are two mechanisms. A node asks the kernel
-//! to be killed with the harness (`PR_SET_PDEATHSIG`), which its children do not inherit. The
-//! reaper notices the harness's death because a pipe closes. It then kills every process that
-//! carries this run's mark or is in a session of one of its nodes, and all their descendants. It
-//! also removes the nodes' folders for temporary files.
+//! In the sandbox, the kernel does this. Outside the sandbox there are two mechanisms. First, a node asks the
+//! kernel to kill it when the harness dies (`PR_SET_PDEATHSIG`), but its children do not inherit that
+//! setting. Second, the reaper detects the harness's death when a pipe closes. It then kills every process
+//! that has this run's marker or is in the session of a node, and all their descendants. It also removes the
+//! nodes' temporary directories.
 //!
-//! Nobody has to guess when that is done: the reaper keeps the harness's stdout open until it ends, and
-//! a harness that ends by itself waits for it.
+//! Callers can tell when the cleanup is complete: the reaper keeps the harness's stdout open until it exits,
+//! and a harness that exits normally waits for the reaper.
 //!
-//! While the harness lives, it adopts and reaps the orphans of nodes itself, as a *subreaper*
+//! While the harness is alive, it adopts and reaps the orphans of nodes itself, as a *subreaper*
 //! (`prctl(2)`).
 //!
-//! A process escapes if it left its session and its parents and overwrote its environment.
+//! A process escapes only if it has left its session, been orphaned and overwritten its environment.
 
 use crate::error::{Error, failure};
 use crate::kernel;
@@ -46,7 +45,7 @@ static REAPER: OnceLock<Reaper> = OnceLock::new();
 pub(crate) struct Reaper {
     pid: Pid,
     run: String,
-    /// Parent of the folders for temporary files.
+    /// Parent of the nodes' temporary directories.
     temporary_root: PathBuf,
     /// Announces sessions to the reaper. It closes when the harness dies, or in [`finish`].
     writer: Mutex<Option<PipeWriter>>,
@@ -56,7 +55,7 @@ pub(crate) struct Reaper {
 /// thread or runtime exists.
 ///
 /// # Errors
-/// When other threads exist already, or the kernel refuses a step.
+/// When other threads already exist, or a system call fails.
 pub fn start() -> Result<(), SandboxError> {
     start_with(|| ())
 }
@@ -97,7 +96,7 @@ pub(crate) fn start_with(at_end: impl FnOnce()) -> Result<(), SandboxError> {
     Ok(())
 }
 
-/// Lets the reaper do its work now, if there is one, and waits for its end. Call it last in `main`.
+/// Triggers the reaper's cleanup, if there is a reaper, and waits until it exits. Call this last in `main`.
 pub fn finish() {
     let Some(reaper) = get() else { return };
     lock(&reaper.writer).take();
@@ -114,23 +113,23 @@ pub(crate) fn get() -> Option<&'static Reaper> {
     REAPER.get()
 }
 
-/// The reaper, for a run outside the sandbox.
+/// Returns the reaper, which every run outside the sandbox requires.
 pub(crate) fn require() -> Result<&'static Reaper, Error> {
     get().ok_or_else(|| {
         failure!("a network outside the sandbox needs the reaper: call reaper::start first thing in main")
     })
 }
 
-/// Nodes may create sockets in there, and socket paths are limited to about 100 bytes.
+/// Keep this path short: nodes may create sockets in it, and socket paths are limited to about 100 bytes.
 fn temporary_root(run: &str) -> PathBuf {
     std::env::temp_dir().join(format!("harness-{run}"))
 }
 
-/// Does the work of a reaper that was killed, given its [`Reaper::run`]. Returns the number of killed
+/// Cleans up on behalf of a reaper that was killed, given its [`Reaper::run`]. Returns the number of killed
 /// processes.
 pub(crate) fn kill_run(run: &str) -> usize {
     let killed = kill_all(run, &BTreeSet::new());
-    // The name comes from a file, and must not lead to another folder.
+    // The name comes from a file, so guard against path traversal.
     if run.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-') {
         let _ = fs::remove_dir_all(temporary_root(run));
     }
@@ -138,22 +137,22 @@ pub(crate) fn kill_run(run: &str) -> usize {
 }
 
 impl Reaper {
-    /// Whether it still waits for the end of this process. It ends earlier only if somebody kills it.
+    /// Whether the reaper is still running. It exits before this process only if it is killed.
     pub fn is_alive(&self) -> bool {
         ProcessId::of(self.pid).is_some()
     }
 
-    /// Name of the run, with which the marks of all processes begin.
+    /// The run's ID, which is the prefix of all process markers.
     pub fn run(&self) -> &str {
         &self.run
     }
 
-    /// The mark for processes of a node.
+    /// The marker for the processes of a node.
     pub fn mark(&self, node: &str) -> String {
         format!("{}.{node}", self.run)
     }
 
-    /// Creates an empty folder for a node's temporary files, writable by everyone.
+    /// Creates an empty, world-writable temporary directory for a node.
     pub fn temporary_folder(&self, node: &str) -> io::Result<TemporaryFolder> {
         match fs::create_dir(&self.temporary_root) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
@@ -190,20 +189,21 @@ impl Reaper {
     }
 }
 
-/// A folder for temporary files. Dropping it removes it. Files that a process still writes at that
-/// moment are left to the reaper.
+/// A temporary directory that is removed on drop. Files that a process is still writing at that moment are
+/// left to the reaper.
 #[derive(Debug)]
 pub(crate) struct TemporaryFolder(pub PathBuf);
 
 impl Drop for TemporaryFolder {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
-        // Fails while other nodes have folders in it.
+        // Fails while other nodes still have directories in it.
         let _ = self.0.parent().map(fs::remove_dir);
     }
 }
 
-/// The reaper's main function: waits for the harness to end, then kills and removes what it left.
+/// The reaper's main function: waits for the harness to exit, then kills leftover processes and removes
+/// temporary files.
 fn run_reaper(reader: PipeReader, run: &str, temporary_root: &Path) {
     let mut sessions = BTreeSet::new();
     for line in BufReader::new(reader).lines().map_while(Result::ok) {
@@ -216,7 +216,7 @@ fn run_reaper(reader: PipeReader, run: &str, temporary_root: &Path) {
         }
     }
     kill_all(run, &sessions);
-    // Most runs have no such folder.
+    // Most runs have no such directory.
     let _ = fs::remove_dir_all(temporary_root);
 }
 
@@ -233,7 +233,7 @@ fn kill_all(run: &str, sessions: &BTreeSet<Pid>) -> usize {
             break;
         }
         for pid in found.into_keys() {
-            // Fails only if it is gone.
+            // Fails only if the process has exited.
             let _ = kill(pid, Signal::SIGKILL);
             killed.insert(pid);
         }
@@ -242,11 +242,11 @@ fn kill_all(run: &str, sessions: &BTreeSet<Pid>) -> usize {
     killed.len()
 }
 
-/// Detaches from the harness's signals, terminal, files and working directory. Returns the pipe, and
-/// the harness's stdout, which programs that the reaper starts do not inherit.
+/// Detaches from the harness's signals, terminal, files and working directory. Returns the pipe and a
+/// close-on-exec copy of the harness's stdout.
 fn detach(reader: PipeReader) -> (PipeReader, Option<OwnedFd>) {
     let reader = kernel::close_all_but(reader.into()).into();
-    // Errors are ignored: the reaper does its job in any case, and is at worst a nuisance.
+    // Ignore errors: the reaper still works if any of these steps fails.
     let _ = setsid();
     let _ = SigSet::all().thread_block();
     let _ = prctl::set_name(c"harness-reaper");

@@ -1,11 +1,11 @@
 //! The registry of supervised processes, and the reaping of orphans.
 //!
-//! A supervisor must collect the exit status of its process itself. So whoever finds a dead process
-//! among those of a node asks here first, and reaps it only if it is an orphan.
+//! A supervisor must collect the exit status of its process itself. So code that finds a dead process of a
+//! node checks this registry, and reaps the process only if it is an orphan.
 //!
-//! The harness inherits the orphans of programs without a PID namespace: clients, and nodes outside
-//! the sandbox. It reaps them as soon as they end, because other code may wait until they disappear
-//! from `/proc`.
+//! The harness inherits the orphans of programs without a PID namespace: clients, and nodes outside the
+//! sandbox. It reaps them as soon as they exit, because other code may wait until they disappear from
+//! `/proc`.
 
 use crate::threads::lock;
 use nix::sys::wait::{WaitPidFlag, waitpid};
@@ -19,7 +19,7 @@ use tokio::signal::unix::{SignalKind, signal};
 
 static SUPERVISED: Mutex<BTreeSet<Pid>> = Mutex::new(BTreeSet::new());
 
-/// Registration of a process whose supervisor waits for it. Dropping it ends the registration.
+/// Marks a process as having a supervisor that waits for it. Dropping this unregisters the process.
 #[derive(Debug)]
 pub struct Supervised(Pid);
 
@@ -29,7 +29,8 @@ impl Drop for Supervised {
     }
 }
 
-/// Starts and registers a process. The lock is held meanwhile, so nobody else can reap it first.
+/// Starts and registers a process. The registry stays locked meanwhile, so that the process cannot be reaped
+/// as an orphan.
 pub fn start(spawn: impl FnOnce() -> io::Result<Child>) -> io::Result<(Child, Pid, Supervised)> {
     let mut supervised = lock(&SUPERVISED);
     let child = spawn()?;
@@ -53,7 +54,7 @@ pub async fn wait(child: &mut Child) -> io::Result<ExitStatus> {
     let Ok(mut child_ended) = signal(SignalKind::child()) else {
         return child.wait().await;
     };
-    // Some may have ended before the signal handler existed.
+    // Orphans may have exited before the signal handler was installed.
     reap_orphans();
     loop {
         tokio::select! {

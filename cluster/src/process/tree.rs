@@ -1,7 +1,7 @@
-//! Finds all processes of a node, including those that left its process group or lost their parent.
+//! Finds all processes of a node, including processes that left its process group or were orphaned.
 //!
-//! In the sandbox a node has its own network namespace, which its processes cannot leave. Elsewhere
-//! a mark in the environment identifies them, which they inherit and rarely lose.
+//! In the sandbox, a node has a separate network namespace, which its processes cannot leave. Elsewhere,
+//! processes are identified by an environment marker, which they inherit and rarely lose.
 
 use super::{Control, ProcessCount, listening, marked, members, pause};
 use crate::error::Error;
@@ -16,31 +16,31 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// What separates the processes of a node from all others.
+/// How the processes of a node are distinguished from all other processes.
 #[derive(Debug, Clone)]
-pub enum Isolation {
+pub enum ProcessScope {
     /// The node's own namespaces, which no child leaves.
     Namespaces(Arc<Namespaces>),
-    /// A mark in the environment, which children inherit.
+    /// A marker in the environment, which children inherit.
     Mark(Arc<str>),
-    /// Only the session and process group of the leader, for programs whose descendants are cleaned
-    /// up elsewhere.
+    /// Only the leader's session and process group. For programs that have their descendants cleaned up
+    /// elsewhere.
     Session,
 
-    /// A service that somebody else has started: these processes and their descendants.
+    /// An attached service: these processes and their descendants.
     Service(Arc<[ProcessId]>),
 }
 
-/// A process that cannot be mistaken for a later one with the same number.
+/// A pid with its start time, which is safe against pid reuse.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct ProcessId {
     pub pid: i32,
-    /// When it started, in ticks since the machine did.
+    /// Start time, in clock ticks since boot.
     started: u64,
 }
 
 impl ProcessId {
-    /// The process that has this number now.
+    /// Identifies the live process that currently has this pid.
     pub fn of(pid: Pid) -> Option<ProcessId> {
         let stat = Stat::new(std::fs::read(format!("/proc/{pid}/stat")).ok()?);
         let is_alive = !matches!(stat.state()?, 'Z' | 'X');
@@ -54,7 +54,7 @@ impl ProcessId {
         ProcessId::of(Pid::from_raw(self.pid)) == Some(self)
     }
 
-    /// Sends it a signal, unless it has ended.
+    /// Sends a signal to the process, unless it has exited.
     pub fn signal(self, signal: Signal) {
         if self.exists() {
             // Fails only if it has ended since.
@@ -63,29 +63,28 @@ impl ProcessId {
     }
 }
 
-/// The processes of one run of a node.
+/// The processes of one start of a node.
 #[derive(Debug, Clone)]
 pub struct ProcessTree {
-    pub isolation: Isolation,
+    pub scope: ProcessScope,
     /// The process that was started. It leads a session and a process group.
     pub leader: Pid,
 }
 
 impl ProcessTree {
-    /// The processes that exist now, with their directories in `/proc`. Empty for
-    /// [`Isolation::Session`].
+    /// The current processes, with their directories in `/proc`. Empty for [`ProcessScope::Session`].
     ///
-    /// With a mark, these are the processes that carry it, those in the leader's session, and all
-    /// their descendants. A process that left the session, lost its parents and overwrote its
-    /// environment is not found.
+    /// With a marker, these are the marked processes, the processes in the leader's session, and all their
+    /// descendants. A process that left the session, was orphaned and overwrote its environment is not
+    /// found.
     ///
     /// # Errors
     /// When the processes cannot be listed.
     pub fn members(&self) -> io::Result<BTreeMap<Pid, PathBuf>> {
-        match &self.isolation {
-            Isolation::Namespaces(namespaces) => members::in_namespace(namespaces.network()),
-            Isolation::Session => Ok(BTreeMap::new()),
-            Isolation::Service(roots) => {
+        match &self.scope {
+            ProcessScope::Namespaces(namespaces) => members::in_namespace(namespaces.network()),
+            ProcessScope::Session => Ok(BTreeMap::new()),
+            ProcessScope::Service(roots) => {
                 let roots: Vec<i32> = roots
                     .iter()
                     .filter(|root| root.exists())
@@ -93,7 +92,7 @@ impl ProcessTree {
                     .collect();
                 marked::with_descendants(|pid, _, _| roots.contains(&pid.as_raw()))
             }
-            Isolation::Mark(mark) => marked::find(
+            ProcessScope::Mark(mark) => marked::find(
                 |variable| variable == mark.as_bytes(),
                 &BTreeSet::from([self.leader]),
             ),
@@ -102,10 +101,10 @@ impl ProcessTree {
 }
 
 impl Control for ProcessTree {
-    /// Sends a signal to the process group. A service need not have one of its own, so its processes
-    /// get the signal one by one.
+    /// Sends a signal to the process group. A service may share its group with other programs, so its
+    /// processes are signalled individually.
     fn signal(&self, signal: Signal) {
-        let Isolation::Service(_) = self.isolation else {
+        let ProcessScope::Service(_) = self.scope else {
             // Fails only if no process is left.
             let _ = killpg(self.leader, signal);
             return;

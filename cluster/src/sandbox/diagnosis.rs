@@ -1,14 +1,14 @@
-//! Explains why a machine refuses the sandbox, and what its owner can do about it.
+//! Explains why a machine refuses the sandbox, and how to fix it.
 //!
-//! The kernel has few error codes for many causes. This module reads the settings that can be
-//! responsible and names the first that explains the error.
+//! The kernel uses few error codes for many causes. This module reads the settings that may be responsible,
+//! and names the first setting that explains the error.
 
 use crate::error::Missing;
 use nix::errno::Errno;
 use std::io;
 use std::sync::OnceLock;
 
-/// Why the sandbox could not be entered, or the reaper not be started.
+/// Why the sandbox could not be entered, or the reaper could not be started.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SandboxError {
@@ -40,14 +40,14 @@ impl SandboxError {
     }
 }
 
-/// What the user may do who runs the harness.
+/// The privilege level of the user who runs the harness.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Privilege {
     /// An ordinary user.
     User,
     /// Root in a container, without CAP_SYS_ADMIN on the machine.
     ContainerRoot,
-    /// Root with CAP_SYS_ADMIN, to whom the `kernel.` settings do not apply.
+    /// Root with CAP_SYS_ADMIN, which is exempt from the `kernel.` settings.
     Root,
 }
 
@@ -64,7 +64,7 @@ pub(crate) fn remember_privilege() {
     });
 }
 
-/// The user namespace of the machine, whose number is fixed in the kernel (`PROC_USER_INIT_INO`).
+/// The initial user namespace. Its inode number is fixed in the kernel (`PROC_USER_INIT_INO`).
 const FIRST_USER_NAMESPACE: &str = "user:[4026531837]";
 /// Number of the capability in the kernel's sets.
 const CAP_SYS_ADMIN: u32 = 21;
@@ -95,9 +95,9 @@ pub(crate) fn diagnose_mapping(error: &io::Error) -> Missing {
     })
 }
 
-/// Settings that disable namespaces: name, value that does so, recommended value. The `kernel.`
-/// settings do not apply to [`Privilege::Root`].
-const SWITCHES: [(&str, i64, i64); 7] = [
+/// Sysctls that can disable namespaces: name, disabling value, recommended value. The `kernel.` settings do
+/// not apply to [`Privilege::Root`].
+const DISABLING_SYSCTLS: [(&str, i64, i64); 7] = [
     ("kernel.unprivileged_userns_clone", 0, 1),
     ("kernel.apparmor_restrict_unprivileged_userns", 1, 0),
     ("user.max_user_namespaces", 0, 15_000),
@@ -109,17 +109,17 @@ const SWITCHES: [(&str, i64, i64); 7] = [
 
 fn disabled_by_setting() -> Option<Missing> {
     remember_privilege();
-    find_switch(*PRIVILEGE.get()?, |setting| {
+    find_disabling_sysctl(*PRIVILEGE.get()?, |setting| {
         let text = std::fs::read_to_string(format!("/proc/sys/{}", setting.replace('.', "/"))).ok()?;
         text.trim().parse().ok()
     })
 }
 
 /// Finds the first setting that disables namespaces for this user.
-fn find_switch(privilege: Privilege, setting: impl Fn(&str) -> Option<i64>) -> Option<Missing> {
+fn find_disabling_sysctl(privilege: Privilege, setting: impl Fn(&str) -> Option<i64>) -> Option<Missing> {
     let applies = |name: &str| privilege != Privilege::Root || !name.starts_with("kernel.");
-    let mut switches = SWITCHES.iter();
-    let (name, off, on) = switches.find(|(name, off, _)| applies(name) && setting(name) == Some(*off))?;
+    let mut sysctls = DISABLING_SYSCTLS.iter();
+    let (name, off, on) = sysctls.find(|(name, off, _)| applies(name) && setting(name) == Some(*off))?;
     let place = match privilege {
         Privilege::User if name.starts_with("kernel.") => ", or run as root",
         Privilege::ContainerRoot => " on the host of this container",
@@ -157,8 +157,8 @@ pub(crate) fn diagnose_tun(error: &io::Error) -> Missing {
             "/dev/net/tun is missing",
             "`sudo modprobe tun`; in a container, start it with `--device /dev/net/tun`",
         ),
-        // 0666 is Debian's default mode for the device. It is harmless, because creating an
-        // interface also requires a network namespace of one's own.
+        // 0666 is Debian's default mode for the device. It is harmless, because creating an interface also
+        // requires privileges in the network namespace.
         io::ErrorKind::PermissionDenied => (
             "this user may not open /dev/net/tun",
             "`sudo chmod 0666 /dev/net/tun` (the mode that udev gives it), or run as root; \
@@ -182,15 +182,15 @@ mod tests {
 
     #[test]
     fn a_disabling_setting_is_named_with_the_command_that_changes_it() {
-        for (name, off, on) in SWITCHES {
+        for (name, off, on) in DISABLING_SYSCTLS {
             for user in [Privilege::User, Privilege::ContainerRoot] {
-                let missing = find_switch(user, with(name, off)).unwrap();
+                let missing = find_disabling_sysctl(user, with(name, off)).unwrap();
                 assert!(missing.reason.contains(&format!("{name} = {off}")), "{missing}");
                 let command = format!("sudo sysctl -w {name}={on}");
                 assert!(missing.fix.contains(&command), "{missing}");
-                assert_eq!(find_switch(user, with(name, on)), None);
+                assert_eq!(find_disabling_sysctl(user, with(name, on)), None);
             }
-            let of_root = find_switch(Privilege::Root, with(name, off));
+            let of_root = find_disabling_sysctl(Privilege::Root, with(name, off));
             assert_eq!(of_root.is_some(), name.starts_with("user."), "{name}");
         }
     }

@@ -1,14 +1,15 @@
-//! User and group ids inside the sandbox.
+//! User and group IDs inside the sandbox.
 //!
-//! An ordinary user may map a single id, its own. It becomes 0 inside, which allows the inside to
-//! configure its network. Root maps every id to itself and so keeps access to everyone's files. If
-//! root may not do that, as in a container without the capability, it maps only itself.
+//! An unprivileged user may map only their own ID. It becomes 0 in the sandbox, which allows the harness to
+//! configure its network. Root maps every ID to itself and so keeps access to all files. If root may not do
+//! that, as in a container without the capability, it maps only its own ID.
 //!
-//! An image whose programs change to other users needs more ids. Ordinary users have them where the machine
-//! lists a range of ids for them in `/etc/subuid`, for which the program `newuidmap` is responsible.
+//! An image whose programs change to other users needs more IDs. Unprivileged users get them through
+//! `newuidmap`, if `/etc/subuid` lists a range for them.
 //!
-//! Some servers refuse to run as root. A node's programs can be another user in a further namespace,
-//! which needs no privileges either. For the file system they remain the user who runs the harness.
+//! Some servers refuse to run as root. A node's programs can appear as another user in a nested user
+//! namespace, which needs no privileges either. For the file system, they remain the user who runs the
+//! harness.
 
 use crate::kernel::UserMaps;
 use nix::unistd::{Pid, getegid, geteuid};
@@ -16,7 +17,7 @@ use std::fs;
 use std::io;
 use std::process::Command;
 
-/// The ids of this process, and those it can map.
+/// The user and group of this process, and the IDs that it can map.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Identity {
     user: u32,
@@ -39,10 +40,10 @@ impl Identity {
         })
     }
 
-    /// Writes the id maps of a process that was just cloned into a new user namespace.
+    /// Writes the ID maps of a process that was just cloned into a new user namespace.
     ///
     /// # Errors
-    /// Those of the kernel, when it allows neither map.
+    /// If the kernel rejects both the full map and the single-ID map.
     pub fn map_into(&self, process: Pid, ids: Ids) -> io::Result<()> {
         if ids == Ids::Subordinate && self.user != 0 && self.map_range(process).is_some() {
             return Ok(());
@@ -58,7 +59,7 @@ impl Identity {
         // access.
         write("setgroups", "deny")?;
         match write("gid_map", &format!("0 {} 1", self.group)) {
-            // A map can be written only once: for root, the first attempt got this far.
+            // A map can be written only once, and root's first attempt may already have written it.
             Err(_) if self.user == 0 => {}
             other => other?,
         }
@@ -66,17 +67,17 @@ impl Identity {
     }
 }
 
-/// The users that programs in the sandbox can be.
+/// Which user IDs are available to programs in the sandbox.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ids {
-    /// Only the user who runs the harness. Root can always be everybody.
+    /// Only the user who runs the harness. If that is root, all IDs are available.
     Own,
-    /// Others too, if this machine has a range of ids for the user.
+    /// Also the user's subordinate IDs from `/etc/subuid`, if there are any.
     Subordinate,
 }
 
 impl Identity {
-    /// Maps the user's range of ids as well. `None` if that is not possible, and nothing was mapped.
+    /// Maps the user's ID and subordinate ID range. Returns `None` if that is not possible.
     fn map_range(&self, process: Pid) -> Option<()> {
         let name = user_name(self.user);
         let range = |file: &str| find_range(&fs::read_to_string(file).ok()?, &name, self.user);
@@ -91,13 +92,13 @@ impl Identity {
         };
         map("newgidmap", self.group, groups)?;
         map("newuidmap", self.user, users).or_else(|| {
-            // The groups cannot be mapped again, so the user has to be the only one.
+            // The group map is already written and cannot be redone, so map just the single user.
             fs::write(format!("/proc/{process}/uid_map"), format!("0 {} 1", self.user)).ok()
         })
     }
 }
 
-/// The first id and the number of ids that a line of subuid(5) gives to a user: `name:100000:65536`.
+/// Finds a user's first subordinate ID and the ID count in subuid(5) text, such as `name:100000:65536`.
 fn find_range(text: &str, name: &str, id: u32) -> Option<(u32, u32)> {
     text.lines().find_map(|line| {
         let mut fields = line.trim().split(':');
@@ -125,8 +126,8 @@ pub fn has_other_users() -> bool {
     counts.filter_map(|count| count.parse::<u64>().ok()).sum::<u64>() > 1
 }
 
-/// The id maps with which a process of ours is another user. `None` if this machine has no user of
-/// this name.
+/// The ID maps that make a child process appear as the named user. `None` if this machine has no such
+/// user.
 ///
 /// # Errors
 /// When the user database cannot be read.
@@ -140,7 +141,7 @@ pub fn maps_of_user(name: &str) -> io::Result<Option<UserMaps>> {
 }
 
 impl UserMaps {
-    /// The maps with which we are the user and the group with these ids.
+    /// Maps the current user and group to these IDs.
     pub fn new((user, group): (u32, u32)) -> UserMaps {
         UserMaps {
             users: format!("{user} {} 1\n", geteuid()),
@@ -155,8 +156,8 @@ fn parse_ids(line: &str) -> Option<(u32, u32)> {
     Some((ids.next()??, ids.next()??))
 }
 
-/// Builds the map that gives each id of this namespace to itself. The fields of a line are the
-/// first id inside, the first id outside, and the count (user_namespaces(7)).
+/// Builds a map from each ID of this namespace to itself. The fields of a line are the first ID inside, the
+/// first ID outside, and the count (user_namespaces(7)).
 fn identity_map(map: &str) -> String {
     let mut text = String::new();
     for line in map.lines() {

@@ -1,14 +1,14 @@
-//! The namespaces that turn a node into a machine of its own, with its own pids, System V shared
-//! memory, `/dev/shm` and `/tmp`.
+//! The namespaces that make a node behave like a separate machine, with private pids, System V shared memory,
+//! `/dev/shm` and `/tmp`.
 //!
-//! They last as long as the node is part of the run: what a killed process leaves in memory is
-//! still there at the next start. A power failure clears it ([`Namespaces::lose_memory`]).
+//! The namespaces last as long as the node is part of the run, so shared memory that a killed process leaves
+//! behind is still there at the next start. A power failure clears it ([`Namespaces::lose_memory`]).
 //!
-//! Process 1 of a node is an idle clone of the harness. It adopts orphans, and because it ignores
-//! SIGCHLD, the kernel removes them at once. It stays in the harness's network namespace, so that
-//! pausing or killing the node does not affect it.
+//! PID 1 of a node is an idle clone of the harness. It adopts orphans, and because it ignores SIGCHLD, the
+//! kernel reaps them immediately. It stays in the harness's network namespace, so that pausing or killing the
+//! node does not affect it.
 //!
-//! Namespaces belong to threads. Code that enters one here runs on a thread that ends right after.
+//! Namespaces are per thread. Code in this module that enters a namespace runs on a throwaway thread.
 
 use super::NONE;
 use super::diagnosis::diagnose_namespaces;
@@ -35,15 +35,15 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 
-/// Candidates for the distance between the first pids of two nodes, the largest that fits first.
+/// Candidates for the distance between the first pids of two nodes, in order of preference.
 const PID_DISTANCES: [u32; 3] = [10_000, 1_000, 100];
 
 /// The files that a node sees.
 #[derive(Debug, Clone)]
 pub enum Files {
-    /// Those of the machine, but for `/tmp` and `/dev/shm`.
+    /// The machine's files, except for a private `/tmp` and `/dev/shm`.
     Machine(Needs),
-    /// Those of a container image.
+    /// The files of a container image.
     Image(Root),
 }
 
@@ -55,20 +55,20 @@ pub struct Namespaces {
     processes: OwnedFd,
     init: Pid,
     memory: Mutex<VolatileMemory>,
-    /// Makes the node's processes another user.
+    /// If set, the node's processes appear as another user.
     user: Option<Arc<UserMaps>>,
     image: Option<InImage>,
 }
 
-/// What only nodes in an image have.
+/// Additional state of a node in a container image.
 #[derive(Debug)]
 struct InImage {
     host_name: Arc<OwnedFd>,
-    /// Where its programs start.
+    /// The working directory of the node's programs.
     working_dir: PathBuf,
 }
 
-/// What a power failure clears.
+/// The state that a power failure clears.
 #[derive(Debug)]
 struct VolatileMemory {
     /// Namespace of System V objects and POSIX message queues.
@@ -78,11 +78,11 @@ struct VolatileMemory {
 }
 
 impl Namespaces {
-    /// Creates the namespaces of the node with this index (from 1) out of `nodes`, next to its
-    /// existing network namespace. With `user`, its processes are that user.
+    /// Creates a node's namespaces, in addition to its existing network namespace. `index` is the node's
+    /// position, starting at 1, among `nodes` nodes. With `user`, the node's processes run as that user.
     ///
     /// # Errors
-    /// What this machine refuses.
+    /// Names the step that this machine refuses, and the remedy.
     pub fn new(
         index: usize,
         nodes: usize,
@@ -116,16 +116,16 @@ impl Namespaces {
         &self.network
     }
 
-    /// Path of the node's `/dev/shm` for this process.
+    /// A path through which this process can access the node's `/dev/shm`.
     pub fn shared_memory(&self) -> PathBuf {
         format!("/proc/self/fd/{}", lock(&self.memory).shared.as_raw_fd()).into()
     }
 
-    /// Starts a process of the node through `start`, which must use the [`NamespaceEntry`]. Also
-    /// returns the pid within the node. `dir` is its working directory, unless the image has one.
+    /// Starts a process of the node through `start`, which must use the [`NamespaceEntry`]. Also returns
+    /// the pid inside the node. `dir` is the working directory, unless the node runs in an image.
     ///
     /// # Errors
-    /// Those of `start`.
+    /// If entering the PID namespace or `start` fails.
     pub fn start<T: Send>(
         &self,
         dir: &Path,
@@ -156,14 +156,15 @@ impl Namespaces {
     }
 
     /// Clears the node's memory, as a power failure does: `/dev/shm`, shared memory segments, semaphores
-    /// and message queues, and `/tmp` where it is not part of an image. The node must have no processes.
+    /// and message queues, and `/tmp` unless it is part of an image. The node must have no processes.
     ///
     /// # Errors
-    /// Those of the kernel.
+    /// If a system call fails.
     pub fn lose_memory(&self, files: &Files) -> io::Result<()> {
         let memory = on_new_thread(|| {
             let own = open_own_namespaces()?;
-            // The disks of a node are new after a power failure, which its own mounts do not notice.
+            // A power failure remounts the node's disk, and the container's bind mounts would keep the old
+            // mount.
             let disks = match files {
                 Files::Machine(_) => Vec::new(),
                 Files::Image(root) => root.copy_folders()?,
@@ -189,15 +190,15 @@ impl Drop for Namespaces {
         // The kernel then kills all other processes in the namespace.
         let _ = kill(self.init, Signal::SIGKILL);
         let init = self.init;
-        // On a separate thread, because init is gone only after all other processes, and this
-        // thread may be about to wait for some of those.
+        // Wait on a separate thread: init exits only after all other processes have been reaped, and this
+        // thread may be the one to reap them.
         let waiter = std::thread::Builder::new().spawn(move || waitpid(init, None));
         drop(waiter);
     }
 }
 
 impl VolatileMemory {
-    /// Gives the calling thread fresh, empty memory.
+    /// Gives the calling thread a new IPC namespace and empty in-memory file systems.
     fn fresh(own: &OwnedFd, files: &Files) -> io::Result<VolatileMemory> {
         let shared = match files {
             Files::Machine(needs) => private::mount_private(needs)?,
@@ -220,7 +221,7 @@ fn build(
 ) -> io::Result<Namespaces> {
     let own = open_own_namespaces()?;
     unshare(CloneFlags::CLONE_NEWNS)?;
-    // Disks mounted later by the harness appear in here; mounts made in here stay in here.
+    // Disks that the harness mounts later propagate into this namespace, but not the other way.
     mount(NONE, "/", NONE, MsFlags::MS_REC | MsFlags::MS_SLAVE, NONE)?;
     let mounts = Arc::new(namespace(&own, "mnt")?);
     unshare(CloneFlags::CLONE_NEWPID)?;
@@ -258,8 +259,7 @@ fn enter_image(own: &OwnedFd, root: &Root) -> io::Result<InImage> {
     })
 }
 
-/// Starts process 1 of the PID namespace for the calling thread's children, and waits until it is
-/// ready.
+/// Starts PID 1 of the PID namespace for the calling thread's children, and waits until it is ready.
 fn start_init(title: &str, last_pid: u32) -> io::Result<Pid> {
     let stat = std::fs::read("/proc/self/stat").map(Stat::new);
     let arguments = stat
@@ -281,7 +281,7 @@ fn start_init(title: &str, last_pid: u32) -> io::Result<Pid> {
     Ok(init)
 }
 
-/// Main function of a node's process 1. As the clone of one thread among many, it only makes system
+/// Main function of a node's PID 1. It is cloned from a multi-threaded process, so it only makes system
 /// calls; it neither allocates nor locks.
 fn run_init(ready_writer: PipeWriter, last_pid: &[u8]) -> ! {
     // Errors are ignored: init works well enough without any of these steps.
@@ -296,8 +296,8 @@ fn run_init(ready_writer: PipeWriter, last_pid: &[u8]) -> ! {
     // Refused where parts of /proc are hidden, as in most containers; see `set_up_mounts`.
     let flags = MsFlags::MS_NOSUID | MsFlags::MS_NODEV | MsFlags::MS_NOEXEC;
     let _ = mount(Some("proc"), "/proc", Some("proc"), flags, NONE);
-    // Each node numbers its processes from a different start. A lock file with another node's pid
-    // then never names one of this node's processes. Kernels without this file start at 2.
+    // Each node numbers its processes from a different start, so a lock file with another node's pid never
+    // names a process of this node. On kernels without this file, pids start at 2.
     let path = "/proc/sys/kernel/ns_last_pid";
     if let Ok(counter) = open(path, OFlag::O_WRONLY | OFlag::O_CLOEXEC, Mode::empty()) {
         let _ = write(&counter, last_pid);
@@ -309,8 +309,8 @@ fn run_init(ready_writer: PipeWriter, last_pid: &[u8]) -> ! {
     }
 }
 
-/// Distance between the first pids of two nodes: large enough that a node is unlikely to reach the
-/// numbers of the next.
+/// Distance between the first pids of two nodes: large enough that a node is unlikely to reach the next
+/// node's range.
 fn pid_distance(nodes: usize) -> u32 {
     let pid_max = fs::read_to_string("/proc/sys/kernel/pid_max").unwrap_or_default();
     let pid_max = pid_max.trim().parse().unwrap_or(32_768);
@@ -318,8 +318,8 @@ fn pid_distance(nodes: usize) -> u32 {
     PID_DISTANCES.into_iter().find(fits).unwrap_or(1)
 }
 
-/// Opens the directory of the calling thread's namespaces. Must come first, because `/proc` may
-/// soon be that of a node, in which this thread does not appear.
+/// Opens the calling thread's namespace directory. Must be called first, because `/proc` may later be
+/// replaced by a node's `/proc`, in which this thread does not appear.
 fn open_own_namespaces() -> io::Result<OwnedFd> {
     let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
     Ok(open("/proc/thread-self/ns", flags, Mode::empty())?)

@@ -1,8 +1,8 @@
-//! The half of the harness outside the sandbox. It forwards signals, waits, and adopts the exit
-//! code of the inside.
+//! The outside process of the sandbox. It forwards signals, waits, and adopts the exit code of the inside
+//! process.
 //!
-//! It must outlive the inside, which dies with it. So it must not die of a signal that it should
-//! forward: it blocks them and fetches them one by one.
+//! The inside process dies with the outside process, so a signal that should be forwarded must not terminate
+//! the outside process. It therefore blocks these signals and receives them synchronously.
 
 use super::diagnosis::{SandboxError, diagnose_mapping};
 use super::identity::{Identity, Ids};
@@ -14,7 +14,7 @@ use nix::unistd::Pid;
 use std::fs;
 use std::io::{PipeWriter, Write};
 
-/// Forwarded signals. Others affect the outside like any process.
+/// The signals that are forwarded. Other signals have their usual effect on the outside process.
 const FORWARDED: [Signal; 4] = [Signal::SIGINT, Signal::SIGTERM, Signal::SIGHUP, Signal::SIGQUIT];
 
 /// Blocks the forwarded signals and SIGCHLD. Returns the previous signal mask.
@@ -30,11 +30,11 @@ fn awaited_signals() -> SigSet {
     FORWARDED.into_iter().chain([Signal::SIGCHLD]).collect()
 }
 
-/// Maps the user id of the inside, which lets it proceed, then serves it until it ends. Returns its
-/// exit code.
+/// Maps the user ID of the inside process and lets it proceed, then forwards signals until it exits. Returns
+/// its exit code.
 ///
-/// `start_signal` stays open all the while: its closing tells the inside that we died, until it has
-/// asked the kernel for a death signal.
+/// `start_signal` stays open throughout. Until the inside process has requested a parent-death signal, it
+/// detects the death of this process by that pipe closing.
 pub fn supervise(
     inside: Pid,
     identity: &Identity,
@@ -45,7 +45,7 @@ pub fn supervise(
         .map_into(inside, ids)
         .and_then(|()| start_signal.write_all(&[1]));
     if let Err(error) = mapped {
-        // Both fail only if it is gone already.
+        // Both calls fail only if the process has already exited.
         let _ = kill(inside, Signal::SIGKILL);
         let _ = waitpid(inside, None);
         return Err(SandboxError::Refused(diagnose_mapping(&error)));
@@ -67,9 +67,9 @@ pub fn supervise(
     }
 }
 
-/// Forwards a signal to the inside. The kernel protects process 1 of a namespace from signals that
-/// it does not handle. If such a signal would end any other program, the inside is killed instead,
-/// and the signal is returned as the cause.
+/// Forwards a signal to the inside process. The kernel protects PID 1 of a namespace from unhandled signals.
+/// So if the signal would terminate a normal process, this sends SIGKILL instead and returns the original
+/// signal as the cause.
 fn forward(signal: Signal, inside: Pid) -> Option<Signal> {
     let status = fs::read_to_string(format!("/proc/{inside}/status")).unwrap_or_default();
     let (to_send, cause) = match disposition(&status, signal) {
@@ -77,7 +77,7 @@ fn forward(signal: Signal, inside: Pid) -> Option<Signal> {
         Disposition::Ignores => return None,
         Disposition::Default => (Signal::SIGKILL, Some(signal)),
     };
-    // Fails only if it has ended, which the next SIGCHLD reports.
+    // Fails only if the process has exited, which the next SIGCHLD reports.
     let _ = kill(inside, to_send);
     cause
 }

@@ -1,11 +1,11 @@
-//! Private `/tmp` and `/dev/shm`: fresh in-memory file systems that hide the machine's own.
+//! Private `/tmp` and `/dev/shm`: fresh in-memory file systems that hide the machine's directories.
 //!
-//! A fresh one contains only what the run needs from the directory underneath, such as the run's
-//! folder or a program. Folders are bind-mounted. Small files are copied, because programs may want
-//! to remove or replace them, which a bind mount does not allow.
+//! Each contains only the entries that the run needs from the hidden directory, such as the run's directory
+//! or a program. Directories are bind-mounted. Small files are copied, because programs may want to remove or
+//! replace them, which a bind mount does not allow.
 //!
-//! All functions change the mounts of the calling thread. Callers are `namespaces`, for each node,
-//! and [`crate::clock`], for the sandbox as a whole.
+//! All functions change the mounts of the calling thread. Callers are `namespaces`, for each node, and
+//! [`crate::clock`], for the sandbox as a whole.
 
 use super::{NONE, has_own_mounts};
 use crate::threads::lock;
@@ -28,7 +28,7 @@ const TEMPORARY: &str = "/tmp";
 /// Directory for POSIX shared memory.
 pub const SHARED_MEMORY: &str = "/dev/shm";
 
-/// Services have their folders for sockets and lock files in here.
+/// Parent of the service directories, which hold sockets and lock files.
 const SERVICES: &str = "/run";
 
 /// Files up to this size are copied, unless they are programs.
@@ -36,28 +36,27 @@ const COPY_BYTES_MAX: u64 = 1 << 20;
 
 const FLAGS: MsFlags = MsFlags::MS_NOSUID.union(MsFlags::MS_NODEV);
 
-/// What a node needs from the machine's `/tmp` and `/dev/shm`, although it has its own.
+/// The entries of the machine's `/tmp` and `/dev/shm` that a node needs in its private copies.
 #[derive(Debug, Clone, Default)]
 pub struct Needs {
-    /// Paths, and texts that contain paths: the run's folder, commands, values of environment
-    /// variables.
+    /// Paths, and texts that contain paths: the run's directory, commands, values of environment variables.
     pub texts: Vec<String>,
-    /// The descriptor's folder. If that is `/tmp` itself, all files directly in it are needed.
+    /// The descriptor's directory. If that is `/tmp` itself, all files directly in it are needed.
     pub folder: PathBuf,
-    /// Whether the node's programs are another user, who owns the folders of services.
+    /// Whether the node's programs run as another user, who must then own the service directories.
     pub has_user: bool,
 }
 
-/// Mounts a fresh `/tmp` and `/dev/shm` for the calling thread, and fresh folders for services.
-/// Returns the directory of the shared memory.
+/// Mounts a fresh `/tmp`, `/dev/shm` and service directories for the calling thread. Returns a handle
+/// to the new `/dev/shm`.
 ///
 /// # Errors
-/// Those of the kernel, when a file system cannot be mounted or a needed entry cannot be carried
-/// over.
+/// When a file system cannot be mounted, or a needed entry cannot be copied or bind-mounted.
 pub fn mount_private(needs: &Needs) -> io::Result<OwnedFd> {
     let temporary = fs::canonicalize(TEMPORARY)?;
     let shared = fs::canonicalize(SHARED_MEMORY)?;
-    // Each one is filled at a place where it hides nothing that it needs, and then moved.
+    // Fill each file system at a temporary mount point, where it does not hide its sources, and then move it
+    // into place.
     mount_private_at(&temporary, TEMPORARY, &shared, needs)?;
     let aside = temporary.join(".harness-shared-memory");
     fs::create_dir(&aside)?;
@@ -78,23 +77,23 @@ pub fn mount_private(needs: &Needs) -> io::Result<OwnedFd> {
     Ok(open(&shared, flags, Mode::empty())?)
 }
 
-/// Unmounts everything that [`mount_private`] mounted, with its contents.
+/// Unmounts everything that [`mount_private`] mounted, discarding its contents.
 ///
 /// # Errors
-/// Those of the kernel.
+/// If `/tmp` or `/dev/shm` cannot be unmounted.
 pub fn unmount_private() -> io::Result<()> {
     let temporary = fs::canonicalize(TEMPORARY)?;
     let shared = fs::canonicalize(SHARED_MEMORY)?;
     for folder in service_folders(&Needs::default()) {
-        // Fails for folders that were needed and therefore not hidden.
+        // Fails for directories that were needed and therefore not hidden.
         let _ = umount2(&folder, MntFlags::MNT_DETACH);
     }
     umount2(&shared, MntFlags::MNT_DETACH)?;
     Ok(umount2(&temporary, MntFlags::MNT_DETACH)?)
 }
 
-/// Finds a file or folder of the machine that these texts name but a node with these needs does not
-/// see.
+/// Finds a file or directory that `texts` mention and that exists on the machine, but is hidden from a node
+/// with these `needs`.
 pub fn hidden_path(texts: &[String], needs: &Needs) -> Option<PathBuf> {
     let mentioned = Needs {
         texts: texts.to_vec(),
@@ -113,7 +112,7 @@ fn mount_private_at(path: &Path, name: &str, aside: &Path, needs: &Needs) -> io:
     mount_memory(aside, "mode=1777,size=50%")?;
     for entry in needed_entries(path, name, needs) {
         match copy_or_bind(&path.join(&entry), &aside.join(&entry)) {
-            // Gone meanwhile, or not readable for us.
+            // The entry has disappeared meanwhile, or is not readable.
             Err(error)
                 if matches!(
                     error.kind(),
@@ -129,7 +128,7 @@ pub fn mount_memory(path: &Path, options: &str) -> Result<(), Errno> {
     mount(Some("tmpfs"), path, Some("tmpfs"), FLAGS, Some(options))
 }
 
-/// Makes a file or folder of the machine available at another path.
+/// Makes a file or directory of the machine available at another path.
 fn copy_or_bind(from: &Path, to: &Path) -> io::Result<()> {
     let found = fs::symlink_metadata(from)?;
     let kind = found.file_type();
@@ -229,9 +228,8 @@ fn mentioned_entries(path: &Path, name: &str, text: &str) -> Vec<String> {
     entries
 }
 
-/// The folders in `/run` that belong to a service's own user. Root's folders are for everyone. To
-/// an ordinary user all other owners look alike (the overflow uid), but those folders are closed
-/// anyway.
+/// The directories in `/run` that are owned by a service user. Root's directories stay shared. An
+/// unprivileged user sees all other owners as the overflow uid, but cannot use those directories anyway.
 fn service_folders(needs: &Needs) -> Vec<PathBuf> {
     let overflow = fs::read_to_string("/proc/sys/kernel/overflowuid").unwrap_or_default();
     let overflow_uid = overflow.trim().parse().unwrap_or(65_534);
@@ -251,9 +249,9 @@ fn service_folders(needs: &Needs) -> Vec<PathBuf> {
         .collect()
 }
 
-/// Gives the sandbox its own `/dev/shm`, once, so that leftovers disappear with it. Like the
-/// machine's it is limited to half of the memory. Directories of the machine's `/dev/shm` stay
-/// available, because the store or a program may be in one.
+/// Mounts a private `/dev/shm` for the sandbox, once, so that leftover files disappear with the sandbox. Like
+/// the machine's `/dev/shm`, it is limited to half of the memory. Existing directories stay available,
+/// because they may contain the store or a program.
 pub fn mount_own_shared_memory() -> io::Result<()> {
     static MOUNTED: Mutex<bool> = Mutex::new(false);
     let mut mounted = lock(&MOUNTED);

@@ -1,8 +1,8 @@
-//! The root file system of a node that runs in a container image: an overlay, in which the changes of the
-//! node lie above the files of the image.
+//! The root file system of a node that runs in a container image: an overlay of the node's changes on the
+//! image's files.
 //!
-//! The image is not trusted. Its symbolic links are resolved inside of it, so no mount and no file ends up
-//! elsewhere.
+//! The image is not trusted. Its symbolic links are resolved inside the image, so that no mount or file ends
+//! up outside of it.
 
 use super::NONE;
 use super::private::{SHARED_MEMORY, mount_memory};
@@ -21,7 +21,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-/// Devices without hardware, which every program may expect.
+/// Pseudo-devices that every program may expect.
 const DEVICES: [&str; 6] = ["null", "zero", "full", "random", "urandom", "tty"];
 const LINKS: [(&str, &str); 5] = [
     ("/proc/self/fd", "fd"),
@@ -34,25 +34,26 @@ const LINKS: [(&str, &str); 5] = [
 /// The root file system of a node.
 #[derive(Debug, Clone)]
 pub struct Root {
-    /// Folder with the unpacked image.
+    /// Directory of the unpacked image.
     pub image: PathBuf,
-    /// Folder for what the node changes.
+    /// Directory for the node's changes to the image.
     pub changes: PathBuf,
-    /// Folders of the machine that the node sees.
+    /// Directories of the machine that are mounted into the container.
     pub folders: Vec<SharedFolder>,
-    /// Files that the node has in addition to those of the image.
+    /// Additional files to write into the container.
     pub files: Vec<(PathBuf, String)>,
-    /// Where its programs start.
+    /// The working directory of the node's programs.
     pub working_dir: PathBuf,
-    /// The name that the node has for itself.
+    /// The node's hostname.
     pub host_name: String,
 }
 
 impl Root {
-    /// Makes this the root of the calling thread, and of whatever enters its mount namespace later.
+    /// Makes this file system the root of the calling thread, and of processes that enter its mount
+    /// namespace later.
     ///
     /// # Errors
-    /// Those of the kernel.
+    /// If a mount or another system call fails.
     pub fn enter(&self) -> io::Result<()> {
         self.mount_overlay()?;
         let root = open("root", FOLDER, Mode::empty())?;
@@ -68,15 +69,15 @@ impl Root {
         for needed in [&self.working_dir, Path::new("/tmp")] {
             folder(&root, needed)?;
         }
-        // The old root ends up above the new one, from where it is removed.
+        // This stacks the old root on top of the new root, from where it is then unmounted.
         fchdir(&root)?;
         pivot_root(".", ".")?;
         umount2(".", MntFlags::MNT_DETACH)?;
         Ok(chdir("/")?)
     }
 
-    /// Copies the mounts of the node's own folders, with their paths in the image, to replace those that the
-    /// node has.
+    /// Clones the current mounts of the writable shared directories, each with its path in the image, to
+    /// replace the node's stale mounts.
     pub fn copy_folders(&self) -> io::Result<Vec<(CString, OwnedFd)>> {
         let own = self.folders.iter().filter(|folder| !folder.read_only);
         let copies = own.map(|folder| {
@@ -86,7 +87,7 @@ impl Root {
         copies.collect()
     }
 
-    /// Mounts the overlay at `root` below the working directory, which becomes the folder for changes.
+    /// Changes into the directory for changes, and mounts the overlay at `root` inside it.
     fn mount_overlay(&self) -> io::Result<()> {
         fs::create_dir_all(&self.changes)?;
         chdir(&self.changes)?;
@@ -94,7 +95,7 @@ impl Root {
         let Err(Errno::EINVAL | Errno::EOPNOTSUPP) = on_disk else {
             return Ok(on_disk?);
         };
-        // Some file systems cannot hold the changes, such as an overlay itself.
+        // Some file systems, such as overlayfs itself, cannot be the upper layer. Fall back to tmpfs.
         mount_memory(Path::new("."), "mode=700")?;
         chdir(&self.changes)?;
         Ok(self.mount_overlay_here()?)
@@ -108,7 +109,7 @@ impl Root {
                 created => created?,
             }
         }
-        // Options end at a comma, which the path of the image may contain.
+        // Bind-mount the image first, because its path may contain a comma, which would end the mount option.
         mount(Some(&self.image), "image", NONE, MsFlags::MS_BIND, NONE)?;
         let options = "lowerdir=image,upperdir=changed,workdir=work,userxattr";
         mount(
@@ -121,7 +122,8 @@ impl Root {
     }
 }
 
-/// The path on the machine of a file in an unpacked image. Links lead nowhere else. `None` if there is none.
+/// Resolves a path inside an unpacked image to a path on the machine. Symbolic links cannot leave the image.
+/// `None` if the file does not exist.
 pub fn path_in_image(image: &Path, file: &Path) -> Option<PathBuf> {
     let root = open(image, FOLDER, Mode::empty()).ok()?;
     let found = open_inside(&root, file, OFlag::O_PATH).ok()?;
@@ -134,13 +136,13 @@ pub fn mount_shared_memory() -> io::Result<OwnedFd> {
     Ok(open(SHARED_MEMORY, FOLDER, Mode::empty())?)
 }
 
-/// Replaces a folder that the calling thread's node has; see [`Root::copy_folders`].
+/// Replaces a mounted directory of the calling thread's node; see [`Root::copy_folders`].
 pub fn replace_folder(path: &CStr, copy: &OwnedFd) -> io::Result<()> {
     umount2(path, MntFlags::MNT_DETACH)?;
     Ok(kernel::attach_mount(copy, path)?)
 }
 
-/// Unmounts what [`mount_shared_memory`] has mounted, with its contents.
+/// Unmounts the file system from [`mount_shared_memory`], discarding its contents.
 pub fn unmount_shared_memory() -> io::Result<()> {
     Ok(umount2(SHARED_MEMORY, MntFlags::MNT_DETACH)?)
 }
@@ -154,14 +156,14 @@ fn open_inside(root: &OwnedFd, path: &Path, flags: OFlag) -> nix::Result<OwnedFd
         .resolve(ResolveFlag::RESOLVE_IN_ROOT);
     loop {
         match openat2(root, path, inside) {
-            // Somebody renamed a file, anywhere, while the kernel resolved `..`.
+            // A concurrent rename, anywhere on the system, raced with the resolution of `..`. Retry.
             Err(Errno::EAGAIN | Errno::EINTR) => {}
             opened => return opened,
         }
     }
 }
 
-/// Opens a folder below a root, and creates those that are missing on the way.
+/// Opens a directory below a root, creating it and its parents if necessary.
 fn folder(root: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
     let mut opened = open_inside(root, Path::new("."), FOLDER)?;
     let mut so_far = PathBuf::from("/");
@@ -171,7 +173,7 @@ fn folder(root: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
             Err(Errno::ENOENT) => {
                 let mode = Mode::from_bits_truncate(0o755);
                 if let Err(Errno::EEXIST) = mkdirat(&opened, part.as_os_str(), mode) {
-                    // A symbolic link that leads nowhere.
+                    // A dangling symbolic link.
                     unlinkat(&opened, part.as_os_str(), UnlinkatFlags::NoRemoveDir)?;
                     mkdirat(&opened, part.as_os_str(), mode)?;
                 }
@@ -187,7 +189,7 @@ fn mount_devices(root: &OwnedFd) -> io::Result<()> {
     let devices = Path::new("/dev");
     fchdir(folder(root, devices)?)?;
     mount_memory(Path::new("."), "mode=755")?;
-    // What is mounted at the working directory is only seen by entering it anew.
+    // A mount on the working directory becomes visible only after changing into it again.
     fchdir(folder(root, devices)?)?;
     for name in DEVICES {
         let device = format!("/dev/{name}");
@@ -224,8 +226,8 @@ fn share(root: &OwnedFd, shared: &SharedFolder) -> io::Result<()> {
     Ok(())
 }
 
-/// Shows the kernel's file systems. Root of the sandbox may be that of the machine, so what changes the machine
-/// is read-only.
+/// Mounts `/proc` and `/sys`. The sandbox's root may be the machine's root, so the parts that could change
+/// the machine are read-only.
 fn share_kernel(root: &OwnedFd) -> io::Result<()> {
     let bind = MsFlags::MS_BIND | MsFlags::MS_REC;
     fchdir(folder(root, Path::new("/proc"))?)?;
@@ -242,13 +244,12 @@ fn share_kernel(root: &OwnedFd) -> io::Result<()> {
     share(root, &SharedFolder::read_only("/sys", "/sys"))
 }
 
-/// Writes a file into a folder whose content is not trusted, and syncs it. `path` begins with a slash.
+/// Writes and syncs a file in a directory with untrusted content. `path` begins with a slash.
 pub fn write_in(folder: &Path, path: &Path, text: &str) -> io::Result<()> {
     write(&open(folder, FOLDER, Mode::empty())?, path, text)
 }
 
-/// Writes a file below a root. One that exists is replaced, also if it is a symbolic link. A script becomes
-/// executable.
+/// Writes a file below a root, replacing any existing file or symbolic link. Scripts are made executable.
 fn write(root: &OwnedFd, path: &Path, text: &str) -> io::Result<()> {
     let parent = folder(root, path.parent().unwrap_or(Path::new("/")))?;
     let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?;

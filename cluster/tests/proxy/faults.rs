@@ -1,7 +1,7 @@
-//! What rules do to streams: felt by kernels, which are not ours, and healed.
+//! The effects of rules on proxied TCP streams, as real sockets observe them, and their healing.
 
 use crate::suite::{eventually, tests};
-use crate::wire::{Wire, hear, is_silent, link, say};
+use crate::wire::{Wire, receive_text, is_silent, link, send_text};
 use cluster::network::{LinkRule, Network, RuleId};
 use cluster::{Capabilities, Need};
 use history::fault::{Distribution, PacketEffect, PacketMatch};
@@ -10,24 +10,24 @@ use std::net::TcpStream;
 use std::time::{Duration, Instant};
 
 tests![
-    no_byte_passes_a_cut_and_all_of_them_arrive_when_it_is_healed,
-    a_cut_of_one_direction_leaves_the_other,
+    a_cut_blocks_all_data_until_it_is_healed,
+    a_one_way_cut_does_not_affect_the_other_direction,
     a_new_connection_hangs_in_a_cut_and_works_when_it_is_healed,
-    nothing_is_asked_of_a_host_whose_answer_cannot_come_back,
-    a_dialer_who_gave_up_in_a_cut_is_never_heard,
-    a_cut_keeps_back_what_is_under_way_and_what_the_kernel_has_yet_to_send,
-    the_end_of_a_connection_does_not_pass_a_cut_either,
-    of_two_cuts_each_counts_and_the_last_lets_go,
-    a_delay_takes_its_time,
-    a_rate_takes_its_time,
-    a_stream_that_stutters_is_whole_and_some_of_it_is_late,
-    what_is_held_arrives_in_order_when_the_rule_is_healed,
-    the_third_message_is_held_and_what_follows_waits_for_it,
-    both_ends_of_a_reset_connection_notice,
+    no_data_arrives_while_the_syn_ack_is_blocked,
+    a_connection_abandoned_during_a_cut_is_never_delivered,
+    a_cut_blocks_data_in_flight,
+    a_cut_blocks_the_fin,
+    overlapping_cuts_each_count_and_block_until_the_last_is_healed,
+    a_delay_slows_data_and_keeps_its_order,
+    a_rate_limit_slows_the_stream,
+    a_stuttering_stream_is_delayed_but_complete,
+    held_data_arrives_in_order_when_the_rule_is_healed,
+    holding_the_third_message_also_blocks_later_data,
+    a_reset_reaches_both_ends,
     a_flipped_bit_reaches_the_program,
-    links_of_the_client_can_be_disturbed_by_themselves,
-    what_a_stream_cannot_suffer_is_refused_by_name,
-    the_dice_are_those_of_the_seed,
+    client_links_can_be_cut_separately,
+    unsupported_effects_are_refused_with_a_reason,
+    random_choices_depend_on_the_seed,
 ];
 
 fn rule(from: &str, to: &str, effect: PacketEffect) -> LinkRule {
@@ -47,46 +47,46 @@ fn dropped(network: &Network, rule: &RuleId) -> u64 {
     network.rule(rule).total(|link| link.dropped).packets
 }
 
-fn no_byte_passes_a_cut_and_all_of_them_arrive_when_it_is_healed() {
+fn a_cut_blocks_all_data_until_it_is_healed() {
     let wire = Wire::new(11);
     let (mut ours, mut theirs) = wire.connection("n1");
     let rule = cut(&wire.network, &[("n1", "n2"), ("n2", "n1")]);
-    say(&mut ours, "one ");
-    say(&mut theirs, "back");
-    eventually("both were swallowed", || {
+    send_text(&mut ours, "one ");
+    send_text(&mut theirs, "back");
+    eventually("both were dropped", || {
         let counters = wire.network.rule(&rule);
         counters.links.iter().all(|link| link.dropped.packets > 0)
     });
-    say(&mut ours, "two");
+    send_text(&mut ours, "two");
     assert!(is_silent(&ours) && is_silent(&theirs));
     let counters = wire.network.heal(rule);
     assert!(counters.links.iter().all(|link| link.matched == link.dropped));
-    assert_eq!(hear(&mut theirs, 7), "one two");
-    assert_eq!(hear(&mut ours, 4), "back");
+    assert_eq!(receive_text(&mut theirs, 7), "one two");
+    assert_eq!(receive_text(&mut ours, 4), "back");
     let links = wire.network.links();
     let of = |from: &str| links.iter().find(|link| link.from == from && link.to != "client");
     assert!(of("n1").unwrap().dropped > 0 && of("n2").unwrap().dropped > 0);
 }
 
-fn a_cut_of_one_direction_leaves_the_other() {
+fn a_one_way_cut_does_not_affect_the_other_direction() {
     let wire = Wire::new(12);
     let (mut ours, mut theirs) = wire.connection("n1");
     let rule = cut(&wire.network, &[("n1", "n2")]);
-    say(&mut ours, "unheard");
-    eventually("it was swallowed", || dropped(&wire.network, &rule) > 0);
-    say(&mut theirs, "heard");
-    assert_eq!(hear(&mut ours, 5), "heard");
+    send_text(&mut ours, "unheard");
+    eventually("it was dropped", || dropped(&wire.network, &rule) > 0);
+    send_text(&mut theirs, "heard");
+    assert_eq!(receive_text(&mut ours, 5), "heard");
     assert!(is_silent(&theirs));
     wire.network.heal(rule);
-    assert_eq!(hear(&mut theirs, 7), "unheard");
+    assert_eq!(receive_text(&mut theirs, 7), "unheard");
 }
 
 fn a_new_connection_hangs_in_a_cut_and_works_when_it_is_healed() {
     let wire = Wire::new(13);
     let rule = cut(&wire.network, &[("n1", "n2")]);
     let mut ours = wire.dial("n1");
-    say(&mut ours, "anybody?");
-    eventually("the question was swallowed", || dropped(&wire.network, &rule) > 0);
+    send_text(&mut ours, "anybody?");
+    eventually("the question was dropped", || dropped(&wire.network, &rule) > 0);
     wire.server.set_nonblocking(true).unwrap();
     let nobody = wire.server.accept().unwrap_err();
     assert_eq!(nobody.kind(), ErrorKind::WouldBlock);
@@ -94,79 +94,80 @@ fn a_new_connection_hangs_in_a_cut_and_works_when_it_is_healed() {
     assert!(is_silent(&ours), "it is neither refused nor reset");
     wire.network.heal(rule);
     let mut theirs = wire.accept();
-    assert_eq!(hear(&mut theirs, 8), "anybody?");
-    say(&mut theirs, "yes");
-    assert_eq!(hear(&mut ours, 3), "yes");
+    assert_eq!(receive_text(&mut theirs, 8), "anybody?");
+    send_text(&mut theirs, "yes");
+    assert_eq!(receive_text(&mut ours, 3), "yes");
 }
 
-fn nothing_is_asked_of_a_host_whose_answer_cannot_come_back() {
+fn no_data_arrives_while_the_syn_ack_is_blocked() {
     let wire = Wire::new(14);
     let rule = cut(&wire.network, &[("n2", "n1")]);
     let mut ours = wire.dial("n1");
-    say(&mut ours, "do it");
+    send_text(&mut ours, "do it");
     let mut theirs = wire.accept();
-    eventually("the answer was swallowed", || dropped(&wire.network, &rule) > 0);
+    eventually("the answer was dropped", || dropped(&wire.network, &rule) > 0);
     assert!(is_silent(&theirs));
     wire.network.heal(rule);
-    assert_eq!(hear(&mut theirs, 5), "do it");
+    assert_eq!(receive_text(&mut theirs, 5), "do it");
 }
 
-fn a_dialer_who_gave_up_in_a_cut_is_never_heard() {
+fn a_connection_abandoned_during_a_cut_is_never_delivered() {
     let wire = Wire::new(15);
     let rule = cut(&wire.network, &[("n1", "n2")]);
     let mut gave_up = wire.dial("n1");
-    say(&mut gave_up, "do it");
-    eventually("it was swallowed", || dropped(&wire.network, &rule) > 0);
+    send_text(&mut gave_up, "do it");
+    eventually("it was dropped", || dropped(&wire.network, &rule) > 0);
     drop(gave_up);
-    // The order of the next one shows that the first has been noticed: it is dialled after it was dropped.
+    // The next connection is dialled after the first was closed, so its dropped SYN shows that the proxy has
+    // seen the close.
     let mut next = wire.dial("n1");
-    eventually("it was swallowed too", || dropped(&wire.network, &rule) > 1);
+    eventually("it was dropped too", || dropped(&wire.network, &rule) > 1);
     wire.network.heal(rule);
-    say(&mut next, "or not");
+    send_text(&mut next, "or not");
     let mut theirs = wire.accept();
-    assert_eq!(hear(&mut theirs, 6), "or not");
+    assert_eq!(receive_text(&mut theirs, 6), "or not");
 }
 
-fn a_cut_keeps_back_what_is_under_way_and_what_the_kernel_has_yet_to_send() {
+fn a_cut_blocks_data_in_flight() {
     let wire = Wire::new(16);
     let (mut ours, mut theirs) = wire.connection("n1");
     let late = wire.network.install(&rule("n1", "n2", delay(50, 0))).unwrap();
-    say(&mut ours, "under way");
-    eventually("it is", || {
+    send_text(&mut ours, "under way");
+    eventually("the data is delayed", || {
         wire.network.rule(&late).total(|link| link.delayed).packets > 0
     });
     let swallow = cut(&wire.network, &[("n1", "n2")]);
-    eventually("it was swallowed", || dropped(&wire.network, &swallow) > 0);
+    eventually("it was dropped", || dropped(&wire.network, &swallow) > 0);
     assert!(is_silent(&theirs));
     wire.network.heal(late);
     wire.network.heal(swallow);
-    assert_eq!(hear(&mut theirs, 9), "under way");
+    assert_eq!(receive_text(&mut theirs, 9), "under way");
 }
 
-fn the_end_of_a_connection_does_not_pass_a_cut_either() {
+fn a_cut_blocks_the_fin() {
     let wire = Wire::new(17);
     let (ours, mut theirs) = wire.connection("n1");
     let rule = cut(&wire.network, &[("n1", "n2")]);
     drop(ours);
-    eventually("its end was swallowed", || dropped(&wire.network, &rule) > 0);
+    eventually("its end was dropped", || dropped(&wire.network, &rule) > 0);
     assert!(is_silent(&theirs));
     wire.network.heal(rule);
     assert_eq!(theirs.read(&mut [0]).unwrap(), 0);
 }
 
-fn of_two_cuts_each_counts_and_the_last_lets_go() {
+fn overlapping_cuts_each_count_and_block_until_the_last_is_healed() {
     let wire = Wire::new(18);
     let (mut ours, mut theirs) = wire.connection("n1");
     let first = cut(&wire.network, &[("n1", "n2")]);
     let second = cut(&wire.network, &[("n1", "n2"), ("n2", "n1")]);
-    say(&mut ours, "wait");
+    send_text(&mut ours, "wait");
     eventually("both counted it", || {
         dropped(&wire.network, &first) > 0 && dropped(&wire.network, &second) > 0
     });
     wire.network.heal(first);
     assert!(is_silent(&theirs));
     wire.network.heal(second);
-    assert_eq!(hear(&mut theirs, 4), "wait");
+    assert_eq!(receive_text(&mut theirs, 4), "wait");
 }
 
 fn delay(mean_ms: u64, jitter_ms: u64) -> PacketEffect {
@@ -177,28 +178,28 @@ fn delay(mean_ms: u64, jitter_ms: u64) -> PacketEffect {
     }
 }
 
-fn a_delay_takes_its_time() {
+fn a_delay_slows_data_and_keeps_its_order() {
     let wire = Wire::new(19);
     let (mut ours, mut theirs) = wire.connection("n1");
     let slow = wire.network.install(&rule("n1", "n2", delay(200, 0))).unwrap();
     let begun = Instant::now();
-    say(&mut ours, "slow");
-    assert_eq!(hear(&mut theirs, 4), "slow");
+    send_text(&mut ours, "slow");
+    assert_eq!(receive_text(&mut theirs, 4), "slow");
     assert!(begun.elapsed() >= Duration::from_millis(200));
-    say(&mut theirs, "fast");
-    assert_eq!(hear(&mut ours, 4), "fast");
+    send_text(&mut theirs, "fast");
+    assert_eq!(receive_text(&mut ours, 4), "fast");
     assert_eq!(wire.network.heal(slow).total(|link| link.delayed).packets, 1);
-    // Times of its own for each chunk, and still a stream: nothing overtakes.
+    // Each chunk gets a different delay, but the stream must stay in order.
     let jitter = wire.network.install(&rule("n1", "n2", delay(10, 10))).unwrap();
     let words: String = (100..200).map(|number| number.to_string()).collect();
     for word in words.as_bytes().chunks(3) {
         ours.write_all(word).unwrap();
     }
-    assert_eq!(hear(&mut theirs, words.len()), words);
+    assert_eq!(receive_text(&mut theirs, words.len()), words);
     assert!(wire.network.heal(jitter).total(|link| link.delayed).packets > 0);
 }
 
-fn a_rate_takes_its_time() {
+fn a_rate_limit_slows_the_stream() {
     let wire = Wire::new(20);
     let (mut ours, mut theirs) = wire.connection("n1");
     let slow = PacketEffect::Rate {
@@ -208,7 +209,7 @@ fn a_rate_takes_its_time() {
     let begun = Instant::now();
     let sent = vec![b'x'; 50_000];
     ours.write_all(&sent).unwrap();
-    assert_eq!(hear(&mut theirs, sent.len()).as_bytes(), sent);
+    assert_eq!(receive_text(&mut theirs, sent.len()).as_bytes(), sent);
     assert!(
         begun.elapsed() >= Duration::from_millis(450),
         "{:?}",
@@ -218,12 +219,12 @@ fn a_rate_takes_its_time() {
     eventually("the data is faster than the rate", || {
         let begun = Instant::now();
         ours.write_all(&sent).unwrap();
-        assert_eq!(hear(&mut theirs, sent.len()).as_bytes(), sent);
+        assert_eq!(receive_text(&mut theirs, sent.len()).as_bytes(), sent);
         begun.elapsed() < Duration::from_millis(450)
     });
 }
 
-fn a_stream_that_stutters_is_whole_and_some_of_it_is_late() {
+fn a_stuttering_stream_is_delayed_but_complete() {
     let wire = Wire::new(22);
     let (mut ours, mut theirs) = wire.connection("n1");
     let stutter = PacketEffect::Stutter {
@@ -236,12 +237,12 @@ fn a_stream_that_stutters_is_whole_and_some_of_it_is_late() {
         ours.write_all(word).unwrap();
         std::thread::sleep(Duration::from_millis(2));
     }
-    assert_eq!(hear(&mut theirs, words.len()), words);
+    assert_eq!(receive_text(&mut theirs, words.len()), words);
     let counters = wire.network.heal(stutter);
     assert!(counters.total(|link| link.delayed).packets > 0);
 }
 
-fn what_is_held_arrives_in_order_when_the_rule_is_healed() {
+fn held_data_arrives_in_order_when_the_rule_is_healed() {
     let wire = Wire::new(21);
     let (mut ours, mut theirs) = wire.connection("n1");
     let hold = wire
@@ -253,16 +254,16 @@ fn what_is_held_arrives_in_order_when_the_rule_is_healed() {
             wire.network.rule(&hold).total(|link| link.held).packets == chunks
         });
     };
-    say(&mut ours, "one ");
+    send_text(&mut ours, "one ");
     held(1);
-    say(&mut ours, "two ");
+    send_text(&mut ours, "two ");
     held(2);
     assert!(is_silent(&theirs));
     wire.network.heal(hold);
-    assert_eq!(hear(&mut theirs, 8), "one two ");
+    assert_eq!(receive_text(&mut theirs, 8), "one two ");
 }
 
-fn the_third_message_is_held_and_what_follows_waits_for_it() {
+fn holding_the_third_message_also_blocks_later_data() {
     let wire = Wire::new(22);
     let (mut ours, mut theirs) = wire.connection("n1");
     let third = LinkRule {
@@ -275,16 +276,16 @@ fn the_third_message_is_held_and_what_follows_waits_for_it() {
         effect: PacketEffect::Hold.into(),
     };
     let third = wire.network.install(&third).unwrap();
-    let told = wire.network.matched(&third);
+    let matches = wire.network.matched(&third);
     for number in 1..=2 {
-        say(&mut ours, &format!("accept {number};"));
-        assert_eq!(hear(&mut theirs, 9), format!("accept {number};"));
+        send_text(&mut ours, &format!("accept {number};"));
+        assert_eq!(receive_text(&mut theirs, 9), format!("accept {number};"));
     }
-    assert!(!told.has_changed().unwrap_or(false) || *told.borrow() == 0);
-    say(&mut ours, "accept 3;");
-    eventually("it is held", || *told.borrow() == 1);
-    say(&mut ours, "other;");
-    eventually("that has been seen", || {
+    assert!(!matches.has_changed().unwrap_or(false) || *matches.borrow() == 0);
+    send_text(&mut ours, "accept 3;");
+    eventually("it is held", || *matches.borrow() == 1);
+    send_text(&mut ours, "other;");
+    eventually("the later data has passed the rules", || {
         let links = wire.network.links();
         links
             .iter()
@@ -292,7 +293,7 @@ fn the_third_message_is_held_and_what_follows_waits_for_it() {
     });
     assert!(is_silent(&theirs), "a stream has an order");
     wire.network.heal(third);
-    assert_eq!(hear(&mut theirs, 15), "accept 3;other;");
+    assert_eq!(receive_text(&mut theirs, 15), "accept 3;other;");
 }
 
 fn is_reset(stream: &mut TcpStream) -> bool {
@@ -300,22 +301,22 @@ fn is_reset(stream: &mut TcpStream) -> bool {
     read.is_err_and(|why| why.kind() == ErrorKind::ConnectionReset)
 }
 
-fn both_ends_of_a_reset_connection_notice() {
+fn a_reset_reaches_both_ends() {
     let wire = Wire::new(23);
     let (mut ours, mut theirs) = wire.connection("n1");
     let (mut other, mut other_theirs) = wire.connection("client");
     let reset = rule("n1", "n2", PacketEffect::Reset { percent: 100 });
     let reset = wire.network.install(&reset).unwrap();
-    say(&mut ours, "boom");
+    send_text(&mut ours, "boom");
     assert!(is_reset(&mut ours) && is_reset(&mut theirs));
-    let mut asking = wire.dial("n1");
-    assert!(is_reset(&mut asking), "who asks is refused");
+    let mut new_connection = wire.dial("n1");
+    assert!(is_reset(&mut new_connection), "a new connection is refused");
     assert_eq!(wire.network.heal(reset).total(|link| link.reset).packets, 2);
-    say(&mut other, "unharmed");
-    assert_eq!(hear(&mut other_theirs, 8), "unharmed");
+    send_text(&mut other, "unharmed");
+    assert_eq!(receive_text(&mut other_theirs, 8), "unharmed");
     let (mut ours, mut theirs) = wire.connection("n1");
-    say(&mut ours, "healed");
-    assert_eq!(hear(&mut theirs, 6), "healed");
+    send_text(&mut ours, "healed");
+    assert_eq!(receive_text(&mut theirs, 6), "healed");
 }
 
 fn a_flipped_bit_reaches_the_program() {
@@ -327,28 +328,28 @@ fn a_flipped_bit_reaches_the_program() {
     };
     let flip = wire.network.install(&rule("n1", "n2", flip)).unwrap();
     ours.write_all(&[0; 100]).unwrap();
-    let mut heard = [0; 100];
-    theirs.read_exact(&mut heard).unwrap();
-    let flipped: u32 = heard.iter().map(|byte| byte.count_ones()).sum();
+    let mut received = [0; 100];
+    theirs.read_exact(&mut received).unwrap();
+    let flipped: u32 = received.iter().map(|byte| byte.count_ones()).sum();
     let corrupted = wire.network.heal(flip).total(|link| link.corrupted).packets;
     assert_eq!((flipped, corrupted), (3, 1));
 }
 
-fn links_of_the_client_can_be_disturbed_by_themselves() {
+fn client_links_can_be_cut_separately() {
     let wire = Wire::new(25);
     let (mut ours, mut theirs) = wire.connection("n1");
     let (mut client, mut client_theirs) = wire.connection("client");
     let rule = cut(&wire.network, &[("client", "n2")]);
-    say(&mut client, "unheard");
-    eventually("it was swallowed", || dropped(&wire.network, &rule) > 0);
-    say(&mut ours, "heard");
-    assert_eq!(hear(&mut theirs, 5), "heard");
+    send_text(&mut client, "unheard");
+    eventually("it was dropped", || dropped(&wire.network, &rule) > 0);
+    send_text(&mut ours, "heard");
+    assert_eq!(receive_text(&mut theirs, 5), "heard");
     assert!(is_silent(&client_theirs));
     wire.network.heal(rule);
-    assert_eq!(hear(&mut client_theirs, 7), "unheard");
+    assert_eq!(receive_text(&mut client_theirs, 7), "unheard");
 }
 
-fn what_a_stream_cannot_suffer_is_refused_by_name() {
+fn unsupported_effects_are_refused_with_a_reason() {
     let wire = Wire::new(26);
     let impossible = [
         (
@@ -364,7 +365,7 @@ fn what_a_stream_cannot_suffer_is_refused_by_name() {
                 percent: 50,
                 gap_packets: 1,
             },
-            "overtakes",
+            "reordered",
         ),
         (
             PacketEffect::Corrupt {
@@ -387,9 +388,9 @@ fn what_a_stream_cannot_suffer_is_refused_by_name() {
     }
 }
 
-fn the_dice_are_those_of_the_seed() {
-    /// Which of the messages came through; the others reset their connections.
-    fn thrown(seed: u64) -> Vec<bool> {
+fn random_choices_depend_on_the_seed() {
+    /// For each message, whether it arrived. The other messages caused a reset.
+    fn delivered(seed: u64) -> Vec<bool> {
         let wire = Wire::new(seed);
         let mut reset = rule("n1", "n2", PacketEffect::Reset { percent: 30 });
         reset.matching = Some(PacketMatch {
@@ -400,14 +401,14 @@ fn the_dice_are_those_of_the_seed() {
         let reset = wire.network.install(&reset).unwrap();
         let comes_through = |_| {
             let (mut ours, mut theirs) = wire.connection("n1");
-            say(&mut ours, "x");
+            send_text(&mut ours, "x");
             theirs.read_exact(&mut [0]).is_ok()
         };
-        let thrown: Vec<_> = (0..30).map(comes_through).collect();
+        let delivered: Vec<_> = (0..30).map(comes_through).collect();
         let resets = wire.network.heal(reset).total(|link| link.reset).packets;
-        assert_eq!(resets, thrown.iter().filter(|through| !**through).count() as u64);
-        thrown
+        assert_eq!(resets, delivered.iter().filter(|through| !**through).count() as u64);
+        delivered
     }
-    assert_eq!(thrown(31), thrown(31));
-    assert_ne!(thrown(31), thrown(32));
+    assert_eq!(delivered(31), delivered(31));
+    assert_ne!(delivered(31), delivered(32));
 }

@@ -1,8 +1,9 @@
-//! Networks of proxies and the nodes between them, for real and without a sandbox: loopback addresses, TCP by the
-//! kernel, SIGKILL.
+//! Live tests of the proxy backend and its nodes, without a sandbox: real loopback addresses, kernel TCP and
+//! SIGKILL.
 //!
-//! Each test has its own process ([`suite`]). Depending on its first argument, this program is also a node, or a
-//! harness that is killed. `world/measure` compares the speed of proxies and the switch.
+//! Each test runs in a separate process ([`suite`]). Depending on its first argument, this program also acts
+//! as a node, or as a harness that gets killed. `world/measure` compares the speed of the proxies and the
+//! switch.
 
 #![expect(
     clippy::unwrap_used,
@@ -14,7 +15,7 @@ mod nodes;
 mod streams;
 mod wire;
 
-// What nodes are like must not depend on how they are connected: the same tests.
+// Node behaviour must not depend on the network backend, so run the same tests as for the switch.
 #[path = "../world/logs.rs"]
 mod logs;
 #[path = "../world/node.rs"]

@@ -1,4 +1,5 @@
-//! Nodes without a sandbox: how they see each other, and that none of them outlives the harness.
+//! Nodes without a sandbox: the addresses at which they see each other, and their cleanup when the harness
+//! dies.
 
 use crate::processes::{get, run, serving, spec, system};
 use crate::suite::{eventually, tests};
@@ -17,17 +18,17 @@ use std::process::{Child, Command, ExitCode, Output, Stdio};
 use std::time::Duration;
 
 tests![
-    every_node_is_told_of_the_others_where_it_sees_them,
-    who_is_down_refuses_his_peers_and_his_clients,
-    a_descriptor_without_ports_is_told_what_is_missing,
-    clocks_and_disks_are_refused_by_name,
+    each_node_gets_the_proxy_addresses_of_its_peers,
+    a_node_that_is_down_refuses_peers_and_clients,
+    a_descriptor_without_ports_is_refused_with_a_hint,
+    clocks_and_disks_are_refused_with_a_hint,
     a_cluster_of_proxies_without_a_reaper_is_refused,
-    a_reaper_that_comes_after_a_thread_is_refused,
+    the_reaper_cannot_start_after_a_thread,
     after_kill_9_of_the_harness_nothing_is_left,
-    without_the_reaper_the_nodes_die_with_the_harness_all_the_same,
+    nodes_die_with_the_harness_even_without_the_reaper,
 ];
 
-fn every_node_is_told_of_the_others_where_it_sees_them() {
+fn each_node_gets_the_proxy_addresses_of_its_peers() {
     run(async |dir| {
         let cluster = serving(dir, 3);
         let network = cluster.network();
@@ -43,7 +44,7 @@ fn every_node_is_told_of_the_others_where_it_sees_them() {
     });
 }
 
-fn who_is_down_refuses_his_peers_and_his_clients() {
+fn a_node_that_is_down_refuses_peers_and_clients() {
     run(async |dir| {
         let cluster = serving(dir, 2);
         let refuses = |viewer: &str| {
@@ -62,7 +63,7 @@ fn who_is_down_refuses_his_peers_and_his_clients() {
     });
 }
 
-fn a_descriptor_without_ports_is_told_what_is_missing() {
+fn a_descriptor_without_ports_is_refused_with_a_hint() {
     run(async |dir| {
         let text = r#"
             name = "test"
@@ -75,13 +76,13 @@ fn a_descriptor_without_ports_is_told_what_is_missing() {
     });
 }
 
-fn clocks_and_disks_are_refused_by_name() {
+fn clocks_and_disks_are_refused_with_a_hint() {
     run(async |dir| {
         let refused = |clocks, disks, word| {
             let mut spec = spec(dir, 1, system("serve", "timeout_ms = 10000"));
             (spec.clocks, spec.disks) = (clocks, disks);
-            let told = Cluster::new(spec).unwrap_err().to_string();
-            assert!(told.contains(word) && told.contains("--network switch"), "{told}");
+            let reported = Cluster::new(spec).unwrap_err().to_string();
+            assert!(reported.contains(word) && reported.contains("--network switch"), "{reported}");
         };
         refused(true, None, "clocks");
         let disks = DiskSpec {
@@ -93,7 +94,7 @@ fn clocks_and_disks_are_refused_by_name() {
     });
 }
 
-/// What a harness of these tests does, by its first argument.
+/// Entry point of the harness subprocess of these tests. The first argument selects its behaviour.
 pub fn harness(arguments: &[&str]) -> ExitCode {
     match arguments {
         ["without-reaper", dir] => {
@@ -127,7 +128,7 @@ fn run_for_ever(dir: &Path) {
     });
 }
 
-fn another(arguments: &[&str]) -> Command {
+fn harness_command(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
     command.arg("harness").args(arguments).stdout(Stdio::piped());
     command
@@ -139,25 +140,26 @@ fn text(output: &Output) -> String {
 
 fn a_cluster_of_proxies_without_a_reaper_is_refused() {
     let dir = tempfile::tempdir().unwrap();
-    let told = text(
-        &another(&["without-reaper", dir.path().to_str().unwrap()])
+    let reported = text(
+        &harness_command(&["without-reaper", dir.path().to_str().unwrap()])
             .output()
             .unwrap(),
     );
     assert!(
-        told.contains("needs the reaper: call reaper::start first"),
-        "{told}"
+        reported.contains("needs the reaper: call reaper::start first"),
+        "{reported}"
     );
 }
 
-fn a_reaper_that_comes_after_a_thread_is_refused() {
-    let told = text(&another(&["late-reaper"]).output().unwrap());
-    assert!(told.contains("2 threads running"), "{told}");
+fn the_reaper_cannot_start_after_a_thread() {
+    let reported = text(&harness_command(&["late-reaper"]).output().unwrap());
+    assert!(reported.contains("2 threads running"), "{reported}");
 }
 
-/// A harness with three nodes, a child of one and a stray of another: with their process ids, the reaper's first.
-fn under_way(dir: &Path) -> (Child, Vec<i32>) {
-    let mut harness = another(&["serve", dir.to_str().unwrap()]);
+/// Starts a harness with three nodes, of which one has a child and another has a stray process. Returns the
+/// harness and the pids of the reaper, the nodes, the child and the stray, in that order.
+fn start_harness(dir: &Path) -> (Child, Vec<i32>) {
+    let mut harness = harness_command(&["serve", dir.to_str().unwrap()]);
     let mut child = harness.env("TMPDIR", dir).spawn().unwrap();
     let mut line = String::new();
     BufReader::new(child.stdout.take().unwrap())
@@ -168,20 +170,20 @@ fn under_way(dir: &Path) -> (Child, Vec<i32>) {
     let children = read_to_string(format!("/proc/{0}/task/{0}/children", child.id())).unwrap_or_default();
     let all = children.split_whitespace().map(|pid| pid.parse().unwrap());
     let is_reaper = |pid: &i32| read_to_string(format!("/proc/{pid}/comm")).unwrap() == "harness-reaper\n";
-    let warden = all.clone().find(is_reaper);
+    let reaper = all.clone().find(is_reaper);
     // Nodes are children of another thread.
     let nodes = (1..=3).map(|i| {
         let log = read_to_string(dir.join(format!("nodes/n{i}/stderr.log"))).unwrap();
         let pid = log.split("started, pid ").nth(1).unwrap();
         pid.lines().next().unwrap().parse().unwrap()
     });
-    let pids: Vec<i32> = warden.into_iter().chain(nodes).chain(offspring).collect();
+    let pids: Vec<i32> = reaper.into_iter().chain(nodes).chain(offspring).collect();
     assert_eq!(pids.len(), 6, "{pids:?}");
-    assert!(pids.iter().all(|pid| lives(*pid)));
+    assert!(pids.iter().all(|pid| is_running(*pid)));
     (child, pids)
 }
 
-fn lives(pid: i32) -> bool {
+fn is_running(pid: i32) -> bool {
     let status = read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     status
         .lines()
@@ -190,24 +192,24 @@ fn lives(pid: i32) -> bool {
 
 fn after_kill_9_of_the_harness_nothing_is_left() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut child, pids) = under_way(dir.path());
+    let (mut child, pids) = start_harness(dir.path());
     child.kill().unwrap();
-    eventually("neither warden, nodes, child nor stray is left", || {
-        !pids.iter().any(|pid| lives(*pid))
+    eventually("neither reaper, nodes, child nor stray is left", || {
+        !pids.iter().any(|pid| is_running(*pid))
     });
     assert_eq!(child.wait().unwrap().signal(), Some(9));
 }
 
-fn without_the_reaper_the_nodes_die_with_the_harness_all_the_same() {
+fn nodes_die_with_the_harness_even_without_the_reaper() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut child, pids) = under_way(dir.path());
-    let (warden, nodes, offspring) = (pids[0], &pids[1..4], &pids[4..]);
-    kill(Pid::from_raw(warden), Signal::SIGKILL).unwrap();
-    eventually("the reaper is gone", || !lives(warden));
+    let (mut child, pids) = start_harness(dir.path());
+    let (reaper, nodes, offspring) = (pids[0], &pids[1..4], &pids[4..]);
+    kill(Pid::from_raw(reaper), Signal::SIGKILL).unwrap();
+    eventually("the reaper is gone", || !is_running(reaper));
     child.kill().unwrap();
     child.wait().unwrap();
-    eventually("the nodes are gone", || !nodes.iter().any(|pid| lives(*pid)));
-    // They have nobody any more who would do it.
+    eventually("the nodes are gone", || !nodes.iter().any(|pid| is_running(*pid)));
+    // Without the reaper, the test must kill these processes itself.
     for pid in offspring {
         let _ = kill(Pid::from_raw(*pid), Signal::SIGKILL);
     }

@@ -1,42 +1,42 @@
-//! What a connection through a proxy is like when nothing disturbs it.
+//! Connections through a proxy without faults.
 
 use crate::suite::{eventually, tests};
-use crate::wire::{PORT, Wire, hear, is_silent, names, say};
+use crate::wire::{PORT, Wire, receive_text, is_silent, names, send_text};
 use cluster::network::Network;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
 use std::process::{Command, Stdio};
 
 tests![
-    words_go_both_ways_and_each_end_is_told_when_the_other_has_no_more,
-    every_host_is_seen_at_the_address_at_which_it_sees,
-    a_host_without_a_process_refuses_and_one_that_does_not_listen_resets,
-    megabytes_arrive_as_they_were_sent,
-    who_does_not_read_makes_the_other_wait,
-    a_program_that_is_not_ours_notices_nothing: [CURL],
-    who_hangs_up_without_listening_resets_the_other_end,
-    two_networks_of_one_seed_do_not_meet,
-    a_network_without_ports_is_refused_with_the_field_that_is_missing,
-    a_port_that_somebody_has_everywhere_is_named,
-    what_a_link_carries_is_counted_in_chunks,
+    data_and_half_close_work_in_both_directions,
+    the_source_address_is_the_proxy_address_of_the_dialer,
+    a_stopped_node_refuses_and_a_closed_port_resets,
+    a_large_stream_arrives_intact,
+    a_slow_reader_applies_backpressure,
+    curl_works_through_a_proxy: [CURL],
+    closing_with_unread_data_resets_the_other_end,
+    two_networks_with_the_same_seed_use_different_addresses,
+    missing_ports_and_too_many_nodes_are_refused,
+    a_port_in_use_on_all_addresses_is_reported,
+    link_traffic_is_counted_in_chunks,
     a_capture_shows_the_chunks,
 ];
 
-fn words_go_both_ways_and_each_end_is_told_when_the_other_has_no_more() {
+fn data_and_half_close_work_in_both_directions() {
     let wire = Wire::new(1);
     let (mut ours, mut theirs) = wire.connection("n1");
-    say(&mut ours, "question");
-    assert_eq!(hear(&mut theirs, 8), "question");
+    send_text(&mut ours, "question");
+    assert_eq!(receive_text(&mut theirs, 8), "question");
     ours.shutdown(Shutdown::Write).unwrap();
     assert_eq!(theirs.read(&mut [0]).unwrap(), 0);
-    say(&mut theirs, "late answer");
+    send_text(&mut theirs, "late answer");
     drop(theirs);
     let mut answer = String::new();
     ours.read_to_string(&mut answer).unwrap();
     assert_eq!(answer, "late answer");
 }
 
-fn every_host_is_seen_at_the_address_at_which_it_sees() {
+fn the_source_address_is_the_proxy_address_of_the_dialer() {
     let wire = Wire::new(2);
     for from in ["n1", "client"] {
         let (_ours, theirs) = wire.connection(from);
@@ -51,7 +51,7 @@ fn every_host_is_seen_at_the_address_at_which_it_sees() {
     assert_eq!(wire.network.ip("n2"), wire.network.address("client", "n2"));
 }
 
-fn a_host_without_a_process_refuses_and_one_that_does_not_listen_resets() {
+fn a_stopped_node_refuses_and_a_closed_port_resets() {
     let wire = Wire::new(3);
     let refused = |wire: &Wire| {
         let dialled = TcpStream::connect((wire.network.address("n1", "n2"), PORT));
@@ -60,7 +60,7 @@ fn a_host_without_a_process_refuses_and_one_that_does_not_listen_resets() {
     let (mut before, _theirs) = wire.connection("n1");
     wire.network.close("n2");
     assert!(refused(&wire));
-    say(&mut before, "goes on");
+    send_text(&mut before, "goes on");
     wire.network.open("n2");
     assert!(!refused(&wire));
     let Wire { network, server } = wire;
@@ -74,7 +74,7 @@ fn a_host_without_a_process_refuses_and_one_that_does_not_listen_resets() {
     );
 }
 
-/// Bytes that are different everywhere.
+/// Pseudo-random bytes.
 fn noise(bytes: usize) -> Vec<u8> {
     let mut state = 1_u32;
     let step = || {
@@ -84,7 +84,7 @@ fn noise(bytes: usize) -> Vec<u8> {
     std::iter::repeat_with(step).take(bytes).collect()
 }
 
-fn megabytes_arrive_as_they_were_sent() {
+fn a_large_stream_arrives_intact() {
     let wire = Wire::new(4);
     let (mut ours, mut theirs) = wire.connection("n1");
     let sent = noise(8 << 20);
@@ -101,20 +101,20 @@ fn megabytes_arrive_as_they_were_sent() {
     assert!(echo.join().unwrap() && received == sent);
 }
 
-fn who_does_not_read_makes_the_other_wait() {
+fn a_slow_reader_applies_backpressure() {
     let wire = Wire::new(5);
     let (mut ours, mut theirs) = wire.connection("n1");
     let chunk = noise(64 << 10);
     ours.set_write_timeout(Some(std::time::Duration::from_millis(500)))
         .unwrap();
     let mut sent = 0;
-    // The kernels' buffers take some megabytes, and the proxy no more than its window.
+    // The kernel's buffers hold a few megabytes, and the proxy holds at most its window.
     let stuck = loop {
         match ours.write(&chunk[sent % chunk.len()..]) {
             Ok(bytes) => sent += bytes,
             Err(why) => break why,
         }
-        assert!(sent < 256 << 20, "nothing makes it wait");
+        assert!(sent < 256 << 20, "there is no backpressure");
     };
     assert_eq!(stuck.kind(), ErrorKind::WouldBlock);
     ours.shutdown(Shutdown::Write).unwrap();
@@ -128,7 +128,7 @@ fn who_does_not_read_makes_the_other_wait() {
     );
 }
 
-fn a_program_that_is_not_ours_notices_nothing() {
+fn curl_works_through_a_proxy() {
     let wire = Wire::new(6);
     let url = format!("http://{}:{PORT}/health", wire.network.ip("n2"));
     let curl = Command::new("curl")
@@ -140,16 +140,16 @@ fn a_program_that_is_not_ours_notices_nothing() {
     let mut request = [0; 1024];
     let bytes = theirs.read(&mut request).unwrap();
     assert!(request[..bytes].starts_with(b"GET /health HTTP/1.1\r\n"));
-    say(&mut theirs, "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nready");
+    send_text(&mut theirs, "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nready");
     assert_eq!(curl.wait_with_output().unwrap().stdout, b"ready");
 }
 
-fn who_hangs_up_without_listening_resets_the_other_end() {
+fn closing_with_unread_data_resets_the_other_end() {
     let wire = Wire::new(7);
     let (mut ours, theirs) = wire.connection("n1");
-    say(&mut ours, "never read");
+    send_text(&mut ours, "never read");
     eventually("it is there", || !is_silent(&theirs));
-    // A kernel that still has something for a program which closes says so with a reset.
+    // Closing a socket with unread data makes the kernel send a reset.
     drop(theirs);
     let read = ours.read(&mut [0]);
     assert!(
@@ -159,7 +159,7 @@ fn who_hangs_up_without_listening_resets_the_other_end() {
     );
 }
 
-fn two_networks_of_one_seed_do_not_meet() {
+fn two_networks_with_the_same_seed_use_different_addresses() {
     let (one, two) = (Wire::new(8), Wire::new(8));
     let _dialled = one.dial("n1");
     let theirs = one.accept();
@@ -167,7 +167,7 @@ fn two_networks_of_one_seed_do_not_meet() {
     assert_ne!(one.network.ip("n2"), two.network.ip("n2"));
 }
 
-fn a_network_without_ports_is_refused_with_the_field_that_is_missing() {
+fn missing_ports_and_too_many_nodes_are_refused() {
     let refused = Network::start_proxies(&names(2), &[], 1).unwrap_err().to_string();
     assert!(refused.contains("[node] ports = [7000, 7001]"), "{refused}");
     let many = Network::start_proxies(&names(100), &[PORT], 1)
@@ -176,7 +176,7 @@ fn a_network_without_ports_is_refused_with_the_field_that_is_missing() {
     assert!(many.contains("at most 99"), "{many}");
 }
 
-fn a_port_that_somebody_has_everywhere_is_named() {
+fn a_port_in_use_on_all_addresses_is_reported() {
     let everywhere = TcpListener::bind("0.0.0.0:0").unwrap();
     let port = everywhere.local_addr().unwrap().port();
     let refused = Network::start_proxies(&names(2), &[port], 1).unwrap_err();
@@ -187,7 +187,7 @@ fn a_port_that_somebody_has_everywhere_is_named() {
     );
 }
 
-fn what_a_link_carries_is_counted_in_chunks() {
+fn link_traffic_is_counted_in_chunks() {
     let wire = Wire::new(9);
     let mut ours = wire.dial("n1");
     let mut theirs = wire.accept();
@@ -199,11 +199,11 @@ fn what_a_link_carries_is_counted_in_chunks() {
             .unwrap();
         (link.packets, link.bytes)
     };
-    eventually("it was asked for and granted, each with its headers", || {
+    eventually("SYN and SYN-ACK are counted with their headers", || {
         (carried("n1", "n2"), carried("n2", "n1")) == ((1, 40), (1, 40))
     });
-    say(&mut ours, "ten bytes!");
-    assert_eq!(hear(&mut theirs, 10), "ten bytes!");
+    send_text(&mut ours, "ten bytes!");
+    assert_eq!(receive_text(&mut theirs, 10), "ten bytes!");
     assert_eq!((carried("n1", "n2"), carried("n2", "n1")), ((2, 90), (1, 40)));
     assert_eq!(carried("client", "n2"), (0, 0));
 }
@@ -214,8 +214,8 @@ fn a_capture_shows_the_chunks() {
     let capture = wire.network.capture(&dir.path().join("chunks.pcapng")).unwrap();
     let mut ours = wire.dial("n1");
     let mut theirs = wire.accept();
-    say(&mut ours, "captured");
-    assert_eq!(hear(&mut theirs, 8), "captured");
+    send_text(&mut ours, "captured");
+    assert_eq!(receive_text(&mut theirs, 8), "captured");
     let summary = wire.network.stop_capture(capture).unwrap();
     assert_eq!((summary.packets, summary.left_out), (3, 0));
     let bytes = std::fs::read(summary.path).unwrap();

@@ -1,4 +1,4 @@
-//! Two ends of a connection through a proxy, and words sent along it.
+//! Test helpers for both ends of a connection through a proxy.
 
 use cluster::network::Network;
 use std::io::{Read, Write};
@@ -15,7 +15,7 @@ pub fn link(from: &str, to: &str) -> (String, String) {
     (from.to_owned(), to.to_owned())
 }
 
-/// Two nodes and the client, and a program that listens in the place of the second node.
+/// A proxy network with two nodes and the client, and a listener in place of the second node.
 pub struct Wire {
     pub network: Network,
     pub server: TcpListener,
@@ -29,42 +29,42 @@ impl Wire {
         Wire { network, server }
     }
 
-    /// Somebody dials the second node.
+    /// Connects from the endpoint `from` to the second node.
     pub fn dial(&self, from: &str) -> TcpStream {
-        patient(TcpStream::connect((self.network.address(from, "n2"), PORT)).unwrap())
+        with_timeout(TcpStream::connect((self.network.address(from, "n2"), PORT)).unwrap())
     }
 
     pub fn accept(&self) -> TcpStream {
-        patient(self.server.accept().unwrap().0)
+        with_timeout(self.server.accept().unwrap().0)
     }
 
-    /// A connection that somebody dialled: his end, and that of the second node. A byte has gone each way: a kernel
-    /// says that it is open when the proxy has accepted it, which the other end has not yet.
+    /// Opens a connection, and returns the dialer's end and the second node's end. It first sends a byte each
+    /// way, because `connect` returns as soon as the proxy has accepted, before the connection is complete.
     pub fn connection(&self, from: &str) -> (TcpStream, TcpStream) {
         let mut ours = self.dial(from);
         let mut theirs = self.accept();
-        say(&mut ours, "?");
-        assert_eq!(hear(&mut theirs, 1), "?");
-        say(&mut theirs, "!");
-        assert_eq!(hear(&mut ours, 1), "!");
+        send_text(&mut ours, "?");
+        assert_eq!(receive_text(&mut theirs, 1), "?");
+        send_text(&mut theirs, "!");
+        assert_eq!(receive_text(&mut ours, 1), "!");
         (ours, theirs)
     }
 }
 
-fn patient(stream: TcpStream) -> TcpStream {
+fn with_timeout(stream: TcpStream) -> TcpStream {
     stream.set_nodelay(true).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
     stream
 }
 
-pub fn say(stream: &mut TcpStream, words: &str) {
+pub fn send_text(stream: &mut TcpStream, words: &str) {
     stream.write_all(words.as_bytes()).unwrap();
 }
 
-pub fn hear(stream: &mut TcpStream, bytes: usize) -> String {
-    let mut heard = vec![0; bytes];
-    stream.read_exact(&mut heard).unwrap();
-    String::from_utf8(heard).unwrap()
+pub fn receive_text(stream: &mut TcpStream, bytes: usize) -> String {
+    let mut received = vec![0; bytes];
+    stream.read_exact(&mut received).unwrap();
+    String::from_utf8(received).unwrap()
 }
 
 /// Whether there is nothing to read, and the connection is open.

@@ -1,6 +1,6 @@
-//! The file that Wireshark opens, read back by a parser that is not ours.
+//! Packet captures, read back with an independent pcapng parser.
 
-use crate::network::{PORT, endpoint, link, names, receive};
+use crate::network::{PORT, udp_socket, link, names, receive};
 use crate::suite::{eventually, tests};
 use cluster::network::Network;
 use pcap_parser::traits::{PcapNGPacketBlock, PcapReaderIterator};
@@ -10,8 +10,8 @@ use std::path::Path;
 use std::time::SystemTime;
 
 tests![
-    a_capture_has_every_packet_with_what_rules_did_to_it,
-    a_capture_that_is_not_stopped_is_whole_when_the_network_is_gone,
+    a_capture_has_every_packet_with_the_actions_of_rules,
+    dropping_the_network_completes_a_running_capture,
     there_is_one_capture_at_a_time_and_no_file_is_overwritten,
 ];
 
@@ -31,10 +31,11 @@ fn captured(host: &str, payload: &str, comment: &str) -> Captured {
     }
 }
 
-/// The datagrams in a file, and the times of all packets in seconds since 1970. A connection of an earlier test may
-/// still say good-bye from the client's namespace, which all networks share.
+/// Returns the UDP datagrams in a file, and the times of all packets in seconds since the Unix epoch. Other
+/// packets are skipped, because a connection of an earlier test may still be closing in the client's
+/// namespace, which all networks share.
 ///
-/// Nothing when the file ends in the middle of a block.
+/// Returns `None` if the file ends in the middle of a block.
 fn parse(path: &Path) -> Option<(Vec<Captured>, Vec<f64>)> {
     let mut reader = PcapNGReader::new(1 << 20, File::open(path).unwrap()).unwrap();
     let (mut names, mut packets, mut times) = (Vec::new(), Vec::new(), Vec::new());
@@ -82,11 +83,11 @@ fn now() -> f64 {
     now.as_secs_f64()
 }
 
-fn a_capture_has_every_packet_with_what_rules_did_to_it() {
+fn a_capture_has_every_packet_with_the_actions_of_rules() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("run.pcapng");
     let network = Network::start(&names(2), 1).unwrap();
-    let [one, two] = ["n1", "n2"].map(|host| endpoint(&network, host));
+    let [one, two] = ["n1", "n2"].map(|host| udp_socket(&network, host));
     one.send_to(b"before", (network.ip("n2"), PORT)).unwrap();
     assert_eq!(receive(&two).1, "before");
     let begun = now();
@@ -112,11 +113,11 @@ fn a_capture_has_every_packet_with_what_rules_did_to_it() {
     let expected = [
         captured("n2", "plain", ""),
         captured("n1", "cut", &dropped),
-        captured("n1", "lost", "dropped: to an address that no other host has"),
+        captured("n1", "lost", "dropped: to an address that no other endpoint has"),
         captured("n1", "back", ""),
     ];
     assert_eq!(packets, expected);
-    // A millisecond for the two roundings.
+    // Allow a millisecond for rounding.
     assert!(
         times
             .iter()
@@ -124,11 +125,11 @@ fn a_capture_has_every_packet_with_what_rules_did_to_it() {
     );
 }
 
-fn a_capture_that_is_not_stopped_is_whole_when_the_network_is_gone() {
+fn dropping_the_network_completes_a_running_capture() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("run.pcapng");
     let network = Network::start(&names(2), 1).unwrap();
-    let [one, two] = ["n1", "n2"].map(|host| endpoint(&network, host));
+    let [one, two] = ["n1", "n2"].map(|host| udp_socket(&network, host));
     let _capture = network.capture(&path).unwrap();
     for _ in 0..100 {
         one.send_to(b"x", (network.ip("n2"), PORT)).unwrap();

@@ -1,4 +1,4 @@
-//! Nodes whose clocks are changed while they run, as they see it themselves and as `date` sees it.
+//! Clock faults on running nodes, as observed by the node itself and by `date`.
 
 use crate::processes::{get, run, serving, spec, system};
 use crate::suite::tests;
@@ -9,25 +9,25 @@ use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 tests![
-    an_offset_is_felt_by_the_node_and_by_date_and_heals,
-    a_rate_begins_and_ends_where_the_clock_is,
+    an_offset_is_seen_by_the_node_and_by_date_until_healed,
+    a_rate_change_does_not_make_the_clock_jump,
     a_strobe_shows_two_times_until_it_is_healed,
     a_restart_does_not_repair_a_clock,
-    a_node_that_does_not_ask_for_the_time_is_found_out,
-    programs_with_timers_go_on_under_every_fault,
-    nodes_that_are_killed_all_the_time_start_all_the_same,
-    a_program_that_cannot_be_reached_is_refused_before_the_run: [ETCD],
+    a_node_that_never_reads_its_clock_is_detected,
+    timers_keep_working_under_every_clock_fault,
+    a_node_restarts_after_being_killed_during_startup,
+    an_incompatible_program_is_refused_before_the_run: [ETCD],
     without_clocks_nothing_is_preloaded,
 ];
 
 const HOUR_MS: i64 = 3_600_000;
 const HOUR_NS: i128 = 3_600_000_000_000;
 
-/// Well over what it takes to ask a node on a busy machine, well under what is tested.
+/// Tolerance: far more than a request takes on a busy machine, and far less than the tested offsets.
 const NEAR_NS: i128 = 1_000_000_000;
 
 /// Starts nodes with adjustable clocks.
-async fn clocked(dir: &Path, nodes: usize) -> Cluster {
+async fn start_with_clocks(dir: &Path, nodes: usize) -> Cluster {
     let mut spec = spec(dir, nodes, system("serve", "timeout_ms = 10000"));
     spec.clocks = true;
     let cluster = Cluster::new(spec).unwrap();
@@ -41,17 +41,17 @@ fn real_ns() -> i128 {
     SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_nanos() as i128
 }
 
-/// How far off a node thinks it is: at least and at most.
-async fn off(cluster: &Cluster, node: &str) -> (i128, i128) {
+/// Lower and upper bound of a node's clock offset, according to the node itself.
+async fn offset_bounds(cluster: &Cluster, node: &str) -> (i128, i128) {
     let before = real_ns();
-    let told = get(cluster, node, "/time").await.unwrap();
+    let reported = get(cluster, node, "/time").await.unwrap();
     let after = real_ns();
-    let shown: i128 = told.split_once(' ').unwrap().0.parse().unwrap();
+    let shown: i128 = reported.split_once(' ').unwrap().0.parse().unwrap();
     (shown - after, shown - before)
 }
 
-async fn assert_off(cluster: &Cluster, node: &str, expected_ns: i128) {
-    let (least, most) = off(cluster, node).await;
+async fn assert_offset(cluster: &Cluster, node: &str, expected_ns: i128) {
+    let (least, most) = offset_bounds(cluster, node).await;
     let holds = least - NEAR_NS < expected_ns && expected_ns < most + NEAR_NS;
     assert!(holds, "{node} is off by {least} to {most} ns, not {expected_ns}");
 }
@@ -60,44 +60,44 @@ fn clock(cluster: &Cluster) -> &dyn cluster::NodeClock {
     cluster.clock("n1").unwrap()
 }
 
-fn an_offset_is_felt_by_the_node_and_by_date_and_heals() {
+fn an_offset_is_seen_by_the_node_and_by_date_until_healed() {
     run(async |dir| {
-        let cluster = clocked(dir, 2).await;
-        assert_off(&cluster, "n1", 0).await;
+        let cluster = start_with_clocks(dir, 2).await;
+        assert_offset(&cluster, "n1", 0).await;
         for (ms, expected) in [(HOUR_MS, HOUR_NS), (-HOUR_MS, -HOUR_NS)] {
             clock(&cluster).set(ClockEffect::Offset { ms }).unwrap();
-            assert_off(&cluster, "n1", expected).await;
-            assert_off(&cluster, "n2", 0).await;
+            assert_offset(&cluster, "n1", expected).await;
+            assert_offset(&cluster, "n2", 0).await;
             let reading = clock(&cluster).measure().await.unwrap();
             assert!(reading.as_expected() && reading.node_read_clock, "{reading:?}");
             assert_eq!(i128::from(reading.expected_ns), expected);
         }
         assert_eq!(clock(&cluster).heal().unwrap(), 0, "it was no strobe");
-        assert_off(&cluster, "n1", 0).await;
+        assert_offset(&cluster, "n1", 0).await;
         let reading = clock(&cluster).measure().await.unwrap();
         assert!(reading.as_expected() && reading.expected_ns == 0, "{reading:?}");
         cluster.stop_all().await;
     });
 }
 
-fn a_rate_begins_and_ends_where_the_clock_is() {
+fn a_rate_change_does_not_make_the_clock_jump() {
     run(async |dir| {
-        let cluster = clocked(dir, 1).await;
+        let cluster = start_with_clocks(dir, 1).await;
         let clock = clock(&cluster);
         clock.set(ClockEffect::Offset { ms: -HOUR_MS }).unwrap();
-        // Every time the node and a program that was started since agree with the arithmetic.
+        // Checks that the node and a newly started probe both agree with the expected offset.
         let agrees = async || {
-            let before = off(&cluster, "n1").await;
+            let before = offset_bounds(&cluster, "n1").await;
             let reading = clock.measure().await.unwrap();
-            let after = off(&cluster, "n1").await;
-            let told = i128::from(reading.expected_ns);
+            let after = offset_bounds(&cluster, "n1").await;
+            let reported = i128::from(reading.expected_ns);
             let (least, most) = (before.0.min(after.0), before.1.max(after.1));
             assert!(
-                least - 1_000_000 < told && told < most + 1_000_000,
-                "{told} {least} {most}"
+                least - 1_000_000 < reported && reported < most + 1_000_000,
+                "{reported} {least} {most}"
             );
             assert!(reading.as_expected(), "{reading:?}");
-            told
+            reported
         };
         for per_mille in [4_000, 250] {
             let before = agrees().await;
@@ -111,10 +111,10 @@ fn a_rate_begins_and_ends_where_the_clock_is() {
             });
             clock.set(ClockEffect::Rate { per_mille: 1_000 }).unwrap();
             let stays = agrees().await;
-            assert_eq!(agrees().await, stays, "it stays where it came to");
+            assert_eq!(agrees().await, stays, "the offset no longer drifts");
         }
         clock.heal().unwrap();
-        assert_off(&cluster, "n1", 0).await;
+        assert_offset(&cluster, "n1", 0).await;
         assert!(clock.measure().await.unwrap().as_expected());
         cluster.stop_all().await;
     });
@@ -122,7 +122,7 @@ fn a_rate_begins_and_ends_where_the_clock_is() {
 
 fn a_strobe_shows_two_times_until_it_is_healed() {
     run(async |dir| {
-        let cluster = clocked(dir, 1).await;
+        let cluster = start_with_clocks(dir, 1).await;
         let clock = clock(&cluster);
         clock
             .set(ClockEffect::Strobe {
@@ -132,31 +132,31 @@ fn a_strobe_shows_two_times_until_it_is_healed() {
             .unwrap();
         let (mut ahead, mut right) = (false, false);
         while !(ahead && right) {
-            let (least, most) = off(&cluster, "n1").await;
+            let (least, most) = offset_bounds(&cluster, "n1").await;
             ahead |= least > NEAR_NS;
             right |= most < NEAR_NS;
         }
         assert!(clock.measure().await.unwrap().node_read_clock);
         assert!(clock.heal().unwrap() > 0);
-        assert_off(&cluster, "n1", 0).await;
+        assert_offset(&cluster, "n1", 0).await;
         cluster.stop_all().await;
     });
 }
 
 fn a_restart_does_not_repair_a_clock() {
     run(async |dir| {
-        let cluster = clocked(dir, 1).await;
+        let cluster = start_with_clocks(dir, 1).await;
         clock(&cluster).set(ClockEffect::Offset { ms: HOUR_MS }).unwrap();
         cluster.kill("n1").await.unwrap();
         cluster.start("n1").await.unwrap();
-        assert_off(&cluster, "n1", HOUR_NS).await;
+        assert_offset(&cluster, "n1", HOUR_NS).await;
         cluster.stop_all().await;
     });
 }
 
-fn a_node_that_does_not_ask_for_the_time_is_found_out() {
+fn a_node_that_never_reads_its_clock_is_detected() {
     run(async |dir| {
-        let cluster = clocked(dir, 1).await;
+        let cluster = start_with_clocks(dir, 1).await;
         let clock = clock(&cluster);
         clock.set(ClockEffect::Offset { ms: HOUR_MS }).unwrap();
         for _ in 0..2 {
@@ -173,9 +173,9 @@ fn a_node_that_does_not_ask_for_the_time_is_found_out() {
     });
 }
 
-fn programs_with_timers_go_on_under_every_fault() {
+fn timers_keep_working_under_every_clock_fault() {
     run(async |dir| {
-        let cluster = clocked(dir, 1).await;
+        let cluster = start_with_clocks(dir, 1).await;
         let faults = [
             ClockEffect::Offset { ms: HOUR_MS },
             ClockEffect::Offset { ms: -HOUR_MS },
@@ -190,12 +190,12 @@ fn programs_with_timers_go_on_under_every_fault() {
         for fault in faults {
             clock(&cluster).set(fault).unwrap();
             let monotonic = async || -> u128 {
-                let told = get(&cluster, "n1", "/time").await.unwrap();
-                told.split_once(' ').unwrap().1.parse().unwrap()
+                let reported = get(&cluster, "n1", "/time").await.unwrap();
+                reported.split_once(' ').unwrap().1.parse().unwrap()
             };
             let before = monotonic().await;
             let waited: u128 = get(&cluster, "n1", "/tokio").await.unwrap().parse().unwrap();
-            // Timers obey the rate, so that the least is half of it.
+            // Timers follow the clock's rate, so at double speed the 50 ms take 25 ms.
             assert!(waited >= 25_000_000, "{fault:?} {waited}");
             let gone = monotonic().await - before;
             assert!(
@@ -207,26 +207,26 @@ fn programs_with_timers_go_on_under_every_fault() {
     });
 }
 
-fn nodes_that_are_killed_all_the_time_start_all_the_same() {
+fn a_node_restarts_after_being_killed_during_startup() {
     run(async |dir| {
-        let cluster = clocked(dir, 1).await;
+        let cluster = start_with_clocks(dir, 1).await;
         clock(&cluster)
             .set(ClockEffect::Rate { per_mille: 2_000 })
             .unwrap();
         cluster.stop_all().await;
         let mut in_the_middle = 0;
         for _ in 0..20 {
-            // In the middle of a start too, where libfaketime may hold its lock.
+            // Kill the node during its start, when libfaketime may hold its lock.
             let (started, ()) = tokio::join!(cluster.start("n1"), async {
                 while cluster.state("n1") == NodeState::Down {
                     tokio::task::yield_now().await;
                 }
                 cluster.stop_all().await;
             });
-            // On a busy machine a node may be faster than who stops it; mostly it is not.
+            // On a busy machine, the node occasionally becomes ready before it is killed.
             in_the_middle += usize::from(started.is_err());
             cluster.start("n1").await.unwrap();
-            let (least, _) = off(&cluster, "n1").await;
+            let (least, _) = offset_bounds(&cluster, "n1").await;
             assert!(least > 0, "it is the same clock");
             cluster.kill("n1").await.unwrap();
         }
@@ -234,7 +234,7 @@ fn nodes_that_are_killed_all_the_time_start_all_the_same() {
     });
 }
 
-fn a_program_that_cannot_be_reached_is_refused_before_the_run() {
+fn an_incompatible_program_is_refused_before_the_run() {
     run(async |dir| {
         let text = r#"
             name = "test"
@@ -243,14 +243,14 @@ fn a_program_that_cannot_be_reached_is_refused_before_the_run() {
         "#;
         let mut spec = spec(dir, 1, descriptor::System::parse(text, "test.toml").unwrap());
         spec.clocks = true;
-        let told = Cluster::new(spec).unwrap_err().to_string();
+        let reported = Cluster::new(spec).unwrap_err().to_string();
         let expected = "cannot give the nodes adjustable clocks: there is no program no-such-program";
-        assert!(told.starts_with(expected), "{told}");
-        let told = check_program(&["etcd".to_owned()]).unwrap_err();
+        assert!(reported.starts_with(expected), "{reported}");
+        let reported = check_program(&["etcd".to_owned()]).unwrap_err();
         assert!(
-            told.reason
+            reported.reason
                 .ends_with("etcd is a Go program, which does not ask the C library for the time"),
-            "{told}"
+            "{reported}"
         );
         assert_eq!(check_program(&["date".to_owned(), "+%s".to_owned()]), Ok(()));
     });
@@ -261,10 +261,10 @@ fn without_clocks_nothing_is_preloaded() {
         let cluster = serving(dir, 1);
         assert!(cluster.clock("n1").is_err());
         cluster.start("n1").await.unwrap();
-        let told = get(&cluster, "n1", "/surroundings").await.unwrap();
+        let reported = get(&cluster, "n1", "/surroundings").await.unwrap();
         assert!(
-            !told.contains("LD_PRELOAD") && !told.contains("FAKETIME"),
-            "{told}"
+            !reported.contains("LD_PRELOAD") && !reported.contains("FAKETIME"),
+            "{reported}"
         );
         cluster.stop_all().await;
     });

@@ -1,11 +1,11 @@
-//! The same random system calls on a disk and on a plain directory: every answer, errors included, and what is there
-//! in the end must be the same.
+//! Runs the same random system calls on a FUSE disk and on a plain directory. Every result, including errors,
+//! and the final content must be equal.
 //!
-//! The calls are made by a process of its own ([`main`]), for the one that serves a disk must not use it. What is
-//! known to be different is left out here, and listed: extended attributes (ENOTSUP), O_TMPFILE (ENOTSUP), inode
-//! numbers, devices, unaligned O_DIRECT (works), the modes of fallocate that move bytes (EOPNOTSUPP), and times,
-//! which no two runs share. Where preallocated blocks hold data depends on what the kernel happens to have read of
-//! them, so that seeking data and preallocating are done in different runs.
+//! A separate process ([`main`]) makes the calls, because the process that serves a disk must not use it.
+//! These known differences are not tested: extended attributes (ENOTSUP), O_TMPFILE (ENOTSUP), inode numbers,
+//! devices, unaligned O_DIRECT (works), the fallocate modes that move bytes (EOPNOTSUPP), and timestamps,
+//! which differ between runs. Whether preallocated blocks count as data depends on what the kernel has read
+//! of them, so seeking data and preallocating are tested in different runs.
 
 use nix::errno::Errno;
 use nix::fcntl::{
@@ -29,11 +29,11 @@ use std::os::unix::fs::{FileExt, MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-/// How deep below what nobody else uses the directory must be: a symbolic link leads out of it, and what it leads to is
-/// written to.
+/// Required depth of the test directory inside a private temporary directory. A symbolic link leads out of
+/// the test directory, and its target gets written to.
 pub const DEPTH: usize = 6;
 
-/// `directory seed steps`: prints a line for each call, then what is there.
+/// Arguments: `directory seed steps`. Prints a line for each call, then the directory's content.
 pub fn main(arguments: &[&str]) -> ExitCode {
     let [dir, seed, steps] = arguments else {
         panic!("which directory, seed, and how many steps?")
@@ -60,7 +60,7 @@ struct User {
     open: BTreeMap<usize, File>,
 }
 
-fn told<T: Debug>(call: &str, result: Result<T, Errno>) -> String {
+fn format_call<T: Debug>(call: &str, result: Result<T, Errno>) -> String {
     format!("{call} = {result:?}")
 }
 
@@ -90,12 +90,12 @@ impl User {
         let signed = |value: u64| i64::try_from(value).unwrap();
         match choice {
             0..6 => self.open_file(&path),
-            6 => told(
+            6 => format_call(
                 &format!("mkdir {p}"),
                 mkdir(&path, Mode::from_bits_truncate(0o775)),
             ),
-            7 => told(&format!("unlink {p}"), unlink(&path)),
-            8 => told(&format!("rmdir {p}"), io(std::fs::remove_dir(&path))),
+            7 => format_call(&format!("unlink {p}"), unlink(&path)),
+            8 => format_call(&format!("rmdir {p}"), io(std::fs::remove_dir(&path))),
             9 | 10 => {
                 let flags = [
                     RenameFlags::empty(),
@@ -105,7 +105,7 @@ impl User {
                     RenameFlags::RENAME_EXCHANGE | RenameFlags::RENAME_NOREPLACE,
                 ][self.random.random_range(0..5)];
                 let done = renameat2(nix::fcntl::AT_FDCWD, &path, nix::fcntl::AT_FDCWD, &other, flags);
-                told(&format!("rename {p} {o} {flags:?}"), done)
+                format_call(&format!("rename {p} {o} {flags:?}"), done)
             }
             11 => {
                 let done = linkat(
@@ -115,24 +115,24 @@ impl User {
                     &other,
                     AtFlags::empty(),
                 );
-                told(&format!("link {p} {o}"), done)
+                format_call(&format!("link {p} {o}"), done)
             }
             12 => {
                 let target = ["a", "../../outside", "/nonexistent/outside", "e", "nowhere", "."]
                     [self.random.random_range(0..6)];
-                told(
+                format_call(
                     &format!("symlink {target} {p}"),
                     symlinkat(target, nix::fcntl::AT_FDCWD, &path),
                 )
             }
-            13 => told(&format!("readlink {p}"), readlink(&path)),
-            14 => told(&format!("truncate {p} {offset}"), truncate(&path, signed(offset))),
+            13 => format_call(&format!("readlink {p}"), readlink(&path)),
+            14 => format_call(&format!("truncate {p} {offset}"), truncate(&path, signed(offset))),
             15 => {
                 let mode =
                     Mode::from_bits_truncate([0o644, 0o600, 0o400, 0o755][self.random.random_range(0..4)]);
                 let done = open(&path, OFlag::O_RDONLY | OFlag::O_NONBLOCK, Mode::empty())
                     .and_then(|file| fchmod(file, mode));
-                told(&format!("chmod {p} {mode:?}"), done)
+                format_call(&format!("chmod {p} {mode:?}"), done)
             }
             16 => {
                 let time = TimeSpec::new(signed(offset), 123_456_789);
@@ -145,17 +145,17 @@ impl User {
                 )
                 .and_then(|()| lstat(&path))
                 .map(|stat| (stat.st_mtime, stat.st_mtime_nsec));
-                told(&format!("utimens {p}"), done)
+                format_call(&format!("utimens {p}"), done)
             }
-            17 => told(
+            17 => format_call(
                 &format!("mkfifo {p}"),
                 mknod(&path, SFlag::S_IFIFO, Mode::from_bits_truncate(0o600), 0),
             ),
-            18 => told(
+            18 => format_call(
                 &format!("stat {p}"),
                 lstat(&path).map(|stat| (stat.st_mode, stat.st_nlink, stat.st_uid, stat.st_gid)),
             ),
-            19 => told(&format!("list {p}"), list(&path)),
+            19 => format_call(&format!("list {p}"), list(&path)),
             20 => {
                 let dir = open(&path, OFlag::O_RDONLY | OFlag::O_DIRECTORY, Mode::empty());
                 let done = dir.and_then(|dir| {
@@ -163,20 +163,20 @@ impl User {
                     let out = openat(&dir, "../../../outside", OFlag::O_RDONLY, Mode::empty()).map(drop);
                     fsync(&dir).map(|()| (inside, out))
                 });
-                told(&format!("sync directory {p}"), done)
+                format_call(&format!("sync directory {p}"), done)
             }
-            21 => told(
+            21 => format_call(
                 &format!("statfs {p}"),
                 statvfs(&path).map(|stat| (stat.block_size(), stat.name_max(), stat.blocks())),
             ),
-            // Both ends of a pipe would wait for somebody else.
+            // Copying from or to a FIFO would block.
             22 if [&path, &other]
                 .iter()
                 .any(|path| path.exists() && !path.is_file()) =>
             {
                 "nothing to copy".to_owned()
             }
-            22 => told(&format!("copy {p} {o}"), io(std::fs::copy(&path, &other))),
+            22 => format_call(&format!("copy {p} {o}"), io(std::fs::copy(&path, &other))),
             _ => self.on_file(choice, offset, len),
         }
     }
@@ -210,7 +210,7 @@ impl User {
                 self.open.insert(number, file.into());
                 format!("{call} = Ok")
             }
-            other => told(&call, other.map(drop)),
+            other => format_call(&call, other.map(drop)),
         }
     }
 
@@ -223,13 +223,13 @@ impl User {
         let signed = |value: u64| i64::try_from(value).unwrap();
         let size = |file: &File| fstat(file).map(|stat| (stat.st_size, stat.st_nlink));
         match choice {
-            23 | 24 => told(
+            23 | 24 => format_call(
                 &format!("pwrite {number} {offset} {len}"),
                 io(file.write_at(&vec![byte; len], offset)),
             ),
             25 => {
                 let written = io(file.write(&vec![byte; len]));
-                told(
+                format_call(
                     &format!("write {number} {len}"),
                     written.and_then(|count| Ok((count, size(file)?))),
                 )
@@ -237,7 +237,7 @@ impl User {
             26 => {
                 let mut bytes = vec![0; len];
                 let count = io(file.read_at(&mut bytes, offset));
-                told(
+                format_call(
                     &format!("pread {number} {offset} {len}"),
                     count.map(|count| (count, hash(&bytes[..count]))),
                 )
@@ -245,12 +245,12 @@ impl User {
             27 => {
                 let mut bytes = vec![0; len];
                 let count = io(file.read(&mut bytes));
-                told(
+                format_call(
                     &format!("read {number} {len}"),
                     count.map(|count| (count, hash(&bytes[..count]))),
                 )
             }
-            28 => told(
+            28 => format_call(
                 &format!("ftruncate {number} {offset}"),
                 ftruncate(&*file, signed(offset)).and_then(|()| size(file)),
             ),
@@ -261,7 +261,7 @@ impl User {
                     2 => io(file.sync_all()),
                     _ => syncfs(&*file),
                 };
-                told(&format!("sync {number} {mode}"), done)
+                format_call(&format!("sync {number} {mode}"), done)
             }
             30 => {
                 let keep = FallocateFlags::FALLOC_FL_KEEP_SIZE;
@@ -274,7 +274,7 @@ impl User {
                 ];
                 let mode = if preallocates { mode } else { 2 };
                 let done = fallocate(&*file, modes[mode], signed(offset), len as i64);
-                told(
+                format_call(
                     &format!("fallocate {number} {:?} {offset} {len}", modes[mode]),
                     done.and_then(|()| size(file)),
                 )
@@ -285,9 +285,9 @@ impl User {
                 } else {
                     Whence::SeekHole
                 };
-                // Where holes are is known once the data is on its blocks.
+                // Sync first, because holes are only known once the data has been written to its blocks.
                 let found = fsync(&*file).and_then(|()| lseek(&*file, signed(offset), whence));
-                told(&format!("lseek {number} {offset} {mode}"), found)
+                format_call(&format!("lseek {number} {offset} {mode}"), found)
             }
             32 => {
                 let arg = if mode < 3 {
@@ -297,7 +297,7 @@ impl User {
                 };
                 let locked =
                     io(file.try_clone()).map(|file| Flock::lock(file, arg).map(drop).map_err(|(_, why)| why));
-                told(&format!("flock {number}"), locked)
+                format_call(&format!("flock {number}"), locked)
             }
             _ => {
                 self.open.remove(&number);
@@ -327,7 +327,7 @@ fn list(path: &Path) -> Result<Vec<String>, Errno> {
     Ok(names)
 }
 
-/// Everything below a directory, a line each, sorted.
+/// Lists everything below a directory, one sorted line per entry.
 pub fn tree(dir: &Path) -> String {
     let mut lines = Vec::new();
     let mut pending = vec![dir.to_owned()];

@@ -1,9 +1,9 @@
-//! Disks that lose power, felt by programs that are not ours. What else goes wrong with them is in
+//! Power failures of disks, as standard programs observe them. Other disk faults are tested in
 //! [`crate::disk_faults`].
 
 use crate::conformance;
 use crate::disk_faults::HANGING;
-use crate::processes::{accompanied, get, is_silent, on_disks, run, serving_on_disks};
+use crate::processes::{with_companion, get, is_silent, on_disks, run, serving_on_disks};
 use crate::suite::tests;
 use cluster::NodeState;
 use disk::{Breakpoint, Disk, DiskSpec, LossPolicy, Lost, Progress};
@@ -14,24 +14,24 @@ use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
 tests![
-    random_calls_have_the_same_answers_as_on_a_plain_directory,
-    a_script_loses_what_it_did_not_sync,
+    random_calls_have_the_same_results_as_on_a_plain_directory,
+    a_power_failure_loses_unsynced_writes,
     a_removal_and_a_rename_need_a_sync_of_their_directory,
-    a_write_to_a_file_that_was_opened_for_synchronous_writes_is_synced,
-    a_database_loses_what_it_committed_without_a_sync: [SQLITE],
-    a_database_keeps_what_it_committed_whatever_a_disk_may_hold: [SQLITE],
+    writes_with_o_sync_are_durable,
+    sqlite_loses_unsynced_commits: [SQLITE],
+    sqlite_keeps_synced_commits_under_random_loss: [SQLITE],
     a_shared_mapping_is_synced_by_msync_only: [PYTHON],
-    a_sync_of_the_whole_file_system_is_none,
-    what_was_synced_survives_many_power_failures,
-    power_may_fail_in_the_middle_of_everything,
-    what_outlives_the_power_has_a_dead_disk_and_holds_up_nobody,
-    a_disk_leaves_its_directory_and_nothing_else,
-    a_node_that_loses_power_has_what_it_synced,
+    syncing_the_whole_file_system_has_no_effect,
+    synced_data_survives_many_power_failures,
+    power_can_fail_during_concurrent_random_calls,
+    a_file_left_open_does_not_block_a_power_failure_and_is_disconnected,
+    unmounting_leaves_only_the_data_directory,
+    a_node_keeps_synced_data_after_a_power_failure,
     the_files_of_a_descriptor_survive_the_first_power_failure,
-    a_power_failure_that_cannot_be_is_refused,
-    every_step_from_one_state_to_another_is_counted_and_nothing_else,
-    a_disk_stands_still_from_a_moment_on_until_its_power_fails,
-    a_disk_that_stood_still_goes_on_where_it_was,
+    an_impossible_power_failure_is_refused,
+    a_breakpoint_begins_only_at_a_directory_change_and_counts_later_requests,
+    a_disk_freezes_at_a_breakpoint_until_its_power_fails,
+    a_frozen_disk_resumes_when_the_breakpoint_is_dropped,
 ];
 
 pub fn spec() -> DiskSpec {
@@ -43,19 +43,19 @@ pub fn spec() -> DiskSpec {
 }
 
 /// A disk in a temporary directory.
-pub struct Place {
+pub struct TestDisk {
     // Dropped before its directory.
     pub disk: Disk,
     dir: tempfile::TempDir,
 }
 
-impl Place {
-    pub fn new() -> Place {
+impl TestDisk {
+    pub fn new() -> TestDisk {
         let dir = tempfile::tempdir().unwrap();
         let data = dir.path().join("data");
         std::fs::create_dir(&data).unwrap();
         let disk = Disk::mount(&data, &dir.path().join("removed"), spec()).unwrap();
-        Place { disk, dir }
+        TestDisk { disk, dir }
     }
 
     pub fn command(&self, program: &str, arguments: &[&str]) -> Command {
@@ -67,7 +67,7 @@ impl Place {
         command
     }
 
-    /// What a script of the shell prints, when it has succeeded.
+    /// Runs a shell script, asserts that it succeeds, and returns its stdout.
     pub fn sh(&self, script: &str) -> String {
         let output = self.try_sh(script);
         assert!(output.status.success(), "{script}: {}", text(&output));
@@ -84,7 +84,8 @@ impl Place {
         String::from_utf8(output.stdout).unwrap()
     }
 
-    /// A transaction that is too large for memory, and so is in the journal and the database, but is not committed.
+    /// Kills SQLite during an uncommitted transaction that is too large for the cache, and so has reached
+    /// both the journal and the database.
     fn transact_and_die(&self) {
         let mut command = self.command("sqlite3", &["db"]);
         let mut child = command
@@ -113,8 +114,8 @@ pub fn text(output: &Output) -> String {
 /// Number of random calls for each seed.
 const CALLS: usize = 600;
 
-/// `DISK_SEEDS=20` compares more of them.
-fn random_calls_have_the_same_answers_as_on_a_plain_directory() {
+/// Set `DISK_SEEDS=20` to compare more seeds.
+fn random_calls_have_the_same_results_as_on_a_plain_directory() {
     let program = std::env::current_exe().unwrap();
     let seeds = std::env::var("DISK_SEEDS").map_or(6, |count| count.parse().unwrap());
     let mut answers = 0;
@@ -126,7 +127,7 @@ fn random_calls_have_the_same_answers_as_on_a_plain_directory() {
             path
         };
         let (data, plain) = (deep("ours"), deep("theirs"));
-        // Where holes are depends on what is on the disk underneath.
+        // The position of holes depends on what has been written to the backing disk.
         let sync_backing = true;
         let spec = DiskSpec {
             sync_backing,
@@ -164,8 +165,8 @@ fn random_calls_have_the_same_answers_as_on_a_plain_directory() {
     );
 }
 
-fn a_script_loses_what_it_did_not_sync() {
-    let place = Place::new();
+fn a_power_failure_loses_unsynced_writes() {
+    let place = TestDisk::new();
     place.sh("printf old > a; sync a .; printf newer > a; printf b > b; dd if=/dev/zero of=c bs=1k count=4 conv=fsync");
     assert_eq!(place.sh("cat a b"), "newerb");
     let lost = place.lose_everything();
@@ -180,7 +181,7 @@ fn a_script_loses_what_it_did_not_sync() {
 }
 
 fn a_removal_and_a_rename_need_a_sync_of_their_directory() {
-    let place = Place::new();
+    let place = TestDisk::new();
     place.sh("printf old > state; printf x > junk; mkdir d; printf y > d/y; sync state junk d/y d .");
     place.sh("printf new > state.new; sync state.new; mv state.new state; rm junk; mv d/y .; rmdir d");
     assert_eq!(place.sh("cat state; ls"), "newstate\ny\n");
@@ -190,15 +191,15 @@ fn a_removal_and_a_rename_need_a_sync_of_their_directory() {
     place.sh("printf new > state.new; sync state.new; mv state.new state; rm junk; sync .");
     assert_eq!(place.lose_everything(), Lost::default());
     assert_eq!(place.sh("cat state; ls"), "newd\nstate\n");
-    // The classic: the rename is there, what was written before it is not.
+    // The classic bug: the rename is durable, but the data written before it is not.
     place.sh("printf newest > state.new; mv state.new state; sync .");
     assert_eq!(place.lose_everything().bytes, 6);
     assert_eq!(place.sh("wc -c < state"), "0\n");
 }
 
-fn a_write_to_a_file_that_was_opened_for_synchronous_writes_is_synced() {
+fn writes_with_o_sync_are_durable() {
     for flag in ["dsync", "sync", "direct,dsync"] {
-        let place = Place::new();
+        let place = TestDisk::new();
         place.sh("touch log; sync log .");
         place.sh(&format!(
             "dd if=/dev/zero of=log bs=4096 count=3 conv=notrunc oflag={flag}"
@@ -211,8 +212,8 @@ fn a_write_to_a_file_that_was_opened_for_synchronous_writes_is_synced() {
 
 const TABLE: &str = "CREATE TABLE IF NOT EXISTS t (n INTEGER);";
 
-fn a_database_loses_what_it_committed_without_a_sync() {
-    let place = Place::new();
+fn sqlite_loses_unsynced_commits() {
+    let place = TestDisk::new();
     place.sqlite(&format!(
         "PRAGMA synchronous=EXTRA; {TABLE} INSERT INTO t VALUES (1);"
     ));
@@ -221,15 +222,16 @@ fn a_database_loses_what_it_committed_without_a_sync() {
     assert_eq!(place.sqlite("SELECT n FROM t;"), "1\n2\n");
     assert!(place.lose_everything().anything());
     assert_eq!(place.sqlite("SELECT n FROM t;"), "1\n");
-    // FULL does not sync the directory after the journal is removed (sqlite.org/pragma.html#pragma_synchronous): the
-    // journal is back, and what was committed last is rolled back.
+    // FULL does not sync the directory after the journal is removed
+    // (sqlite.org/pragma.html#pragma_synchronous). So the journal reappears, and the last commit is rolled
+    // back.
     place.sqlite("PRAGMA synchronous=FULL; INSERT INTO t VALUES (3);");
     assert_eq!(place.lose_everything().removals, 1);
     assert_eq!(place.sqlite("SELECT n FROM t;"), "1\n");
 }
 
-fn a_database_keeps_what_it_committed_whatever_a_disk_may_hold() {
-    let place = Place::new();
+fn sqlite_keeps_synced_commits_under_random_loss() {
+    let place = TestDisk::new();
     place.sqlite(TABLE);
     place.sh("sync db .");
     let mut lost = Lost::default();
@@ -260,18 +262,18 @@ memory.flush()
 memory[4096:4100] = b'lost'
 assert os.pread(file, 4, 4096) == b'lost'
 ";
-    // Killed, it loses nothing: the kernel writes out what is mapped when the process ends.
-    let place = Place::new();
+    // A kill loses nothing, because the kernel writes back mapped pages when the process exits.
+    let place = TestDisk::new();
     place.sh("dd if=/dev/zero of=map bs=8192 count=1; sync map .");
     place
         .command("python3", &["-c", &format!("{script}os.kill(os.getpid(), 9)")])
         .output()
         .unwrap();
     assert_eq!(place.sh("tr -d '\\0' < map"), "syncedlost");
-    // That was a write, but no sync.
+    // That write-back was not a sync.
     assert_eq!(place.lose_everything().writes, 1);
     assert_eq!(place.sh("tr -d '\\0' < map"), "synced");
-    // It is gone too when the power fails before the kernel has written it out.
+    // The change is also lost if power fails before the write-back.
     let waits = format!("{script}print('here', flush=True)\nimport time\ntime.sleep(60)");
     let mut child = place
         .command("python3", &["-c", &waits])
@@ -287,26 +289,26 @@ assert os.pread(file, 4, 4096) == b'lost'
 }
 
 fn wait_for(child: &mut Child, line: &str) {
-    let mut told = String::new();
+    let mut reported = String::new();
     let mut stdout = BufReader::new(child.stdout.take().unwrap());
-    stdout.read_line(&mut told).unwrap();
-    assert_eq!(told, line);
+    stdout.read_line(&mut reported).unwrap();
+    assert_eq!(reported, line);
 }
 
-/// A limit that is documented: the kernel does not tell a FUSE file system about it.
-fn a_sync_of_the_whole_file_system_is_none() {
-    let place = Place::new();
+/// A documented limitation: the kernel does not pass `sync` and `syncfs` on to a FUSE file system.
+fn syncing_the_whole_file_system_has_no_effect() {
+    let place = TestDisk::new();
     place.sh("printf x > a; sync; sync -f a");
     assert_eq!(place.lose_everything().files, 1);
 }
 
-fn what_was_synced_survives_many_power_failures() {
-    let place = Place::new();
+fn synced_data_survives_many_power_failures() {
+    let place = TestDisk::new();
     place.sh("touch log; sync log .");
     let mut kept = 0;
     let mut lost = Lost::default();
     for round in 0..15 {
-        // Ten lines synced, then some that are not, some of them over the sectors of the synced ones.
+        // Ten synced lines, then unsynced lines, some of which share sectors with the synced lines.
         place.sh(&format!(
             "for i in 1 2 3 4 5 6 7 8 9 10; do echo line of round {round}; done > more; cat more >> log; sync log; \
              for i in 1 2 3; do cat more more more more more >> log; done; mv more less; rm less"
@@ -327,8 +329,8 @@ fn what_was_synced_survives_many_power_failures() {
     assert!(lost.torn > 0 && lost.files > 0, "{lost:?}");
 }
 
-fn power_may_fail_in_the_middle_of_everything() {
-    let place = Place::new();
+fn power_can_fail_during_concurrent_random_calls() {
+    let place = TestDisk::new();
     let program = std::env::current_exe().unwrap();
     let program = program.to_str().unwrap();
     let mut lost = Lost::default();
@@ -351,7 +353,7 @@ fn power_may_fail_in_the_middle_of_everything() {
         }
         place.disk.cut_power();
         for mut child in children {
-            // It may have ended by itself, of EIO.
+            // The child may already have exited because of EIO.
             let _ = child.kill();
             child.wait().unwrap();
         }
@@ -359,7 +361,7 @@ fn power_may_fail_in_the_middle_of_everything() {
         lost.writes += more.writes;
         lost.renames += more.renames;
         lost.removals += more.removals;
-        // Everything that is there can be looked at.
+        // All remaining files must be readable.
         place.sh("find . -type f -exec cat {} + | wc -c");
     }
     assert!(
@@ -368,8 +370,8 @@ fn power_may_fail_in_the_middle_of_everything() {
     );
 }
 
-fn what_outlives_the_power_has_a_dead_disk_and_holds_up_nobody() {
-    let place = Place::new();
+fn a_file_left_open_does_not_block_a_power_failure_and_is_disconnected() {
+    let place = TestDisk::new();
     place.sh("printf x > a; sync a .");
     let script = "exec 3< a; echo here; read line; cat <&3";
     let mut command = place.command("sh", &["-c", script]);
@@ -382,12 +384,12 @@ fn what_outlives_the_power_has_a_dead_disk_and_holds_up_nobody() {
     assert_eq!(place.lose_everything(), Lost::default());
     assert_eq!(place.sh("cat a"), "x");
     child.stdin.take().unwrap().write_all(b"\n").unwrap();
-    let told = text(&child.wait_with_output().unwrap());
-    assert!(told.contains("not connected"), "{told}");
+    let reported = text(&child.wait_with_output().unwrap());
+    assert!(reported.contains("not connected"), "{reported}");
 }
 
-fn a_disk_leaves_its_directory_and_nothing_else() {
-    let place = Place::new();
+fn unmounting_leaves_only_the_data_directory() {
+    let place = TestDisk::new();
     place.sh("printf x > a; printf y > b; sync a b .; rm b; mkdir d; printf z > d/z");
     drop(place.disk);
     assert_eq!(
@@ -403,7 +405,7 @@ fn a_disk_leaves_its_directory_and_nothing_else() {
     assert!(!mounts.contains(data.to_str().unwrap()), "{mounts}");
 }
 
-fn a_node_that_loses_power_has_what_it_synced() {
+fn a_node_keeps_synced_data_after_a_power_failure() {
     run(async |dir| {
         let cluster = serving_on_disks(dir, 2);
         let mut exits = cluster.exits();
@@ -424,7 +426,7 @@ fn a_node_that_loses_power_has_what_it_synced() {
         assert_eq!(cluster.state("n1"), NodeState::Down);
         cluster.start("n1").await.unwrap();
         assert_eq!(get(&cluster, "n1", "/content").await.unwrap(), "synced");
-        // While it waits for a disk that does not answer.
+        // Cut the power while the node waits for a hanging disk.
         let disk = local_disk(&cluster);
         let id = disk.install(HANGING, None);
         assert!(is_silent(&cluster, "n1", "/sync").await);
@@ -433,7 +435,7 @@ fn a_node_that_loses_power_has_what_it_synced() {
         disk.heal(id).unwrap();
         cluster.start("n1").await.unwrap();
         cluster.stop_all().await;
-        assert!(exits.try_recv().is_err(), "all of these ends were asked for");
+        assert!(exits.try_recv().is_err(), "all exits were expected");
         drop(cluster);
         assert_eq!(
             std::fs::read_to_string(dir.join("nodes/n2/data/log")).unwrap(),
@@ -444,7 +446,7 @@ fn a_node_that_loses_power_has_what_it_synced() {
 
 fn the_files_of_a_descriptor_survive_the_first_power_failure() {
     run(async |dir| {
-        let cluster = on_disks(dir, 2, accompanied(r#"["sleep", "1000"]"#));
+        let cluster = on_disks(dir, 2, with_companion(r#"["sleep", "1000"]"#));
         cluster.start("n2").await.unwrap();
         cluster.lose_power("n2", LossPolicy::Everything).await.unwrap();
         let file = std::fs::read_to_string(dir.join("nodes/n2/data/conf/node.conf")).unwrap();
@@ -453,7 +455,7 @@ fn the_files_of_a_descriptor_survive_the_first_power_failure() {
     });
 }
 
-fn a_power_failure_that_cannot_be_is_refused() {
+fn an_impossible_power_failure_is_refused() {
     run(async |dir| {
         let cluster = serving_on_disks(dir, 1);
         let refused = cluster
@@ -478,19 +480,19 @@ fn a_power_failure_that_cannot_be_is_refused() {
             .await
             .unwrap_err();
         assert!(
-            refused.to_string().contains("it has no disk of its own"),
+            refused.to_string().contains("it has no disk that can lose power"),
             "{refused}"
         );
     });
 }
 
-fn every_step_from_one_state_to_another_is_counted_and_nothing_else() {
-    let place = Place::new();
+fn a_breakpoint_begins_only_at_a_directory_change_and_counts_later_requests() {
+    let place = TestDisk::new();
     place.sh("printf x > b");
     let far = |script: &str, then_requests| {
-        let moment = place.disk.breakpoint(then_requests, false);
+        let breakpoint = place.disk.breakpoint(then_requests, false);
         place.sh(script);
-        moment.progress()
+        breakpoint.progress()
     };
     use Progress::{Begun, Reached, Waiting};
     for (script, expected) in [
@@ -504,26 +506,27 @@ fn every_step_from_one_state_to_another_is_counted_and_nothing_else() {
     }
 }
 
-fn wait_until_reached(moment: &Breakpoint) {
+fn wait_until_reached(breakpoint: &Breakpoint) {
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-    runtime.block_on(moment.wait_for(Progress::Reached));
+    runtime.block_on(breakpoint.wait_for(Progress::Reached));
 }
 
-fn a_disk_stands_still_from_a_moment_on_until_its_power_fails() {
-    let place = Place::new();
+fn a_disk_freezes_at_a_breakpoint_until_its_power_fails() {
+    let place = TestDisk::new();
     for then_requests in [0, 1, 2, 3] {
-        // Names, each made durable: which of them are there says where power failed, however late it did.
-        let moment = place.disk.breakpoint(then_requests, true);
+        // Each file is created and synced in turn, so the surviving files show where the disk froze, no
+        // matter how late the power is cut.
+        let breakpoint = place.disk.breakpoint(then_requests, true);
         let script = "touch a; sync .; touch b; sync .; touch c; sync .";
-        // What the shell has started sees the errors of a disk without power.
+        // Discard stderr, because the shell's children report the errors of a disk without power.
         let mut command = place.command("sh", &["-c", script]);
         let mut child = command.stderr(Stdio::null()).spawn().unwrap();
-        wait_until_reached(&moment);
-        // Long enough for all of the script, if it went on.
+        wait_until_reached(&breakpoint);
+        // Long enough for the whole script, if the disk were not frozen.
         std::thread::sleep(Duration::from_millis(100));
         child.kill().unwrap();
         place.disk.cut_power();
-        drop(moment);
+        drop(breakpoint);
         child.wait().unwrap();
         place.lose_everything();
         let expected = ["", "a\n", "a\n", "a\nb\n"][then_requests as usize];
@@ -532,20 +535,20 @@ fn a_disk_stands_still_from_a_moment_on_until_its_power_fails() {
     }
 }
 
-fn a_disk_that_stood_still_goes_on_where_it_was() {
-    let place = Place::new();
-    let moment = place.disk.breakpoint(1, true);
+fn a_frozen_disk_resumes_when_the_breakpoint_is_dropped() {
+    let place = TestDisk::new();
+    let breakpoint = place.disk.breakpoint(1, true);
     let script = "touch a; sync .; touch b; sync .";
     let mut child = place.command("sh", &["-c", script]).spawn().unwrap();
-    wait_until_reached(&moment);
+    wait_until_reached(&breakpoint);
     assert!(child.try_wait().unwrap().is_none());
-    drop(moment);
+    drop(breakpoint);
     assert!(child.wait().unwrap().success());
     place.lose_everything();
     assert_eq!(place.sh("ls"), "a\nb\n");
 }
 
-/// The disk of n1, with the counters that only a disk on this machine has.
+/// The disk of n1 as a local `Disk`, which exposes additional counters.
 pub fn local_disk(cluster: &cluster::Cluster) -> &Disk {
     let disk: &dyn std::any::Any = cluster.disk("n1").unwrap();
     disk.downcast_ref().unwrap()

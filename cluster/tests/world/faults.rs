@@ -1,6 +1,6 @@
-//! What rules do to real traffic: felt by the kernels of the hosts, which are not ours, and healed.
+//! The effects of rules on real traffic, as the endpoints' kernels observe them, and their healing.
 
-use crate::network::{PORT, at, endpoint, is_empty, link, names, receive};
+use crate::network::{PORT, in_namespace_of, udp_socket, is_empty, link, names, receive};
 use crate::suite::{eventually, tests};
 use cluster::network::{LinkRule, Network, RuleId, Traffic};
 use history::fault::{Distribution, PacketEffect, PacketMatch};
@@ -11,21 +11,21 @@ use std::time::{Duration, Instant};
 
 tests![
     losses_are_counted_and_the_same_for_the_same_seed,
-    a_delayed_packet_takes_its_time_and_an_undisturbed_one_does_not_wait_for_it,
+    a_delay_affects_only_matching_packets,
     a_duplicate_arrives_twice,
     a_packet_that_is_held_back_is_overtaken,
-    a_corrupted_packet_is_thrown_away_by_the_receiving_kernel,
+    a_corrupted_packet_is_discarded_by_the_receiving_kernel,
     a_corruption_past_the_checksum_reaches_the_program,
-    tcp_gets_over_corruption_and_loss,
-    a_rate_takes_its_time_and_drops_what_does_not_fit_in_its_queue,
-    a_link_that_stutters_lets_all_arrive_in_order_and_some_of_it_late,
+    tcp_recovers_from_corruption_and_loss,
+    a_rate_limit_delays_packets_and_drops_those_beyond_its_queue,
+    a_stuttering_link_delays_some_packets_and_keeps_their_order,
     held_traffic_arrives_in_order_when_the_rule_is_healed,
-    the_third_message_of_a_connection_is_held_and_a_waiting_task_is_told,
-    both_ends_of_a_connection_that_is_reset_notice,
-    both_ends_notice_though_the_reset_comes_out_of_sequence,
-    a_connection_that_is_reset_in_the_asking_is_refused,
+    holding_the_third_message_notifies_a_subscriber,
+    a_reset_reaches_both_ends,
+    an_out_of_sequence_reset_reaches_both_ends,
+    a_reset_during_the_handshake_refuses_the_connection,
     faults_work_on_links_of_the_client,
-    fragments_are_delayed_and_put_together_again,
+    delayed_fragments_are_reassembled,
 ];
 
 fn rule(from: &str, to: &str, payload: Option<&str>, effect: PacketEffect) -> LinkRule {
@@ -57,20 +57,20 @@ fn matched(network: &Network, rule: &RuleId) -> u64 {
     network.rule(rule).total(|link| link.matched).packets
 }
 
-/// Two hosts that talk UDP.
+/// A network of two nodes, each with a UDP socket.
 fn pair(seed: u64) -> (Network, UdpSocket, UdpSocket) {
     let network = Network::start(&names(2), seed).unwrap();
-    let [one, two] = ["n1", "n2"].map(|host| endpoint(&network, host));
+    let [one, two] = ["n1", "n2"].map(|host| udp_socket(&network, host));
     one.connect((network.ip("n2"), PORT)).unwrap();
     (network, one, two)
 }
 
-/// A connection from the first host to the second: both ends.
+/// Opens a TCP connection between two endpoints, and returns both ends.
 fn connection(network: &Network, from: &str, to: &str) -> (TcpStream, TcpStream) {
     let ip = network.ip(to);
-    let server = at(network, to, || TcpListener::bind((ip, 0)).unwrap());
+    let server = in_namespace_of(network, to, || TcpListener::bind((ip, 0)).unwrap());
     let address = server.local_addr().unwrap();
-    let client = at(network, from, || TcpStream::connect(address).unwrap());
+    let client = in_namespace_of(network, from, || TcpStream::connect(address).unwrap());
     let (server, _) = server.accept().unwrap();
     for end in [&client, &server] {
         end.set_nodelay(true).unwrap();
@@ -85,9 +85,9 @@ fn read(stream: &mut TcpStream, bytes: usize) -> String {
     String::from_utf8(buffer).unwrap()
 }
 
-/// A counter of a host's kernel, as `Udp InCsumErrors`.
+/// Reads a counter of an endpoint's network stack, such as `Udp InCsumErrors`.
 fn kernel_counter(network: &Network, host: &str, protocol: &str, counter: &str) -> u64 {
-    let text = at(network, host, || {
+    let text = in_namespace_of(network, host, || {
         std::fs::read_to_string("/proc/thread-self/net/snmp").unwrap()
     });
     let mut lines = text
@@ -130,7 +130,7 @@ fn losses_are_counted_and_the_same_for_the_same_seed() {
     assert_ne!(first, arrived(6));
 }
 
-fn a_delayed_packet_takes_its_time_and_an_undisturbed_one_does_not_wait_for_it() {
+fn a_delay_affects_only_matching_packets() {
     let (network, one, two) = pair(1);
     let slow = rule("n1", "n2", Some("slow"), constant(300));
     let slow = network.install(&slow).unwrap();
@@ -190,7 +190,7 @@ fn corruption(percent: u8, past_checksum: bool) -> PacketEffect {
     }
 }
 
-fn a_corrupted_packet_is_thrown_away_by_the_receiving_kernel() {
+fn a_corrupted_packet_is_discarded_by_the_receiving_kernel() {
     let (network, one, two) = pair(1);
     let rule = install(&network, corruption(100, false));
     for _ in 0..50 {
@@ -225,11 +225,11 @@ fn a_corruption_past_the_checksum_reaches_the_program() {
     let rule = network.install(&of_datagrams).unwrap();
     client.write_all(sent).unwrap();
     server.read_exact(&mut buffer[..sent.len()]).unwrap();
-    assert_ne!(&buffer[..sent.len()], sent, "TCP does not save from it either");
+    assert_ne!(&buffer[..sent.len()], sent, "TCP does not detect it either");
     assert!(network.heal(rule).links[0].corrupted.packets >= 1);
 }
 
-fn tcp_gets_over_corruption_and_loss() {
+fn tcp_recovers_from_corruption_and_loss() {
     let network = Network::start(&names(2), 9).unwrap();
     let (mut client, mut server) = connection(&network, "n1", "n2");
     let corrupt = install(&network, corruption(5, false));
@@ -251,7 +251,7 @@ fn tcp_gets_over_corruption_and_loss() {
     assert!(kernel_counter(&network, "n2", "Tcp", "InCsumErrors") > 0);
 }
 
-fn a_rate_takes_its_time_and_drops_what_does_not_fit_in_its_queue() {
+fn a_rate_limit_delays_packets_and_drops_those_beyond_its_queue() {
     let (network, one, two) = pair(1);
     let rule = install(
         &network,
@@ -280,7 +280,7 @@ fn a_rate_takes_its_time_and_drops_what_does_not_fit_in_its_queue() {
     assert_eq!(receive(&two).1, "free");
 }
 
-fn a_link_that_stutters_lets_all_arrive_in_order_and_some_of_it_late() {
+fn a_stuttering_link_delays_some_packets_and_keeps_their_order() {
     let (network, one, two) = pair(1);
     let (stalled_ms, flowing_ms) = (20, 20);
     let rule = install(
@@ -324,7 +324,7 @@ fn held_traffic_arrives_in_order_when_the_rule_is_healed() {
     }
 }
 
-fn the_third_message_of_a_connection_is_held_and_a_waiting_task_is_told() {
+fn holding_the_third_message_notifies_a_subscriber() {
     let network = Network::start(&names(2), 1).unwrap();
     let (mut client, mut server) = connection(&network, "n1", "n2");
     let mut third = rule("n1", "n2", None, PacketEffect::Hold);
@@ -346,13 +346,13 @@ fn the_third_message_of_a_connection_is_held_and_a_waiting_task_is_told() {
         .build()
         .unwrap();
     runtime.block_on(async {
-        let told = matches.wait_for(|packets| *packets >= 1);
-        tokio::time::timeout(Duration::from_secs(10), told)
+        let matched_once = matches.wait_for(|packets| *packets >= 1);
+        tokio::time::timeout(Duration::from_secs(10), matched_once)
             .await
             .unwrap()
             .unwrap();
     });
-    // TCP sends it again and again, and it is held again and again.
+    // TCP keeps retransmitting the message, and each retransmission is held too.
     eventually("a retransmission is held too", || {
         network.rule(&rule).links[0].held.packets >= 2
     });
@@ -373,7 +373,7 @@ fn the_third_message_of_a_connection_is_held_and_a_waiting_task_is_told() {
     );
 }
 
-fn both_ends_of_a_connection_that_is_reset_notice() {
+fn a_reset_reaches_both_ends() {
     let network = Network::start(&names(2), 1).unwrap();
     let (mut client, mut server) = connection(&network, "n1", "n2");
     let (mut other_client, mut other_server) = connection(&network, "n1", "n2");
@@ -400,7 +400,7 @@ fn both_ends_of_a_connection_that_is_reset_notice() {
     assert_eq!(read(&mut other_server, 3), "bye");
 }
 
-fn both_ends_notice_though_the_reset_comes_out_of_sequence() {
+fn an_out_of_sequence_reset_reaches_both_ends() {
     let network = Network::start(&names(2), 1).unwrap();
     let (mut client, mut server) = connection(&network, "n1", "n2");
     let drop = network
@@ -427,15 +427,15 @@ fn both_ends_notice_though_the_reset_comes_out_of_sequence() {
     network.heal(reset);
 }
 
-fn a_connection_that_is_reset_in_the_asking_is_refused() {
+fn a_reset_during_the_handshake_refuses_the_connection() {
     let network = Network::start(&names(2), 1).unwrap();
     let ip = network.ip("n2");
-    let _server = at(&network, "n2", || TcpListener::bind((ip, PORT)).unwrap());
+    let _server = in_namespace_of(&network, "n2", || TcpListener::bind((ip, PORT)).unwrap());
     let rule = install(&network, PacketEffect::Reset { percent: 100 });
-    let refused = at(&network, "n1", || TcpStream::connect((ip, PORT)).unwrap_err());
+    let refused = in_namespace_of(&network, "n1", || TcpStream::connect((ip, PORT)).unwrap_err());
     assert_eq!(refused.kind(), ErrorKind::ConnectionRefused);
     network.heal(rule);
-    at(&network, "n1", || TcpStream::connect((ip, PORT)).unwrap());
+    in_namespace_of(&network, "n1", || TcpStream::connect((ip, PORT)).unwrap());
 }
 
 fn faults_work_on_links_of_the_client() {
@@ -453,7 +453,7 @@ fn faults_work_on_links_of_the_client() {
     assert_eq!(read(&mut client, 6), "answer");
 }
 
-fn fragments_are_delayed_and_put_together_again() {
+fn delayed_fragments_are_reassembled() {
     let (network, one, two) = pair(1);
     let delay = install(&network, constant(5));
     let twice = install(&network, PacketEffect::Duplicate { percent: 50 });

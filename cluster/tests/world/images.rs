@@ -13,9 +13,9 @@ use std::process::Command;
 
 tests![
     a_node_in_an_image_sees_the_image_its_data_and_the_others_by_name,
-    what_a_node_changes_in_its_image_is_its_own_and_outlives_its_process,
-    links_of_an_image_lead_nowhere_else,
-    a_node_in_an_image_loses_what_it_did_not_sync: [FUSE],
+    changes_to_an_image_are_private_and_survive_a_restart,
+    symlinks_cannot_escape_an_image,
+    a_node_in_an_image_loses_unsynced_data: [FUSE],
 ];
 
 const SYSTEM: &str = r#"
@@ -33,7 +33,7 @@ text = "index {index}, data {data}"
 exec = ["/bin/sh", "-c", "test -e /etc/server/server.conf"]
 "#;
 
-/// Unpacks an image with the test program, a shell and a few commands, as they are on this machine.
+/// Builds an unpacked image from this machine's copies of the test program, a shell and a few commands.
 fn image(folder: &Path, change: impl FnOnce(&Path)) -> Image {
     let root = folder.join("unpacked, with a comma");
     let own = std::env::current_exe().unwrap();
@@ -71,7 +71,7 @@ fn image(folder: &Path, change: impl FnOnce(&Path)) -> Image {
             group: 998,
             home: "/var/lib/server".to_owned(),
         },
-        // Where it finds the descriptor's folder, and in it the scripts.
+        // The descriptor's directory is mounted here, and contains the scripts.
         working_dir: "/harness".into(),
         volumes: vec!["/var/lib/server".to_owned()],
         stop_signal: None,
@@ -93,10 +93,10 @@ fn cluster(dir: &Path, disks: Option<DiskSpec>, change: impl FnOnce(&Path)) -> C
     Cluster::new(spec).unwrap()
 }
 
-/// What a shell script prints that a node runs.
+/// Runs a shell script in a node and returns its output.
 async fn sh(cluster: &Cluster, dir: &Path, node: &str, script: &str) -> String {
     fs::write(dir.join("descriptor/script"), script).unwrap();
-    // The probe of these nodes says nothing about their port.
+    // The readiness probe of these nodes does not check the port, so wait for it.
     for _ in 0..3000 {
         if !cluster.listening(node).await.is_empty() {
             break;
@@ -129,13 +129,13 @@ fn a_node_in_an_image_sees_the_image_its_data_and_the_others_by_name() {
         }
         let hosts = sh(&cluster, dir, "n1", "cat /etc/hosts").await;
         assert!(hosts.contains(" n1\n") && hosts.ends_with(" n2"), "{hosts}");
-        let told = fs::read_to_string(dir.join("nodes/n1/data/seed")).unwrap();
-        assert_eq!(told, "of the image");
+        let reported = fs::read_to_string(dir.join("nodes/n1/data/seed")).unwrap();
+        assert_eq!(reported, "of the image");
         cluster.stop_all().await;
     });
 }
 
-fn what_a_node_changes_in_its_image_is_its_own_and_outlives_its_process() {
+fn changes_to_an_image_are_private_and_survive_a_restart() {
     run(async |dir| {
         let cluster = cluster(dir, None, |_| {});
         for node in ["n1", "n2"] {
@@ -155,7 +155,7 @@ fn what_a_node_changes_in_its_image_is_its_own_and_outlives_its_process() {
     });
 }
 
-fn links_of_an_image_lead_nowhere_else() {
+fn symlinks_cannot_escape_an_image() {
     let outside = tempfile::tempdir().unwrap();
     run(async |dir| {
         let target = outside.path().to_owned();
@@ -166,7 +166,7 @@ fn links_of_an_image_lead_nowhere_else() {
     });
 }
 
-fn a_node_in_an_image_loses_what_it_did_not_sync() {
+fn a_node_in_an_image_loses_unsynced_data() {
     run(async |dir| {
         let disks = DiskSpec {
             seed: 1,

@@ -1,20 +1,20 @@
-//! Somebody waits for a line of a node's log, and acts the moment that it comes.
+//! Subscriptions to a node's log, and faults that start at a log line.
 
 use crate::processes::{get, run, serving};
 use crate::suite::tests;
 use cluster::{LinePattern, LogStream, NodeState};
 
 tests![
-    a_line_of_either_stream_is_told_when_it_comes,
-    a_node_is_killed_at_the_line_that_was_waited_for,
-    a_wait_lasts_over_a_restart_and_ends_with_the_cluster,
+    matching_lines_on_stdout_and_stderr_are_reported,
+    a_node_can_be_killed_at_a_matching_line,
+    a_log_watch_survives_a_restart_and_ends_with_the_cluster,
 ];
 
 fn pattern(text: &str) -> LinePattern {
     LinePattern::new(text).unwrap()
 }
 
-fn a_line_of_either_stream_is_told_when_it_comes() {
+fn matching_lines_on_stdout_and_stderr_are_reported() {
     run(async |dir| {
         let cluster = serving(dir, 2);
         // A node can be ready before its first line has been read.
@@ -37,11 +37,11 @@ fn a_line_of_either_stream_is_told_when_it_comes() {
         cluster.stop_all().await;
         drop(cluster);
         assert_eq!(other.matched().await, None, "the other node did not say it");
-        assert_eq!(before.matched().await, None, "it was said before anybody waited");
+        assert_eq!(before.matched().await, None, "the line came before the subscription");
     });
 }
 
-fn a_node_is_killed_at_the_line_that_was_waited_for() {
+fn a_node_can_be_killed_at_a_matching_line() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let mut exits = cluster.exits();
@@ -59,7 +59,7 @@ fn a_node_is_killed_at_the_line_that_was_waited_for() {
     });
 }
 
-fn a_wait_lasts_over_a_restart_and_ends_with_the_cluster() {
+fn a_log_watch_survives_a_restart_and_ends_with_the_cluster() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let before_any_life = cluster.watch_log("n1", pattern("listening"));

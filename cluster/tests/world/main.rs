@@ -1,8 +1,10 @@
-//! The sandbox, the network, processes and disks, for real: namespaces, TUN devices, SIGKILL, FUSE.
+//! Live tests of the sandbox, the network, processes and disks, with real namespaces, TUN devices,
+//! SIGKILL and FUSE.
 //!
-//! These are live tests: `cargo test --workspace --test world -- --ignored`. Each one has its own process ([`suite`]).
-//! Depending on its first argument, this program is also a node ([`node`]), a program that enters the sandbox
-//! ([`visitor`]), a user of a disk ([`conformance`]), or the measurements ([`measure`]):
+//! Run them with `cargo test --workspace --test world -- --ignored`. Each test runs in a separate process
+//! ([`suite`]). Depending on its first argument, this program also acts as a node ([`node`]), a program
+//! that enters the sandbox ([`sandbox_helper`]), a workload for a disk ([`conformance`]), or the benchmarks
+//! ([`measure`]):
 //!
 //! ```text
 //! cargo test --release -p cluster --test world -- measure
@@ -13,7 +15,7 @@
     reason = "all of this is a test, though clippy cannot see it: it has its own runner"
 )]
 
-mod apart;
+mod separation;
 mod captures;
 mod clocks;
 mod conformance;
@@ -30,14 +32,14 @@ mod pauses;
 mod postgres;
 mod processes;
 mod suite;
-mod visitor;
+mod sandbox_helper;
 
 use cluster::sandbox::{Side, enter};
 use std::process::ExitCode;
 use suite::Group;
 use test_support::{FAKETIME, FUSE, NAMESPACES};
 
-/// How nodes are connected in the tests of processes, which are those of the proxies as well.
+/// The network backend for the process tests, which the proxy test suite shares.
 const BACKEND: cluster::Backend = cluster::Backend::Switch;
 
 const GROUPS: &[Group] = &[
@@ -55,7 +57,7 @@ const GROUPS: &[Group] = &[
             faults::TESTS,
             captures::TESTS,
             processes::TESTS,
-            apart::TESTS,
+            separation::TESTS,
             images::TESTS,
             postgres::TESTS,
             pauses::TESTS,
@@ -83,7 +85,7 @@ fn main() -> ExitCode {
         ["node", rest @ ..] => node::main(rest),
         ["disk-work", rest @ ..] => measure::disk::main(rest),
         ["conformance", rest @ ..] => conformance::main(rest),
-        ["visitor", rest @ ..] => visitor::main(rest),
+        ["sandbox_helper", rest @ ..] => sandbox_helper::main(rest),
         ["measure", ..] => in_sandbox(measure::main),
         _ => suite::main(GROUPS),
     }

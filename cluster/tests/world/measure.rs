@@ -1,5 +1,6 @@
-//! What the switch costs: round trips and packets per second, beside a kernel bridge and plain loopback, in one
-//! run. And what logs take, and how soon nodes are stopped. What disks cost is in [`disk`].
+//! Benchmarks of the switch: round trips and packets per second, compared with a kernel bridge and plain
+//! loopback in the same run. Also measures log throughput and how quickly nodes are stopped. The disk
+//! benchmarks are in [`disk`].
 
 mod bridge;
 mod costs;
@@ -51,8 +52,8 @@ pub fn main() -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// A way from one host to another, to be measured.
-struct Way<'a> {
+/// A network path between two endpoints to measure.
+struct Route<'a> {
     name: &'static str,
     from: &'a dyn AsFd,
     to: &'a dyn AsFd,
@@ -60,43 +61,44 @@ struct Way<'a> {
     figures: Figures,
 }
 
-/// What was measured, once a round.
+/// The measurements, one value per round.
 #[derive(Default)]
 struct Figures {
-    /// Round trips between two threads on one processor, and on two: waking a thread on another processor that sleeps
-    /// takes a virtual machine longer than everything else together, so where the scheduler puts them would decide.
+    /// Round trips between two threads, pinned to one processor and to two. In a virtual machine, waking a
+    /// thread on another idle processor takes longer than everything else together, so unpinned results would
+    /// depend on the scheduler.
     tcp_us: [Vec<f64>; 2],
     udp_us: [Vec<f64>; 2],
     megabytes: Vec<f64>,
     packets: Vec<f64>,
 }
 
-/// Measures all ways in turn, several times, so that a change of the machine's mood hits all of them.
+/// Measures all paths in turn, several times, so that changes in machine load affect them equally.
 fn compare(network: &Network) {
     let [one, two] = ["n1", "n2"].map(|host| network.namespace(host));
     let ip = network.ip("n2");
-    let way = |name, from, to, ip| Way {
+    let route = |name, from, to, ip| Route {
         name,
         from,
         to,
         ip,
         figures: Figures::default(),
     };
-    let mut ways = vec![way("loopback", &two, &two, ip), way("switch", &one, &two, ip)];
+    let mut routes = vec![route("loopback", &two, &two, ip), route("switch", &one, &two, ip)];
     let bridge = Bridge::build();
     match &bridge {
         Ok(Bridge {
             hosts: [(from, _), (to, ip)],
-        }) => ways.push(way("bridge", from, to, *ip)),
+        }) => routes.push(route("bridge", from, to, *ip)),
         Err(why) => println!("no kernel bridge to compare with: failed to {why}"),
     }
     for _ in 0..ROUNDS {
-        ways.iter_mut().for_each(measure);
+        routes.iter_mut().for_each(measure);
     }
-    for way in &mut ways {
-        way.print();
+    for route in &mut routes {
+        route.print();
     }
-    if let [_, switch, bridge] = ways.as_slice() {
+    if let [_, switch, bridge] = routes.as_slice() {
         let ratio = |figures: fn(&Figures) -> &Vec<f64>| {
             median(figures(&switch.figures)) / median(figures(&bridge.figures))
         };
@@ -112,7 +114,7 @@ fn compare(network: &Network) {
     }
 }
 
-impl Way<'_> {
+impl Route<'_> {
     fn print(&self) {
         let Figures {
             tcp_us: [tcp, tcp_apart],
@@ -140,18 +142,18 @@ fn median(figures: &[f64]) -> f64 {
     sorted[sorted.len() / 2]
 }
 
-fn measure(way: &mut Way) {
-    let (ip, figures) = (way.ip, &mut way.figures);
-    let server = within(way.to, || TcpListener::bind((ip, 0)).unwrap());
+fn measure(route: &mut Route) {
+    let (ip, figures) = (route.ip, &mut route.figures);
+    let server = within(route.to, || TcpListener::bind((ip, 0)).unwrap());
     let address = server.local_addr().unwrap();
-    let connect = || within(way.from, || TcpStream::connect(address).unwrap());
+    let connect = || within(route.from, || TcpStream::connect(address).unwrap());
     for (place, figures) in figures.tcp_us.iter_mut().enumerate() {
         figures.push(tcp_round_trips(place, &server, connect()));
     }
     figures.megabytes.push(stream(&server, connect()));
-    let receiver = within(way.to, || UdpSocket::bind((ip, 0)).unwrap());
+    let receiver = within(route.to, || UdpSocket::bind((ip, 0)).unwrap());
     let address = receiver.local_addr().unwrap();
-    let sender = within(way.from, || UdpSocket::bind("0.0.0.0:0").unwrap());
+    let sender = within(route.from, || UdpSocket::bind("0.0.0.0:0").unwrap());
     sender.connect(address).unwrap();
     for (place, figures) in figures.udp_us.iter_mut().enumerate() {
         figures.push(udp_round_trips(place, &receiver, &sender));
@@ -159,7 +161,7 @@ fn measure(way: &mut Way) {
     figures.packets.push(flood(&receiver, &sender));
 }
 
-/// Does something in a network namespace.
+/// Runs a closure in a network namespace.
 pub fn within<T: Send>(namespace: &dyn AsFd, act: impl FnOnce() -> T + Send) -> T {
     let namespace = namespace.as_fd();
     std::thread::scope(|scope| {
@@ -171,7 +173,7 @@ pub fn within<T: Send>(namespace: &dyn AsFd, act: impl FnOnce() -> T + Send) -> 
     })
 }
 
-/// A stream of short lines into a log file, as fast as it goes.
+/// Measures how many short lines per second can be written to a log.
 fn log_lines() {
     const LINES: usize = 2_000_000;
     let dir = tempfile::tempdir().unwrap();
@@ -197,12 +199,12 @@ fn log_lines() {
     );
 }
 
-/// Keeps the calling thread on one processor.
-fn stay_on(processor: usize) {
+/// Pins the calling thread to a processor.
+fn pin_to_processor(processor: usize) {
     let mut set = CpuSet::new();
     set.set(processor).unwrap();
     if let Err(why) = sched_setaffinity(Pid::from_raw(0), &set) {
-        println!("no processor {processor}: {why}; the scheduler has its way");
+        println!("no processor {processor}: {why}; the thread is not pinned");
     }
 }
 
@@ -212,14 +214,14 @@ fn tcp_round_trips(place: usize, server: &TcpListener, mut client: TcpStream) ->
     client.set_nodelay(true).unwrap();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            stay_on(place);
+            pin_to_processor(place);
             let mut message = [0; MESSAGE_BYTES];
             while peer.read_exact(&mut message).is_ok() {
                 peer.write_all(&message).unwrap();
             }
         });
         let client = scope.spawn(move || {
-            stay_on(0);
+            pin_to_processor(0);
             median_us(|| {
                 let mut message = [1; MESSAGE_BYTES];
                 client.write_all(&message).unwrap();
@@ -230,19 +232,20 @@ fn tcp_round_trips(place: usize, server: &TcpListener, mut client: TcpStream) ->
     })
 }
 
-/// The round trip of a datagram between two threads, in microseconds; on one processor when the place is 0.
+/// The median round trip of a datagram between two threads, in microseconds. If `place` is 0, both threads
+/// run on the same processor.
 fn udp_round_trips(place: usize, receiver: &UdpSocket, sender: &UdpSocket) -> f64 {
     sender.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
     std::thread::scope(|scope| {
         scope.spawn(move || {
-            stay_on(place);
+            pin_to_processor(place);
             let mut message = [0; MESSAGE_BYTES];
             while let Ok((bytes @ 1.., from)) = receiver.recv_from(&mut message) {
                 receiver.send_to(&message[..bytes], from).unwrap();
             }
         });
         let client = scope.spawn(move || {
-            stay_on(0);
+            pin_to_processor(0);
             let us = median_us(|| {
                 let mut message = [1; MESSAGE_BYTES];
                 sender.send(&message).unwrap();
@@ -266,7 +269,7 @@ fn median_us(mut round_trip: impl FnMut()) -> f64 {
     median(&times)
 }
 
-/// Megabytes per second that arrive of a stream.
+/// Throughput of a TCP stream, in megabytes per second.
 fn stream(server: &TcpListener, mut client: TcpStream) -> f64 {
     let (mut peer, _) = server.accept().unwrap();
     let begun = Instant::now();
@@ -276,7 +279,7 @@ fn stream(server: &TcpListener, mut client: TcpStream) -> f64 {
     received as f64 / 1e6 / begun.elapsed().as_secs_f64()
 }
 
-/// Packets per second that arrive of as many as can be sent.
+/// Packets received per second while sending as fast as possible.
 fn flood(receiver: &UdpSocket, sender: &UdpSocket) -> f64 {
     receiver
         .set_read_timeout(Some(Duration::from_millis(200)))

@@ -1,4 +1,4 @@
-//! Packets through the switch: who reaches whom, what a cut stops, what is counted.
+//! Packets through the switch: reachability, cuts and counters.
 
 use crate::suite::{eventually, tests};
 use cluster::network::{CLIENT, Network};
@@ -12,13 +12,13 @@ use std::os::fd::AsRawFd;
 use std::time::Duration;
 
 tests![
-    every_host_reaches_every_other,
-    a_cut_link_drops_its_own_direction_only_and_counts,
-    once_cut_has_returned_not_one_packet_passes,
+    every_endpoint_reaches_every_other,
+    a_cut_drops_and_counts_only_its_direction,
+    no_packet_passes_after_cut_returns,
     rules_stack,
-    a_cut_of_what_does_not_exist_is_refused,
+    a_cut_of_an_unknown_link_is_refused,
     a_forged_source_is_dropped_and_counted,
-    an_address_that_nobody_has_is_counted,
+    a_packet_to_an_unknown_address_is_counted,
     a_network_can_be_built_again_after_it_was_dropped,
 ];
 
@@ -28,8 +28,8 @@ pub fn names(count: usize) -> Vec<String> {
     (1..=count).map(|i| format!("n{i}")).collect()
 }
 
-/// Does something in the network namespace of a host.
-pub fn at<T: Send>(network: &Network, host: &str, act: impl FnOnce() -> T + Send) -> T {
+/// Runs a closure in the network namespace of an endpoint.
+pub fn in_namespace_of<T: Send>(network: &Network, host: &str, act: impl FnOnce() -> T + Send) -> T {
     std::thread::scope(|scope| {
         let there = scope.spawn(|| {
             setns(network.namespace(host), CloneFlags::CLONE_NEWNET).unwrap();
@@ -39,10 +39,10 @@ pub fn at<T: Send>(network: &Network, host: &str, act: impl FnOnce() -> T + Send
     })
 }
 
-/// A socket of a host that waits for a datagram no longer than it should ever take.
-pub fn endpoint(network: &Network, host: &str) -> UdpSocket {
+/// Binds a UDP socket on an endpoint, with a generous read timeout.
+pub fn udp_socket(network: &Network, host: &str) -> UdpSocket {
     let ip = network.ip(host);
-    let socket = at(network, host, || UdpSocket::bind((ip, PORT)).unwrap());
+    let socket = in_namespace_of(network, host, || UdpSocket::bind((ip, PORT)).unwrap());
     socket.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
     socket
 }
@@ -69,11 +69,11 @@ pub fn link(from: &str, to: &str) -> (String, String) {
     (from.to_owned(), to.to_owned())
 }
 
-fn every_host_reaches_every_other() {
+fn every_endpoint_reaches_every_other() {
     let network = Network::start(&names(4), 1).unwrap();
     let hosts = network.hosts().to_vec();
     assert_eq!(hosts.last().unwrap(), CLIENT);
-    let sockets: Vec<_> = hosts.iter().map(|host| endpoint(&network, host)).collect();
+    let sockets: Vec<_> = hosts.iter().map(|host| udp_socket(&network, host)).collect();
     for (i, from) in hosts.iter().enumerate() {
         for (j, to) in hosts.iter().enumerate().filter(|(j, _)| *j != i) {
             let message = format!("{from} to {to}");
@@ -84,7 +84,7 @@ fn every_host_reaches_every_other() {
         }
     }
     assert_eq!(network.links().len(), 5 * 4);
-    // A packet is counted when it was handed over, so its receiver may be a little ahead of the count.
+    // A packet is counted after its delivery, so the receiver may be slightly ahead of the counter.
     eventually("every link has carried one packet", || {
         let links = network.links();
         links
@@ -93,9 +93,9 @@ fn every_host_reaches_every_other() {
     });
 }
 
-fn a_cut_link_drops_its_own_direction_only_and_counts() {
+fn a_cut_drops_and_counts_only_its_direction() {
     let network = Network::start(&names(3), 1).unwrap();
-    let [one, two, three] = ["n1", "n2", "n3"].map(|host| endpoint(&network, host));
+    let [one, two, three] = ["n1", "n2", "n3"].map(|host| udp_socket(&network, host));
     let rule = network.cut(&[link("n1", "n2")]).unwrap();
     one.send_to(b"lost", (network.ip("n2"), PORT)).unwrap();
     eventually("the drop is counted", || {
@@ -131,9 +131,9 @@ fn a_cut_link_drops_its_own_direction_only_and_counts() {
     });
 }
 
-fn once_cut_has_returned_not_one_packet_passes() {
+fn no_packet_passes_after_cut_returns() {
     let network = Network::start(&names(2), 1).unwrap();
-    let [one, two] = ["n1", "n2"].map(|host| endpoint(&network, host));
+    let [one, two] = ["n1", "n2"].map(|host| udp_socket(&network, host));
     for round in 0..500 {
         let rule = network.cut(&[link("n1", "n2")]).unwrap();
         one.send_to(b"lost", (network.ip("n2"), PORT)).unwrap();
@@ -153,7 +153,7 @@ fn once_cut_has_returned_not_one_packet_passes() {
 
 fn rules_stack() {
     let network = Network::start(&names(2), 1).unwrap();
-    let [one, two] = ["n1", "n2"].map(|host| endpoint(&network, host));
+    let [one, two] = ["n1", "n2"].map(|host| udp_socket(&network, host));
     let first = network.cut(&[link("n1", "n2"), link("n2", "n1")]).unwrap();
     let second = network.cut(&[link("n1", "n2")]).unwrap();
     assert_eq!(network.heal(first).links.len(), 2);
@@ -166,29 +166,29 @@ fn rules_stack() {
     assert_eq!(network.heal(second).links[0].dropped.packets, 1);
 }
 
-fn a_cut_of_what_does_not_exist_is_refused() {
+fn a_cut_of_an_unknown_link_is_refused() {
     let network = Network::start(&names(2), 1).unwrap();
     let refused = network.cut(&[link("n1", "n2"), link("n1", "n9")]).unwrap_err();
     assert_eq!(
         refused.to_string(),
-        "unknown host \"n9\"; the hosts are n1, n2, client"
+        "unknown endpoint \"n9\"; the endpoints are n1, n2, client"
     );
     let refused = network.cut(&[link("n1", "n1")]).unwrap_err().to_string();
     assert!(refused.contains("no link to itself"), "{refused}");
-    let [one, two] = ["n1", "n2"].map(|host| endpoint(&network, host));
+    let [one, two] = ["n1", "n2"].map(|host| udp_socket(&network, host));
     one.send_to(b"whole", (network.ip("n2"), PORT)).unwrap();
     assert_eq!(receive(&two).1, "whole", "a refused cut cuts nothing");
 }
 
 fn a_forged_source_is_dropped_and_counted() {
     let network = Network::start(&names(3), 1).unwrap();
-    let two = endpoint(&network, "n2");
+    let two = udp_socket(&network, "n2");
     let (forged, target) = (network.ip("n3"), network.ip("n2"));
     let mut packet = vec![0x45, 0, 0, 28, 0, 1, 0, 0, 64, 17, 0, 0];
     packet.extend(forged.octets());
     packet.extend(target.octets());
     packet.extend([0x1b, 0x59, 0x1b, 0x59, 0, 8, 0, 0]);
-    at(&network, "n1", || {
+    in_namespace_of(&network, "n1", || {
         let raw = socket(
             AddressFamily::Inet,
             SockType::Raw,
@@ -204,9 +204,9 @@ fn a_forged_source_is_dropped_and_counted() {
     assert!(network.links().iter().all(|link| link.packets == 0));
 }
 
-fn an_address_that_nobody_has_is_counted() {
+fn a_packet_to_an_unknown_address_is_counted() {
     let network = Network::start(&names(2), 1).unwrap();
-    let one = endpoint(&network, "n1");
+    let one = udp_socket(&network, "n1");
     one.send_to(b"?", ("10.0.0.77", PORT)).unwrap();
     eventually("the packet is counted", || network.strays().unroutable == 1);
 }
@@ -214,7 +214,7 @@ fn an_address_that_nobody_has_is_counted() {
 fn a_network_can_be_built_again_after_it_was_dropped() {
     for _ in 0..3 {
         let network = Network::start(&names(5), 1).unwrap();
-        let [one, five] = ["n1", "n5"].map(|host| endpoint(&network, host));
+        let [one, five] = ["n1", "n5"].map(|host| udp_socket(&network, host));
         one.send_to(b"again", (network.ip("n5"), PORT)).unwrap();
         assert_eq!(receive(&five).1, "again");
     }

@@ -1,4 +1,4 @@
-//! A node to be started by tests: a tiny HTTP server, or one of several ways not to be one.
+//! The node that the tests start: a tiny HTTP server, with modes that fail or hang instead.
 
 use crate::suite::eventually;
 use nix::fcntl::OFlag;
@@ -37,7 +37,7 @@ pub fn main(arguments: &[&str]) -> ExitCode {
     }
 }
 
-/// Answers GET requests until it is killed.
+/// Serves GET requests until the process is killed.
 fn serve(listen: &str, data: &Path) -> ExitCode {
     println!("arguments {:?}", std::env::args().skip(2).collect::<Vec<_>>());
     eprintln!("listening");
@@ -48,7 +48,7 @@ fn serve(listen: &str, data: &Path) -> ExitCode {
         let mut lines = BufReader::new(stream.try_clone().unwrap()).lines();
         let request = lines.next().and_then(Result::ok).unwrap_or_default();
         let path = request.split(' ').nth(1).unwrap_or_default().to_owned();
-        // The request is read to its end, or closing the connection would reset it.
+        // Read the request to its end, or closing the connection would reset it.
         lines.map_while(Result::ok).find(String::is_empty);
         let body = match path.as_str() {
             "/health" => "ready".to_owned(),
@@ -62,7 +62,7 @@ fn serve(listen: &str, data: &Path) -> ExitCode {
                 .unwrap()
                 .id()
                 .to_string(),
-            // Out of the group, the session and the family.
+            // Starts an orphan outside the node's process group and session.
             "/stray" => {
                 let script = "rm -f stray.pid; setsid sh -c 'echo $$ >stray.pid; exec sleep 1000' &";
                 Command::new("sh").args(["-c", script]).status().unwrap();
@@ -86,7 +86,7 @@ fn serve(listen: &str, data: &Path) -> ExitCode {
                 (begun.elapsed().as_nanos() / 10_000).to_string()
             }
             "/tokio" => waits().as_nanos().to_string(),
-            // A script that the test has put there.
+            // Runs a script that the test has written.
             "/sh" => {
                 let output = Command::new("sh").arg("script").output().unwrap();
                 eprint!("{}", String::from_utf8_lossy(&output.stderr));
@@ -104,8 +104,8 @@ fn serve(listen: &str, data: &Path) -> ExitCode {
     ExitCode::SUCCESS
 }
 
-/// Waits uninterruptibly, as for a slow disk, until somebody opens a FIFO for writing: the parent of `vfork`
-/// waits for a child that opens it first.
+/// Waits uninterruptibly, as if for a slow disk, until the FIFO is opened for writing. The parent of a
+/// `vfork` is blocked while its child opens the FIFO.
 fn wait_in_the_kernel(fifo: &Path) -> String {
     let mut actions = PosixSpawnFileActions::init().unwrap();
     actions.add_open(0, fifo, OFlag::O_RDONLY, Mode::empty()).unwrap();
@@ -114,7 +114,7 @@ fn wait_in_the_kernel(fifo: &Path) -> String {
     "done".to_owned()
 }
 
-/// How long 50 ms take on a runtime, by its timers and by a thread that sleeps.
+/// Sleeps for a nominal 50 ms, with Tokio timers and a thread sleep, and returns the elapsed time.
 fn waits() -> Duration {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
@@ -134,7 +134,7 @@ fn waits() -> Duration {
     begun.elapsed()
 }
 
-/// A log that is synced on demand.
+/// Handles the requests that write, sync and read files in the data directory.
 fn on_disk(path: &str, data: &Path) -> Option<String> {
     let log = data.join("log");
     match path {
@@ -159,7 +159,7 @@ fn on_disk(path: &str, data: &Path) -> Option<String> {
     Some("done".to_owned())
 }
 
-/// What this process was given: descriptors, environment, working directory, session.
+/// Describes what this process inherited: file descriptors, environment, working directory and session.
 fn surroundings() -> String {
     let link = |fd: &std::fs::DirEntry| std::fs::read_link(fd.path()).unwrap_or_default();
     let fds = std::fs::read_dir("/proc/self/fd").unwrap().flatten();

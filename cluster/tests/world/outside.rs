@@ -1,4 +1,4 @@
-//! The sandbox, looked at from outside: what it leaves behind, what it answers, whom it lets in.
+//! The sandbox as seen from outside: cleanup, exit codes, signals and prerequisites.
 
 use crate::suite::{eventually, tests};
 use nix::sys::signal::{Signal, kill};
@@ -10,24 +10,24 @@ use std::path::Path;
 use std::process::{Child, Command, Output, Stdio};
 
 tests![
-    the_exit_code_is_that_of_the_inside,
-    the_inside_is_process_one_and_user_zero,
-    a_signal_that_is_handled_arrives_once_and_the_outside_waits_for_the_end,
-    a_signal_that_nobody_handles_ends_both,
-    the_death_of_the_inside_is_told_as_a_shell_tells_it,
+    the_exit_code_of_the_inside_process_is_passed_on,
+    the_inside_process_has_pid_1_and_uid_0,
+    a_handled_signal_is_forwarded_and_the_exit_awaited,
+    an_unhandled_signal_ends_both_processes,
+    a_killed_inside_process_gives_exit_code_137,
     after_kill_9_of_the_harness_nothing_is_left,
-    nodes_that_wait_for_their_disks_are_gone_too: [FUSE],
-    a_process_with_threads_is_not_let_in,
-    the_probe_finds_what_the_sandbox_needs: [FUSE],
-    the_probe_tells_about_clock_faults_by_themselves: [FAKETIME],
-    a_closed_tun_device_is_named_with_its_remedy: [ROOT_USER],
-    a_closed_fuse_device_costs_the_disks_and_nothing_else: [FUSE, ROOT_USER],
-    an_ordinary_user_gets_the_same_world: [FUSE, ROOT_USER],
+    nodes_blocked_on_their_disks_die_with_the_harness: [FUSE],
+    a_process_with_threads_cannot_enter,
+    the_probe_finds_all_sandbox_capabilities: [FUSE],
+    clock_faults_are_probed_separately: [FAKETIME],
+    an_inaccessible_tun_device_is_reported_with_a_remedy: [ROOT_USER],
+    an_inaccessible_fuse_device_disables_only_disks: [FUSE, ROOT_USER],
+    the_tests_also_pass_for_an_unprivileged_user: [FUSE, ROOT_USER],
 ];
 
-fn visitor(arguments: &[&str]) -> Command {
+fn sandbox_helper(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.arg("visitor").args(arguments).stdout(Stdio::piped());
+    command.arg("sandbox_helper").args(arguments).stdout(Stdio::piped());
     command
 }
 
@@ -35,9 +35,9 @@ fn text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stdout).into_owned() + &String::from_utf8_lossy(&output.stderr)
 }
 
-/// Starts a visitor and waits until it says that it is inside.
-fn visitor_that_is_here(arguments: &[&str]) -> Child {
-    let mut child = visitor(arguments).spawn().unwrap();
+/// Starts the sandboxed helper program and waits until it reports that it is inside.
+fn spawn_and_wait_until_inside(arguments: &[&str]) -> Child {
+    let mut child = sandbox_helper(arguments).spawn().unwrap();
     let mut line = String::new();
     BufReader::new(child.stdout.take().unwrap())
         .read_line(&mut line)
@@ -50,7 +50,7 @@ fn send(child: &Child, signal: Signal) {
     kill(Pid::from_raw(child.id().try_into().unwrap()), signal).unwrap();
 }
 
-/// The processes whose command line has this word in it.
+/// The processes whose command line contains this word.
 fn processes_with(word: &str) -> Vec<u32> {
     let numbers = std::fs::read_dir("/proc").unwrap().flatten();
     let numbers = numbers.filter_map(|entry| entry.file_name().to_str()?.parse::<u32>().ok());
@@ -64,32 +64,32 @@ fn processes_with(word: &str) -> Vec<u32> {
         .collect()
 }
 
-fn the_exit_code_is_that_of_the_inside() {
+fn the_exit_code_of_the_inside_process_is_passed_on() {
     for code in [0, 1, 2, 254, 255] {
-        let status = visitor(&["exit", &code.to_string()]).status().unwrap();
+        let status = sandbox_helper(&["exit", &code.to_string()]).status().unwrap();
         assert_eq!(status.code(), Some(code));
     }
 }
 
-fn the_inside_is_process_one_and_user_zero() {
-    let told = text(&visitor(&["whoami"]).output().unwrap());
-    assert!(told.starts_with("pid 1 uid 0 map "), "{told}");
+fn the_inside_process_has_pid_1_and_uid_0() {
+    let reported = text(&sandbox_helper(&["whoami"]).output().unwrap());
+    assert!(reported.starts_with("pid 1 uid 0 map "), "{reported}");
     if geteuid().is_root() {
         let ours = std::fs::read_to_string("/proc/self/uid_map").unwrap();
         let count = ours.split_ascii_whitespace().nth(2).unwrap();
-        assert!(told.trim().ends_with(count), "root keeps all its ids: {told}");
+        assert!(reported.trim().ends_with(count), "root keeps all its ids: {reported}");
     }
 }
 
-fn a_signal_that_is_handled_arrives_once_and_the_outside_waits_for_the_end() {
-    let mut child = visitor_that_is_here(&["wait-for-terminate"]);
+fn a_handled_signal_is_forwarded_and_the_exit_awaited() {
+    let mut child = spawn_and_wait_until_inside(&["wait-for-terminate"]);
     send(&child, Signal::SIGTERM);
     assert_eq!(child.wait().unwrap().code(), Some(7));
 }
 
-fn a_signal_that_nobody_handles_ends_both() {
+fn an_unhandled_signal_ends_both_processes() {
     for signal in [Signal::SIGTERM, Signal::SIGINT, Signal::SIGHUP, Signal::SIGQUIT] {
-        let mut child = visitor_that_is_here(&["wait"]);
+        let mut child = spawn_and_wait_until_inside(&["wait"]);
         send(&child, signal);
         assert_eq!(
             child.wait().unwrap().code(),
@@ -99,8 +99,8 @@ fn a_signal_that_nobody_handles_ends_both() {
     }
 }
 
-fn the_death_of_the_inside_is_told_as_a_shell_tells_it() {
-    let mut child = visitor_that_is_here(&["wait"]);
+fn a_killed_inside_process_gives_exit_code_137() {
+    let mut child = spawn_and_wait_until_inside(&["wait"]);
     let children = format!("/proc/{0}/task/{0}/children", child.id());
     let inside: i32 = std::fs::read_to_string(children).unwrap().trim().parse().unwrap();
     kill(Pid::from_raw(inside), Signal::SIGKILL).unwrap();
@@ -111,18 +111,19 @@ fn after_kill_9_of_the_harness_nothing_is_left() {
     nothing_is_left_of("cluster", Signal::SIGKILL);
 }
 
-/// The harness serves their disks: with it go the answers that they wait for, and so must they.
-fn nodes_that_wait_for_their_disks_are_gone_too() {
+/// The harness serves the nodes' disks. When it dies, nodes that wait for a disk must die too, instead of
+/// hanging.
+fn nodes_blocked_on_their_disks_die_with_the_harness() {
     for signal in [Signal::SIGKILL, Signal::SIGTERM] {
         nothing_is_left_of("disks", signal);
     }
 }
 
-fn nothing_is_left_of(visitor: &str, signal: Signal) {
+fn nothing_is_left_of(mode: &str, signal: Signal) {
     let dir = tempfile::tempdir().unwrap();
     let word = dir.path().to_str().unwrap();
-    let mut child = visitor_that_is_here(&[visitor, word]);
-    // Outside, inside, three nodes.
+    let mut child = spawn_and_wait_until_inside(&[mode, word]);
+    // The outside process, the inside process and three nodes.
     assert_eq!(processes_with(word).len(), 5);
     let litter = format!("{word}/litter");
     let litter: Vec<String> = std::fs::read_to_string(litter)
@@ -141,55 +142,56 @@ fn nothing_is_left_of(visitor: &str, signal: Signal) {
     let mounts = std::fs::read_to_string("/proc/self/mounts").unwrap();
     assert!(!mounts.contains(word), "{mounts}");
     for left in litter {
-        assert!(!is_here(&left), "{left}");
+        assert!(!exists_on_machine(&left), "{left}");
     }
 }
 
 /// Whether this machine has a file, or a shared memory segment with this key.
-fn is_here(what: &str) -> bool {
+fn exists_on_machine(what: &str) -> bool {
     let segments = std::fs::read_to_string("/proc/sysvipc/shm").unwrap();
     let mut keys = segments.lines().filter_map(|line| line.split_whitespace().next());
     Path::new(what).exists() || keys.any(|key| key == what)
 }
 
-fn a_process_with_threads_is_not_let_in() {
-    let told = text(&visitor(&["threads"]).output().unwrap());
+fn a_process_with_threads_cannot_enter() {
+    let reported = text(&sandbox_helper(&["threads"]).output().unwrap());
     assert_eq!(
-        told,
+        reported,
         "cannot enter the sandbox with 2 threads running; enter it first thing in main\n"
     );
 }
 
-fn the_probe_finds_what_the_sandbox_needs() {
-    let told = text(&visitor(&["probe"]).output().unwrap());
+fn the_probe_finds_all_sandbox_capabilities() {
+    let reported = text(&sandbox_helper(&["probe"]).output().unwrap());
     assert_eq!(
-        told.lines().filter(|line| line.starts_with("yes ")).count(),
+        reported.lines().filter(|line| line.starts_with("yes ")).count(),
         6,
-        "{told}"
+        "{reported}"
     );
-    assert_eq!(told.lines().count(), 6, "{told}");
+    assert_eq!(reported.lines().count(), 6, "{reported}");
 }
 
-fn the_probe_tells_about_clock_faults_by_themselves() {
-    let there = text(&visitor(&["clocks"]).output().unwrap());
+fn clock_faults_are_probed_separately() {
+    let there = text(&sandbox_helper(&["clocks"]).output().unwrap());
     assert!(there.starts_with("yes clock faults: through /"), "{there}");
-    let mut elsewhere = visitor(&["clocks"]);
+    let mut elsewhere = sandbox_helper(&["clocks"]);
     elsewhere.env("HARNESS_LIBFAKETIME", "/no/such/library.so");
-    let told = text(&elsewhere.output().unwrap());
+    let reported = text(&elsewhere.output().unwrap());
     assert!(
-        told.starts_with("no clock faults: /no/such/library.so cannot be preloaded: No such file"),
-        "{told}"
+        reported.starts_with("no clock faults: /no/such/library.so cannot be preloaded: No such file"),
+        "{reported}"
     );
     // A library that can be preloaded and does nothing to clocks.
     let libc = std::fs::read_to_string("/proc/self/maps").unwrap();
     let libc = libc.split_whitespace().find(|word| word.ends_with("/libc.so.6"));
-    let mut harmless = visitor(&["clocks"]);
+    let mut harmless = sandbox_helper(&["clocks"]);
     harmless.env("HARNESS_LIBFAKETIME", libc.unwrap());
-    let told = text(&harmless.output().unwrap());
-    assert!(told.contains("does not do what clock faults need"), "{told}");
+    let reported = text(&harmless.output().unwrap());
+    assert!(reported.contains("is unsuitable for clock faults"), "{reported}");
 }
 
-/// As user 65534, who owns nothing, with a /dev/net/tun and a /dev/fuse of these modes, which only its own mounts show.
+/// Runs this program as user 65534, in a private mount namespace where /dev/net/tun and /dev/fuse have the
+/// given modes.
 fn as_nobody(tun_mode: &str, fuse_mode: &str, arguments: &[&str], dir: &Path) -> Output {
     let script = format!(
         "set -e; mount -t tmpfs none {0}; mknod -m {tun_mode} {0}/tun c 10 200; mount --bind {0}/tun /dev/net/tun; \
@@ -198,7 +200,8 @@ fn as_nobody(tun_mode: &str, fuse_mode: &str, arguments: &[&str], dir: &Path) ->
          exec setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps=-all \"$@\"",
         dir.display()
     );
-    // The project may be in a private folder. Not in /tmp, because nodes have their own.
+    // Copy the program, because the project may be in a private directory. Avoid /tmp, because nodes have a
+    // private /tmp.
     let public = tempfile::tempdir_in("/var/tmp").unwrap();
     std::fs::set_permissions(public.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
     let program = public.path().join("world");
@@ -208,16 +211,16 @@ fn as_nobody(tun_mode: &str, fuse_mode: &str, arguments: &[&str], dir: &Path) ->
         .arg(program)
         .args(arguments)
         .env("TMPDIR", dir)
-        // Root may have directories in its own that nobody else may look into.
+        // Root's PATH may contain directories that other users cannot read.
         .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         .output()
         .unwrap()
 }
 
-fn an_ordinary_user_gets_the_same_world() {
+fn the_tests_also_pass_for_an_unprivileged_user() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
-    let whoami = as_nobody("0666", "0666", &["visitor", "whoami"], dir.path());
+    let whoami = as_nobody("0666", "0666", &["sandbox_helper", "whoami"], dir.path());
     assert!(
         text(&whoami).starts_with("pid 1 uid 0 map 0      65534          1"),
         "{}",
@@ -225,36 +228,36 @@ fn an_ordinary_user_gets_the_same_world() {
     );
     // All tests once more, except those that need root.
     let output = as_nobody("0666", "0666", &["--ignored", "--skip", ", root]"], dir.path());
-    let told = text(&output);
+    let reported = text(&output);
     assert!(
-        output.status.success() && told.contains("::power_may_fail_in_the_middle_of_everything"),
-        "{told}"
+        output.status.success() && reported.contains("::power_can_fail_during_concurrent_random_calls"),
+        "{reported}"
     );
 }
 
-fn a_closed_tun_device_is_named_with_its_remedy() {
+fn an_inaccessible_tun_device_is_reported_with_a_remedy() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
-    let output = as_nobody("0600", "0666", &["visitor", "exit", "0"], dir.path());
+    let output = as_nobody("0600", "0666", &["sandbox_helper", "exit", "0"], dir.path());
     assert_eq!(output.status.code(), Some(255), "{}", text(&output));
-    let told = text(&output);
+    let reported = text(&output);
     assert!(
-        told.starts_with("cannot enter the sandbox: this user may not open /dev/net/tun"),
-        "{told}"
+        reported.starts_with("cannot enter the sandbox: this user may not open /dev/net/tun"),
+        "{reported}"
     );
-    assert!(told.contains("`sudo chmod 0666 /dev/net/tun`"), "{told}");
+    assert!(reported.contains("`sudo chmod 0666 /dev/net/tun`"), "{reported}");
 }
 
-fn a_closed_fuse_device_costs_the_disks_and_nothing_else() {
+fn an_inaccessible_fuse_device_disables_only_disks() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
-    let told = text(&as_nobody("0666", "0600", &["visitor", "probe"], dir.path()));
-    assert_eq!(told.matches("yes ").count(), 5, "{told}");
+    let reported = text(&as_nobody("0666", "0600", &["sandbox_helper", "probe"], dir.path()));
+    assert_eq!(reported.matches("yes ").count(), 5, "{reported}");
     assert!(
-        told.contains("no private disks: this user may not open /dev/fuse"),
-        "{told}"
+        reported.contains("no private disks: this user may not open /dev/fuse"),
+        "{reported}"
     );
-    assert!(told.contains("`sudo chmod 0666 /dev/fuse`"), "{told}");
-    let entered = as_nobody("0666", "0600", &["visitor", "exit", "7"], dir.path());
+    assert!(reported.contains("`sudo chmod 0666 /dev/fuse`"), "{reported}");
+    let entered = as_nobody("0666", "0600", &["sandbox_helper", "exit", "7"], dir.path());
     assert_eq!(entered.status.code(), Some(7), "{}", text(&entered));
 }

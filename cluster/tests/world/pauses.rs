@@ -1,4 +1,4 @@
-//! Nodes that are paused, resumed and asked to end.
+//! Pausing, resuming and terminating nodes.
 
 use crate::processes::{cluster, get, is_alive, ours, process, run, serving, system};
 use crate::suite::{eventually, tests};
@@ -11,18 +11,18 @@ use std::net::TcpStream;
 use std::time::Duration;
 
 tests![
-    a_paused_node_answers_nobody_and_then_goes_on_where_it_was,
-    a_pause_takes_those_that_left_the_group_too,
+    a_paused_node_responds_only_after_it_is_resumed,
+    a_pause_includes_processes_outside_the_group,
     a_process_that_waits_in_the_kernel_during_a_pause_is_resumed_too,
     a_paused_node_is_killed_and_started_again,
-    the_end_of_a_run_takes_paused_nodes_too,
+    stop_all_kills_paused_nodes,
     a_kill_in_the_middle_of_a_pause_wins,
-    a_pause_that_nobody_waits_for_still_ends_well,
-    a_node_ends_when_it_is_asked_to,
-    a_node_that_does_not_listen_is_killed_in_the_end,
+    a_pause_completes_even_if_its_future_is_dropped,
+    a_node_exits_on_sigterm,
+    a_node_that_ignores_sigterm_is_killed_after_the_grace_period,
 ];
 
-/// The state letter of a process, as the kernel tells it.
+/// The state letter of a process, from `/proc`.
 fn kernel_state(pid: &str) -> String {
     let status = read_to_string(process(pid).unwrap().join("status")).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("State:"));
@@ -35,22 +35,22 @@ fn has_child(pid: &str) -> bool {
     entries.any(|entry| read_to_string(entry.path().join("status")).is_ok_and(|it| it.contains(&parent)))
 }
 
-/// A connection with a request under way.
-fn asked(cluster: &Cluster, path: &str) -> TcpStream {
+/// Sends a request and returns the connection, without reading the response.
+fn send_request(cluster: &Cluster, path: &str) -> TcpStream {
     let mut stream = TcpStream::connect((cluster.ip("n1"), 7000)).unwrap();
     let request = format!("GET {path} HTTP/1.1\r\n\r\n");
     stream.write_all(request.as_bytes()).unwrap();
     stream
 }
 
-fn answer(mut stream: TcpStream) -> String {
+fn response(mut stream: TcpStream) -> String {
     stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
-    let mut answer = String::new();
-    stream.read_to_string(&mut answer).expect("the node answers");
-    answer
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("the node answers");
+    response
 }
 
-fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
+fn a_paused_node_responds_only_after_it_is_resumed() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let mut exits = cluster.exits();
@@ -65,8 +65,8 @@ fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
         let refused = cluster.terminate("n1", Duration::ZERO).await.unwrap_err();
         assert_eq!(refused.to_string(), "cannot terminate n1: it is paused, not up");
 
-        // The kernel accepts the connection; nobody reads what comes on it.
-        let mut stream = asked(&cluster, "/health");
+        // The kernel accepts the connection, but the node does not read from it.
+        let mut stream = send_request(&cluster, "/health");
         stream.set_read_timeout(Some(Duration::from_millis(200))).unwrap();
         let silence = stream.read(&mut [0; 64]).unwrap_err();
         assert!(matches!(
@@ -77,13 +77,13 @@ fn a_paused_node_answers_nobody_and_then_goes_on_where_it_was() {
         let resumed = cluster.resume("n1").await.unwrap();
         assert_eq!((resumed.pid, resumed.processes), (started.pid, 1));
         assert_eq!(cluster.state("n1"), NodeState::Up);
-        assert!(answer(stream).ends_with("ready"));
+        assert!(response(stream).ends_with("ready"));
         cluster.stop_all().await;
         assert!(exits.try_recv().is_err());
     });
 }
 
-fn a_pause_takes_those_that_left_the_group_too() {
+fn a_pause_includes_processes_outside_the_group() {
     run(async |dir| {
         let cluster = serving(dir, 2);
         let started = cluster.start("n1").await.unwrap();
@@ -114,13 +114,13 @@ fn a_process_that_waits_in_the_kernel_during_a_pause_is_resumed_too() {
         let pid = cluster.start("n1").await.unwrap().pid.to_string();
         let gate = dir.join("nodes/n1/data/gate");
         mkfifo(&gate, Mode::S_IRWXU).unwrap();
-        let stream = asked(&cluster, "/wait");
+        let stream = send_request(&cluster, "/wait");
         eventually("it has started its child", || has_child(&pid));
         cluster.pause("n1").await.unwrap();
         assert_eq!(kernel_state(&pid), "D", "its SIGSTOP is still pending");
         cluster.resume("n1").await.unwrap();
         File::options().write(true).open(&gate).unwrap();
-        assert!(answer(stream).ends_with("done"));
+        assert!(response(stream).ends_with("done"));
         cluster.stop_all().await;
     });
 }
@@ -142,7 +142,7 @@ fn a_paused_node_is_killed_and_started_again() {
     });
 }
 
-fn the_end_of_a_run_takes_paused_nodes_too() {
+fn stop_all_kills_paused_nodes() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let started = cluster.start("n1").await.unwrap();
@@ -162,8 +162,8 @@ fn a_kill_in_the_middle_of_a_pause_wins() {
             let (paused, killed) = tokio::join!(cluster.pause("n1"), cluster.kill("n1"));
             killed.unwrap();
             if let Err(why) = paused {
-                let told = why.to_string();
-                assert!(told.contains("ended first") || told.contains("not up"), "{told}");
+                let reported = why.to_string();
+                assert!(reported.contains("ended first") || reported.contains("not up"), "{reported}");
             }
             assert_eq!(cluster.state("n1"), NodeState::Down);
         }
@@ -171,7 +171,7 @@ fn a_kill_in_the_middle_of_a_pause_wins() {
     });
 }
 
-fn a_pause_that_nobody_waits_for_still_ends_well() {
+fn a_pause_completes_even_if_its_future_is_dropped() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let pid = cluster.start("n1").await.unwrap().pid.to_string();
@@ -188,7 +188,7 @@ fn a_pause_that_nobody_waits_for_still_ends_well() {
     });
 }
 
-fn a_node_ends_when_it_is_asked_to() {
+fn a_node_exits_on_sigterm() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let mut exits = cluster.exits();
@@ -197,11 +197,11 @@ fn a_node_ends_when_it_is_asked_to() {
         assert_eq!((ended.pid, ended.by), (started.pid, EndedBy::Sigterm));
         assert_eq!(ended.status, "signal 15 (SIGTERM)");
         assert_eq!(cluster.state("n1"), NodeState::Down);
-        assert!(exits.try_recv().is_err(), "it was asked for");
+        assert!(exits.try_recv().is_err(), "the exit was expected");
     });
 }
 
-fn a_node_that_does_not_listen_is_killed_in_the_end() {
+fn a_node_that_ignores_sigterm_is_killed_after_the_grace_period() {
     run(async |dir| {
         let cluster = cluster(dir, 1, system("stubborn", "timeout_ms = 10000"));
         let mut exits = cluster.exits();
@@ -210,6 +210,6 @@ fn a_node_that_does_not_listen_is_killed_in_the_end() {
         assert_eq!(ended.by, EndedBy::Sigkill);
         assert_eq!(ended.status, "signal 9 (SIGKILL)");
         assert!(ended.took >= Duration::from_millis(50), "{ended:?}");
-        assert!(exits.try_recv().is_err(), "it was asked for");
+        assert!(exits.try_recv().is_err(), "the exit was expected");
     });
 }

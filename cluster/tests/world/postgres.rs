@@ -1,5 +1,6 @@
-//! PostgreSQL, which leaves a lock file, a socket, shared memory and semaphores wherever it is killed, and refuses to start
-//! where it finds those of others. Several servers with default settings are as many nodes.
+//! PostgreSQL as a test of the node sandbox. A killed server leaves a lock file, a socket, shared memory and
+//! semaphores behind, and a server refuses to start if it finds another server's. Several servers with
+//! default settings must still work as nodes.
 
 use crate::processes::{run, spec};
 use crate::suite::tests;
@@ -11,8 +12,9 @@ use std::path::{Path, PathBuf};
 
 tests![servers_with_default_settings_are_killed_and_restarted_and_leave_nothing: [POSTGRES]];
 
-/// It refuses to run as root. An ordinary user is the only one inside, and root there; he becomes another one in a user
-/// namespace, but not the one who may write to `/run/postgresql`.
+/// PostgreSQL refuses to run as root. If the tests run unprivileged, root is the only user in the sandbox.
+/// The script then changes user with a nested user namespace, and moves the socket to `/tmp` because that
+/// user cannot write to `/run/postgresql`.
 const START: &str = r#"
 if chown postgres "$2" 2>/dev/null
 then user="setpriv --reuid postgres --regid postgres --init-groups" more=
@@ -24,7 +26,7 @@ exec $user sh -ec '
     exec "$0/postgres" -D "$1" -c "listen_addresses=$2" $3' "$1" "$2" "$3" "$more"
 "#;
 
-/// Ready is who answers to the first message of a client with what version it is.
+/// A server is ready once it responds to a startup message with its version.
 const SYSTEM: &str = r#"
 name = "postgres"
 description = ""
@@ -47,7 +49,7 @@ fn programs() -> Option<PathBuf> {
     folders.find(|folder| folder.join("postgres").exists())
 }
 
-/// What servers leave on a machine.
+/// The files and shared memory keys that servers may leave behind on the machine.
 fn litter() -> BTreeSet<String> {
     let folders = ["/dev/shm", "/tmp", "/run/postgresql"].map(std::fs::read_dir);
     let files = folders.into_iter().flatten().flatten().flatten();

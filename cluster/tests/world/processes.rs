@@ -1,4 +1,4 @@
-//! Nodes as processes: start, ready, kill, restart, ends that nobody asked for, logs.
+//! Nodes as processes: start, readiness, kill, restart, unexpected exits and logs.
 
 use crate::network::names;
 use crate::suite::{eventually, tests};
@@ -13,22 +13,22 @@ use std::time::{Duration, Instant};
 tests![
     five_nodes_start_and_stop_together,
     a_node_is_killed_and_started_again,
-    what_its_state_does_not_allow_is_refused,
-    an_end_that_nobody_asked_for_is_told_with_its_last_words,
-    a_node_that_ends_before_it_is_ready_is_quoted,
-    a_node_that_never_answers_is_killed_and_its_last_try_told,
+    operations_in_the_wrong_state_are_refused,
+    an_unexpected_exit_is_reported_with_the_last_stderr_lines,
+    an_exit_during_startup_is_reported_with_its_output,
+    a_readiness_timeout_kills_the_node_and_reports_the_last_probe,
     a_node_is_ready_when_a_program_succeeds,
-    a_program_that_does_not_exist_is_named,
-    a_kill_takes_the_whole_group,
-    an_orphan_is_gone_as_soon_as_it_has_ended,
-    nodes_have_temporary_files_of_their_own,
-    a_node_is_given_nothing_but_its_own,
-    a_node_that_is_cut_from_the_client_cannot_be_asked,
-    a_start_that_nobody_waits_for_still_ends_well,
-    a_program_beside_a_node_lives_and_dies_with_it,
-    a_program_beside_a_node_that_ends_the_start_is_named_and_quoted,
-    a_program_beside_a_node_that_does_not_exist_is_named,
-    a_file_of_a_node_is_there_once_and_then_its_own,
+    a_missing_program_is_reported,
+    a_kill_includes_the_whole_process_group,
+    an_orphan_is_reaped_as_soon_as_it_exits,
+    each_node_has_a_private_temporary_directory,
+    a_node_inherits_no_stray_descriptors_or_variables,
+    a_node_that_is_cut_from_the_client_is_unreachable,
+    a_start_completes_even_if_its_future_is_dropped,
+    a_companion_starts_and_ends_with_its_node,
+    a_companion_that_exits_during_startup_is_reported_with_its_output,
+    a_missing_companion_program_is_reported,
+    a_descriptor_file_is_written_only_once,
 ];
 
 pub fn system(mode: &str, ready: &str) -> System {
@@ -66,17 +66,17 @@ pub fn cluster(dir: &Path, nodes: usize, system: System) -> Cluster {
     Cluster::new(spec(dir, nodes, system)).unwrap()
 }
 
-/// A cluster of nodes that answer.
+/// A cluster of nodes that serve HTTP.
 pub fn serving(dir: &Path, nodes: usize) -> Cluster {
     cluster(dir, nodes, system("serve", "timeout_ms = 10000"))
 }
 
-/// The same on disks that can lose power.
+/// Like `serving`, on disks that can lose power.
 pub fn serving_on_disks(dir: &Path, nodes: usize) -> Cluster {
     on_disks(dir, nodes, system("serve", "timeout_ms = 10000"))
 }
 
-/// Nodes of any system on such disks.
+/// A cluster of any system, on disks that can lose power.
 pub fn on_disks(dir: &Path, nodes: usize, system: System) -> Cluster {
     let disks = DiskSpec {
         seed: 1,
@@ -102,10 +102,10 @@ pub async fn get(cluster: &Cluster, node: &str, path: &str) -> reqwest::Result<S
     get_within(cluster, node, path, Duration::from_secs(10)).await
 }
 
-/// Whether a node does not answer for half a second.
+/// Whether a request to a node gets no response within half a second.
 pub async fn is_silent(cluster: &Cluster, node: &str, path: &str) -> bool {
-    let answer = get_within(cluster, node, path, Duration::from_millis(500)).await;
-    answer.is_err_and(|error| error.is_timeout())
+    let response = get_within(cluster, node, path, Duration::from_millis(500)).await;
+    response.is_err_and(|error| error.is_timeout())
 }
 
 async fn get_within(cluster: &Cluster, node: &str, path: &str, time: Duration) -> reqwest::Result<String> {
@@ -114,7 +114,8 @@ async fn get_within(cluster: &Cluster, node: &str, path: &str, time: Duration) -
     client.get(url).timeout(time).send().await?.text().await
 }
 
-/// The directory in our `/proc` of a process that calls itself by this number; none when it is gone and reaped.
+/// The `/proc` directory of the process that has this pid in its innermost PID namespace. `None` once the
+/// process has been reaped.
 pub fn process(pid: &str) -> Option<PathBuf> {
     let mut entries = std::fs::read_dir("/proc").unwrap().flatten().map(|it| it.path());
     entries.find(|entry| {
@@ -124,7 +125,7 @@ pub fn process(pid: &str) -> Option<PathBuf> {
     })
 }
 
-/// Our number of such a process.
+/// Translates a node's pid to the test's PID namespace.
 pub fn ours(pid: &str) -> nix::unistd::Pid {
     let entry = process(pid).unwrap();
     let number = entry.file_name().unwrap().to_str().unwrap();
@@ -140,7 +141,7 @@ pub fn is_alive(pid: &str) -> bool {
     })
 }
 
-/// What a shell script prints that a node runs in its folder.
+/// Runs a shell script in a node's directory and returns its output.
 pub async fn sh(cluster: &Cluster, dir: &Path, node: &str, script: &str) -> String {
     std::fs::write(dir.join("nodes").join(node).join("script"), script).unwrap();
     let printed = get(cluster, node, "/sh").await.unwrap();
@@ -178,7 +179,7 @@ fn a_node_is_killed_and_started_again() {
         cluster.stop_all().await;
         assert!(
             exits.try_recv().is_err(),
-            "an end that was asked for is not unexpected"
+            "a requested exit is not unexpected"
         );
 
         let node_dir = dir.join("nodes/n1");
@@ -210,7 +211,7 @@ fn a_node_is_killed_and_started_again() {
     });
 }
 
-fn what_its_state_does_not_allow_is_refused() {
+fn operations_in_the_wrong_state_are_refused() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let refused = cluster.kill("n1").await.unwrap_err();
@@ -234,7 +235,7 @@ fn what_its_state_does_not_allow_is_refused() {
     });
 }
 
-fn an_end_that_nobody_asked_for_is_told_with_its_last_words() {
+fn an_unexpected_exit_is_reported_with_the_last_stderr_lines() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let mut exits = cluster.exits();
@@ -255,7 +256,7 @@ fn an_end_that_nobody_asked_for_is_told_with_its_last_words() {
     });
 }
 
-fn a_node_that_ends_before_it_is_ready_is_quoted() {
+fn an_exit_during_startup_is_reported_with_its_output() {
     run(async |dir| {
         let cluster = cluster(dir, 1, system("refuse", "timeout_ms = 10000"));
         let mut exits = cluster.exits();
@@ -265,37 +266,37 @@ fn a_node_that_ends_before_it_is_ready_is_quoted() {
         };
         assert_eq!(status, "exit status 3");
         assert_eq!(stderr[1], "\\u{1b}[31mfatal:\\u{1b}[0m the disk is not mine");
-        let told = failed.to_string();
-        assert!(told.contains("ms\nits last lines:\n  | reading"), "{told}");
+        let reported = failed.to_string();
+        assert!(reported.contains("ms\nits last lines:\n  | reading"), "{reported}");
         assert_eq!(cluster.state("n1"), NodeState::Down);
         assert!(
             exits.try_recv().is_err(),
-            "it is told once, to whoever started it"
+            "the exit is only reported as a start error"
         );
     });
 }
 
-fn a_node_that_never_answers_is_killed_and_its_last_try_told() {
+fn a_readiness_timeout_kills_the_node_and_reports_the_last_probe() {
     run(async |dir| {
         let cluster = cluster(dir, 1, system("hang", "timeout_ms = 2000"));
-        let told = cluster.start("n1").await.unwrap_err().to_string();
-        // A proxy has accepted already when it finds that nobody listens.
-        let answer = match crate::BACKEND {
+        let reported = cluster.start("n1").await.unwrap_err().to_string();
+        // A proxy has already accepted the connection when it finds that the port is closed.
+        let response = match crate::BACKEND {
             cluster::Backend::Proxy => "Connection reset by peer",
             _ => "Connection refused",
         };
         let expected = format!(
-            "n1 was not ready after 2000 ms; last probe: GET http://{}:7000/health: {answer}\n\
+            "n1 was not ready after 2000 ms; last probe: GET http://{}:7000/health: {response}\n\
              its last lines:\n  | waiting for somebody who never comes",
             cluster.ip("n1")
         );
-        assert_eq!(told, expected);
+        assert_eq!(reported, expected);
         assert_eq!(cluster.state("n1"), NodeState::Down);
     });
 }
 
-/// A node that creates a file, and is asked by a program whether it is ready.
-fn asked_by(program: &str, timeout_ms: u32) -> System {
+/// A system with a node that creates a file, and with `program` as its readiness probe.
+fn with_ready_command(program: &str, timeout_ms: u32) -> System {
     let text = format!(
         r#"
 name = "test"
@@ -311,20 +312,20 @@ ready = {{ command = {program}, timeout_ms = {timeout_ms} }}
 
 fn a_node_is_ready_when_a_program_succeeds() {
     run(async |dir| {
-        let cluster = cluster(dir, 1, asked_by(r#"["test", "-e", "{data}/up"]"#, 10_000));
+        let cluster = cluster(dir, 1, with_ready_command(r#"["test", "-e", "{data}/up"]"#, 10_000));
         cluster.start("n1").await.unwrap();
         assert!(dir.join("nodes/n1/data/up").exists());
         cluster.stop_all().await;
     });
     run(async |dir| {
-        let cluster = cluster(dir, 1, asked_by(r#"["false"]"#, 1_000));
-        let told = cluster.start("n1").await.unwrap_err().to_string();
+        let cluster = cluster(dir, 1, with_ready_command(r#"["false"]"#, 1_000));
+        let reported = cluster.start("n1").await.unwrap_err().to_string();
         let expected = "n1 was not ready after 1000 ms; last probe: false: exit status 1";
-        assert!(told.starts_with(expected), "{told}");
+        assert!(reported.starts_with(expected), "{reported}");
     });
 }
 
-fn a_program_that_does_not_exist_is_named() {
+fn a_missing_program_is_reported() {
     run(async |dir| {
         let text = r#"
             name = "test"
@@ -332,16 +333,16 @@ fn a_program_that_does_not_exist_is_named() {
             node = { command = ["no-such-program"], ports = [7000], ready = { url = "http://{ip}/" } }
         "#;
         let cluster = cluster(dir, 1, System::parse(text, "test.toml").unwrap());
-        let told = cluster.start("n1").await.unwrap_err().to_string();
+        let reported = cluster.start("n1").await.unwrap_err().to_string();
         assert!(
-            told.starts_with("cannot start n1: no-such-program: No such file or directory"),
-            "{told}"
+            reported.starts_with("cannot start n1: no-such-program: No such file or directory"),
+            "{reported}"
         );
         assert_eq!(cluster.state("n1"), NodeState::Down);
     });
 }
 
-fn a_kill_takes_the_whole_group() {
+fn a_kill_includes_the_whole_process_group() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         cluster.start("n1").await.unwrap();
@@ -352,12 +353,12 @@ fn a_kill_takes_the_whole_group() {
     });
 }
 
-/// Some programs wait until a process has disappeared that is not their child.
-fn an_orphan_is_gone_as_soon_as_it_has_ended() {
+/// Some programs wait for a process that is not their child to disappear.
+fn an_orphan_is_reaped_as_soon_as_it_exits() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         cluster.start("n1").await.unwrap();
-        // The inner shell is its parent, and ends before it.
+        // The inner shell exits first, which orphans the process.
         let script = "orphan=$(sh -c 'setsid sleep 1000 >&2 & echo $!')
             test -e /proc/$orphan && echo there
             kill $orphan
@@ -368,7 +369,7 @@ fn an_orphan_is_gone_as_soon_as_it_has_ended() {
     });
 }
 
-fn nodes_have_temporary_files_of_their_own() {
+fn each_node_has_a_private_temporary_directory() {
     run(async |dir| {
         let cluster = serving(dir, 2);
         for node in ["n1", "n2"] {
@@ -390,16 +391,16 @@ fn nodes_have_temporary_files_of_their_own() {
     });
 }
 
-fn a_node_is_given_nothing_but_its_own() {
+fn a_node_inherits_no_stray_descriptors_or_variables() {
     run(async |dir| {
-        // A descriptor that whoever started the harness left open, and that does not close on exec.
+        // Simulate an inherited file descriptor that is not close-on-exec.
         let leaked = nix::unistd::dup(std::fs::File::open("/proc/self/status").unwrap()).unwrap();
         let cluster = serving(dir, 1);
         cluster.start("n1").await.unwrap();
-        let told = get(&cluster, "n1", "/surroundings").await.unwrap();
+        let reported = get(&cluster, "n1", "/surroundings").await.unwrap();
         drop(leaked);
         cluster.stop_all().await;
-        let foreign: Vec<_> = told
+        let foreign: Vec<_> = reported
             .lines()
             .filter_map(|line| line.strip_prefix("fd "))
             .filter(|fd| {
@@ -407,23 +408,23 @@ fn a_node_is_given_nothing_but_its_own() {
                     .iter()
                     .any(|own| fd.starts_with(own))
             })
-            // Its own: the listener, the connection twice, and the directory that it lists.
+            // The node itself opens the listener, the connection (twice) and the directory that it lists.
             .filter(|fd| !fd.contains("socket:") && !fd.ends_with("/fd"))
             .collect();
-        assert!(foreign.is_empty(), "{told}");
+        assert!(foreign.is_empty(), "{reported}");
         assert!(
-            told.contains("env OWN") && told.contains("env PATH") && !told.contains("env CARGO"),
-            "{told}"
+            reported.contains("env OWN") && reported.contains("env PATH") && !reported.contains("env CARGO"),
+            "{reported}"
         );
-        assert!(told.contains("leads its session true"), "{told}");
+        assert!(reported.contains("leads its session true"), "{reported}");
         assert!(
-            told.contains(&format!("cwd {}", dir.join("nodes/n1").display())),
-            "{told}"
+            reported.contains(&format!("cwd {}", dir.join("nodes/n1").display())),
+            "{reported}"
         );
     });
 }
 
-fn a_node_that_is_cut_from_the_client_cannot_be_asked() {
+fn a_node_that_is_cut_from_the_client_is_unreachable() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         cluster.start("n1").await.unwrap();
@@ -438,7 +439,7 @@ fn a_node_that_is_cut_from_the_client_cannot_be_asked() {
     });
 }
 
-fn a_start_that_nobody_waits_for_still_ends_well() {
+fn a_start_completes_even_if_its_future_is_dropped() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let impatient = tokio::time::timeout(Duration::ZERO, cluster.start("n1")).await;
@@ -448,12 +449,12 @@ fn a_start_that_nobody_waits_for_still_ends_well() {
     });
 }
 
-/// A node that answers, with a program beside it.
-pub fn accompanied(command: &str) -> System {
-    accompanied_in_mode("serve", command)
+/// A system with a node that serves HTTP and has a companion.
+pub fn with_companion(command: &str) -> System {
+    with_companion_in_mode("serve", command)
 }
 
-fn accompanied_in_mode(mode: &str, command: &str) -> System {
+fn with_companion_in_mode(mode: &str, command: &str) -> System {
     let text = format!(
         r#"
 name = "test"
@@ -476,10 +477,10 @@ timeout_ms = 10000
     System::parse(&text, "test.toml").unwrap()
 }
 
-/// The process of the program beside the node in its life with this number, from 0.
+/// The companion's pid in the node's start with this index, counted from 0.
 fn guard(dir: &Path, life: usize) -> String {
     let log = dir.join("nodes/n1/guard.stderr.log");
-    eventually("the program beside the node has started", || {
+    eventually("the companion has started", || {
         started(&log, life).is_some()
     });
     started(&log, life).unwrap()
@@ -491,9 +492,9 @@ fn started(log: &Path, life: usize) -> Option<String> {
     pids.map(|(_, pid)| pid.to_owned()).nth(life)
 }
 
-fn a_program_beside_a_node_lives_and_dies_with_it() {
+fn a_companion_starts_and_ends_with_its_node() {
     run(async |dir| {
-        let cluster = cluster(dir, 1, accompanied(r#"["sleep", "1000"]"#));
+        let cluster = cluster(dir, 1, with_companion(r#"["sleep", "1000"]"#));
         let mut exits = cluster.exits();
         cluster.start("n1").await.unwrap();
         let first = guard(dir, 0);
@@ -501,16 +502,16 @@ fn a_program_beside_a_node_lives_and_dies_with_it() {
         cluster.kill("n1").await.unwrap();
         assert!(
             !is_alive(&first),
-            "the node is gone, and so is what was beside it"
+            "the companion is killed with the node"
         );
         cluster.start("n1").await.unwrap();
         let second = guard(dir, 1);
         assert!(is_alive(&second) && second != first);
         assert!(
             exits.try_recv().is_err(),
-            "an end that was asked for is not unexpected"
+            "a requested exit is not unexpected"
         );
-        // Its own end is that of the node, and told as what it was.
+        // The companion's exit ends the node, and is reported as the companion's exit.
         nix::sys::signal::kill(ours(&second), nix::sys::signal::Signal::SIGTERM).unwrap();
         let exit = exits.recv().await.unwrap();
         assert_eq!(exit.status, "guard ended: signal 15 (SIGTERM)");
@@ -523,44 +524,44 @@ fn a_program_beside_a_node_lives_and_dies_with_it() {
     });
 }
 
-fn a_program_beside_a_node_that_ends_the_start_is_named_and_quoted() {
+fn a_companion_that_exits_during_startup_is_reported_with_its_output() {
     run(async |dir| {
         let fails_once = r#"["sh", "-c", "mkdir once 2>&- || exec sleep 1000; echo no licence >&2; exit 4"]"#;
-        let cluster = cluster(dir, 1, accompanied_in_mode("hang", fails_once));
-        let told = cluster.start("n1").await.unwrap_err().to_string();
+        let cluster = cluster(dir, 1, with_companion_in_mode("hang", fails_once));
+        let reported = cluster.start("n1").await.unwrap_err().to_string();
         assert!(
-            told.starts_with("n1 ended during the start: guard ended: exit status 4 after ")
-                && told.ends_with("its last lines:\n  | no licence"),
-            "{told}"
+            reported.starts_with("n1 ended during the start: guard ended: exit status 4 after ")
+                && reported.ends_with("its last lines:\n  | no licence"),
+            "{reported}"
         );
         let stop = async {
             guard(dir, 1);
             cluster.stop_all().await;
         };
         let (second, ()) = tokio::join!(biased; cluster.start("n1"), stop);
-        let told = second.unwrap_err().to_string();
+        let reported = second.unwrap_err().to_string();
         assert!(
-            !told.contains("guard"),
-            "the next start has its own cause: {told}"
+            !reported.contains("guard"),
+            "the next start has its own cause: {reported}"
         );
     });
 }
 
-fn a_program_beside_a_node_that_does_not_exist_is_named() {
+fn a_missing_companion_program_is_reported() {
     run(async |dir| {
-        let cluster = cluster(dir, 1, accompanied(r#"["no-such-program"]"#));
-        let told = cluster.start("n1").await.unwrap_err().to_string();
+        let cluster = cluster(dir, 1, with_companion(r#"["no-such-program"]"#));
+        let reported = cluster.start("n1").await.unwrap_err().to_string();
         assert!(
-            told.starts_with("cannot start n1: no-such-program: No such file or directory"),
-            "{told}"
+            reported.starts_with("cannot start n1: no-such-program: No such file or directory"),
+            "{reported}"
         );
         assert_eq!(cluster.state("n1"), NodeState::Down);
     });
 }
 
-fn a_file_of_a_node_is_there_once_and_then_its_own() {
+fn a_descriptor_file_is_written_only_once() {
     run(async |dir| {
-        let cluster = cluster(dir, 2, accompanied(r#"["sleep", "1000"]"#));
+        let cluster = cluster(dir, 2, with_companion(r#"["sleep", "1000"]"#));
         let file = |node: &str| dir.join(format!("nodes/{node}/data/conf/node.conf"));
         assert!(!file("n1").exists(), "it is for the others");
         let first = cluster.network().address("n2", "n1");

@@ -1,13 +1,14 @@
-//! The runner of tests that need a fresh process, because the sandbox and the reaper must start before any thread.
+//! The runner for tests that need a fresh process, because the sandbox and the reaper must start before any
+//! thread.
 //!
-//! It starts this program once more for each test, and takes the usual flags, such as `--ignored` and `--list`.
+//! It re-executes this program for each test, and accepts the usual flags, such as `--ignored` and `--list`.
 
 use libtest_mimic::{Arguments, Failed, Trial};
 use std::process::{Command, ExitCode, Stdio};
 use std::time::{Duration, Instant};
 use test_support::{Requirement, isolate, require};
 
-/// The first argument of the process of a single test. The second one is the name of the test.
+/// The first argument of a single test's process. The second argument is the name of the test.
 const RUN_TEST: &str = "run-test";
 
 /// A test that takes longer is killed.
@@ -77,7 +78,7 @@ fn trial(name: &'static str, requirements: Vec<Requirement>) -> Trial {
 }
 
 fn run_in_new_process(name: &str) -> Result<(), Failed> {
-    // A file, because a process that a failed test leaves behind would keep a pipe open.
+    // Use a file, because a process that a failed test leaves behind would keep a pipe open.
     let log = tempfile::NamedTempFile::new()?;
     let mut command = Command::new(std::env::current_exe()?);
     isolate(&mut command).args([RUN_TEST, name]).stdin(Stdio::null());

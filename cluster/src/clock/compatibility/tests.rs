@@ -1,5 +1,5 @@
-//! Programs of every kind. The rare ones are assembled here byte by byte, with headers only,
-//! because they are never run.
+//! Compatibility tests for each kind of program. Unusual programs are assembled byte by byte, with headers
+//! only, because they are never run.
 
 use super::*;
 use std::fs::{Permissions, set_permissions, write};
@@ -17,7 +17,7 @@ fn glibc_library() -> LibraryTraits {
     }
 }
 
-/// Builds an ELF file for a machine, with an optional dynamic linker and these sections.
+/// Builds an ELF file for an architecture, with an optional dynamic linker and the given sections.
 fn program(machine: u16, linker: Option<&str>, sections: &[(&str, &[u8])]) -> Vec<u8> {
     let mut names = vec![0];
     let mut body = Vec::new();
@@ -68,7 +68,7 @@ fn program(machine: u16, linker: Option<&str>, sections: &[(&str, &[u8])]) -> Ve
     file
 }
 
-/// The result for a program with this content.
+/// Runs the compatibility check on a program file with this content.
 fn check(content: &[u8], library: &LibraryTraits) -> Result<(), String> {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("server");
@@ -113,16 +113,16 @@ fn a_go_program_is_refused_even_if_it_is_dynamic() {
 fn another_architecture_or_c_library_is_refused() {
     let refusal = |content: &[u8]| check(content, &glibc_library()).unwrap_err();
     let arm = program(AARCH64, Some("/lib/ld-linux-aarch64.so.1"), &[]);
-    assert!(refusal(&arm).contains("another architecture"));
+    assert!(refusal(&arm).contains("different architecture"));
     let musl = program(X86_64, Some("/lib/ld-musl-x86_64.so.1"), &[]);
-    assert!(refusal(&musl).contains("another C library"));
+    assert!(refusal(&musl).contains("different C library"));
     let of_musl = LibraryTraits {
         glibc: false,
         ..glibc_library()
     };
     assert_eq!(check(&musl, &of_musl), Ok(()));
     let glibc = program(X86_64, Some(GLIBC_LINKER), &[]);
-    assert!(check(&glibc, &of_musl).unwrap_err().contains("another C library"));
+    assert!(check(&glibc, &of_musl).unwrap_err().contains("different C library"));
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn a_program_with_monotonic_timed_waits_is_refused() {
 }
 
 #[test]
-fn jemalloc_gives_way_if_it_is_a_library_of_its_own() {
+fn shared_jemalloc_is_detected_and_accepted() {
     let uses_shared = |content: &[u8]| {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("server");
@@ -155,7 +155,7 @@ fn jemalloc_gives_way_if_it_is_a_library_of_its_own() {
 }
 
 #[test]
-fn a_program_with_jemalloc_inside_is_refused() {
+fn a_program_with_built_in_jemalloc_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     let refusal = |malloc: &str| {
         let (source, file) = (dir.path().join("server.c"), dir.path().join("server"));
@@ -186,12 +186,12 @@ fn a_program_with_jemalloc_inside_is_refused() {
     };
     let reason = refusal("malloc").unwrap_err();
     assert!(reason.contains("contains the allocator jemalloc"), "{reason}");
-    // As Redis has it.
+    // Prefixed symbols, as in Redis.
     assert_eq!(refusal("je_malloc"), Ok(()));
 }
 
 #[test]
-fn a_script_is_judged_by_its_interpreter() {
+fn a_script_is_checked_through_its_interpreter() {
     // This machine's shell, whichever it is, and a matching library.
     let shell = read_elf(Path::new("/bin/sh")).unwrap();
     let fitting = LibraryTraits {
@@ -207,7 +207,7 @@ fn a_script_is_judged_by_its_interpreter() {
         ..fitting.clone()
     };
     let reason = check(b"#!/bin/sh\n", &unfit).unwrap_err();
-    assert!(reason.starts_with("/bin/sh uses another C library"), "{reason}");
+    assert!(reason.starts_with("/bin/sh uses a different C library"), "{reason}");
     let reason = check(b"#!/usr/bin/env no-such-program\n", &fitting).unwrap_err();
     assert_eq!(reason, "there is no program no-such-program");
     assert!(
@@ -234,7 +234,7 @@ fn a_cycle_of_script_interpreters_is_refused() {
 }
 
 #[test]
-fn a_file_that_is_no_program_is_refused_without_a_panic() {
+fn a_malformed_program_is_refused_without_a_panic() {
     let reason = check(b"hello", &glibc_library()).unwrap_err();
     assert_eq!(
         reason,
@@ -242,7 +242,7 @@ fn a_file_that_is_no_program_is_refused_without_a_panic() {
     );
     let whole = program(X86_64, Some(GLIBC_LINKER), &[(".dynstr", b"\0libc.so.6\0")]);
     for length in 0..whole.len() {
-        // A truncated file is either refused or still has everything that is needed.
+        // A truncated file may be refused or accepted, but must not cause a panic.
         let _ = check(&whole[..length], &glibc_library());
     }
     let mut sizes = whole;

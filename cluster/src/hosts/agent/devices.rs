@@ -1,7 +1,8 @@
 //! The disk and the clock of a node that the agent starts itself.
 //!
-//! Both need mounts. These are in a namespace of the agent, so the rest of the host does not see them, and
-//! the kernel removes them with the agent and its node. The host's own clock is never set.
+//! Both need mounts. The agent creates them in a private mount namespace, so the rest of the host does not
+//! see them, and the kernel removes them when the agent and its node exit. The host's system clock is never
+//! changed.
 
 use crate::clock::{self, Clock, Library};
 use crate::error::{Context, Error, Missing, failure};
@@ -18,13 +19,14 @@ use std::sync::{Arc, Mutex, OnceLock};
 use std::time::Duration;
 use std::{fs, io};
 
-/// Longest wait for a breakpoint in one call. A breakpoint that was removed meanwhile lasts until its end.
+/// Maximum time that one call waits for a breakpoint. A breakpoint that is removed meanwhile stays active
+/// until the call returns.
 const WAIT_MAX: Duration = Duration::from_millis(100);
 
 pub struct Devices {
-    /// The folder of the node, with its `data`.
+    /// The node's directory, which contains `data`.
     dir: PathBuf,
-    /// Whether the agent has mounts of its own, or why not.
+    /// `Ok` if the agent has a private mount namespace, or else the reason why not.
     mounts: Result<(), Error>,
     library: OnceLock<Result<Arc<Library>, Missing>>,
     clock: OnceLock<Clock>,
@@ -34,8 +36,8 @@ pub struct Devices {
 }
 
 impl Devices {
-    /// Call it before any thread exists. A service that the agent starts again must not inherit its
-    /// mounts, so `is_own_node` is false then.
+    /// Must be called before any thread exists. `is_own_node` is false for an attached service, which must
+    /// not inherit the agent's mount namespace when the agent restarts it.
     pub fn new(dir: PathBuf, is_own_node: bool) -> Devices {
         let mounts = match is_own_node {
             true => sandbox::separate_mounts().map_err(|error| {
@@ -44,7 +46,7 @@ impl Devices {
                      container the capability SYS_ADMIN"
                 )
             }),
-            false => Err(failure!("only a node that the harness starts itself has that; omit `attach`")),
+            false => Err(failure!("this is only available for nodes that the harness starts itself; omit `attach`")),
         };
         Devices {
             dir,
@@ -61,7 +63,7 @@ impl Devices {
         self.dir.join("data")
     }
 
-    /// Mounts a disk for a moment.
+    /// Checks that disk faults are available, by mounting and unmounting a disk.
     pub fn examine_disk(&self) -> Result<String, Error> {
         let spec = DiskSpec {
             seed: 0,
@@ -71,7 +73,7 @@ impl Devices {
         self.mount(spec).map(|_| "FUSE".to_owned())
     }
 
-    /// Checks that this program, or any if there is none, can have a wrong clock.
+    /// Checks that clock faults are available, and that they work for the program in `argv`, if given.
     pub fn examine_clock(&self, argv: Option<&[String]>) -> Result<String, Error> {
         let library = self.library()?;
         let checked = argv.map_or(Ok(()), clock::check_program);
@@ -79,7 +81,7 @@ impl Devices {
         Ok(library.description())
     }
 
-    /// Blocks, and has to be called in the context of a runtime.
+    /// Executes a disk or clock call. Blocks, and must be called in the context of a Tokio runtime.
     pub fn perform(&self, node: &str, call: DeviceCall) -> Result<Answer, Error> {
         Ok(match call {
             DeviceCall::MountDisk(spec) => {
@@ -104,7 +106,7 @@ impl Devices {
                 let breakpoint = lock(&self.breakpoints).get(&number).cloned();
                 let breakpoint = breakpoint.ok_or_else(|| failure!("the breakpoint was removed"))?;
                 let wait = tokio::time::timeout(WAIT_MAX, breakpoint.wait_for(progress));
-                // The answer tells whether the time was up.
+                // On timeout, the response reports the progress so far.
                 let _ = tokio::runtime::Handle::current().block_on(wait);
                 Answer::Progress(breakpoint.progress())
             }
@@ -129,7 +131,7 @@ impl Devices {
         })
     }
 
-    /// Lets a program that is about to start see the node's clock, if it has one.
+    /// Sets up a command to use the node's adjustable clock, if the node has one.
     pub fn add_clock(&self, command: &mut CommandLine, is_main: bool) -> Result<(), Error> {
         let Some(clock) = self.clock.get() else {
             return Ok(());
@@ -144,13 +146,13 @@ impl Devices {
         Ok(())
     }
 
-    /// Whether a disk is mounted over this path. The agent itself must not use it then: if it were killed
-    /// during a request that it has to answer, it would never end.
+    /// Whether this path is on the mounted FUSE disk. The agent must not access such a path itself: if it
+    /// were killed during a FUSE request that only it can serve, it would hang forever.
     pub fn covers(&self, path: &Path) -> bool {
         path.starts_with(self.data()) && self.disk().is_ok()
     }
 
-    /// Writes a file on the disk, so that it survives a power failure.
+    /// Writes and syncs a file on the disk, so that it survives a power failure.
     pub fn write(&self, path: &Path, content: &[u8], is_more: bool) -> io::Result<()> {
         let redirection = if is_more { ">>" } else { ">" };
         let script = format!(r#"mkdir -p "$2" && cat {redirection}"$1" && sync "$@""#);
@@ -162,7 +164,7 @@ impl Devices {
         )
     }
 
-    /// Deletes everything on the disk, so that it stays deleted after a power failure.
+    /// Deletes everything on the disk and syncs, so that the deletion survives a power failure.
     pub fn clear(&self) -> io::Result<()> {
         shell(
             r#"find "$1" -mindepth 1 -delete && sync "$1""#,
@@ -171,7 +173,7 @@ impl Devices {
         )
     }
 
-    /// Removes the disk, after which the folder of the node can be deleted.
+    /// Unmounts the disk, so that the node's directory can be deleted.
     pub fn unmount(&self) {
         lock(&self.disk).take();
     }
@@ -197,7 +199,7 @@ impl Devices {
     fn clock(&self) -> Result<&Clock, Error> {
         self.clock
             .get()
-            .ok_or_else(|| failure!("the node has no clock that could be changed"))
+            .ok_or_else(|| failure!("the node has no adjustable clock"))
     }
 }
 

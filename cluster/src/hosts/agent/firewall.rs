@@ -1,54 +1,53 @@
-//! Faults on the packets of a host, as rules of nftables in a table of their own.
+//! Packet faults on a host, implemented as rules in a dedicated nftables table.
 //!
-//! The table only sees packets between the listed hosts on the ports of the nodes, and never those of
-//! SSH. All of its rules depend on a *lease*: a set whose elements the kernel removes after
-//! [`LEASE`], unless the agent renews them. So every packet passes again by itself, even if nobody is
-//! left to remove the table.
+//! The table only affects packets between the listed hosts on the nodes' ports, and never SSH packets. All
+//! its rules depend on a *lease*: a set whose elements the kernel removes after [`LEASE`] unless the agent
+//! renews them. So traffic recovers by itself, even if no process is left to remove the table.
 //!
-//! The kernel cuts links and loses packets. For other faults, the rules send packets on a
-//! [detour](crate::network::detour) first.
+//! The kernel implements partitions and packet loss. For other faults, the rules first divert packets to the
+//! [userspace path](crate::network::userspace_path).
 
 use crate::error::{Error, failure};
 use crate::hosts::protocol::{Membership, PacketCounts, PacketFault};
 use crate::network::Traffic;
-use crate::network::detour::{Detour, RETURNED};
+use crate::network::userspace_path::{UserspacePath, REINJECTED_MARK};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
 use std::process::Command;
 use std::time::Duration;
 
-/// Prefix of the names of all tables. The run's number follows.
+/// Prefix of all table names. The run's ID follows.
 pub const TABLE_PREFIX: &str = "harness_";
-/// Time after which the kernel lets all packets pass.
+/// The kernel disables all faults this long after the last renewal.
 pub const LEASE: Duration = Duration::from_secs(5);
-/// Port of SSH, unless the agent's own connection has another one.
+/// The SSH port, unless the agent's connection uses a different port.
 const SSH_PORT: u16 = 22;
-/// Mark of the originals of packets that took the detour on their way out.
-const DISCARDED: u32 = RETURNED + 1;
+/// Firewall mark for an outgoing packet that must be discarded because a copy took the userspace path.
+const DISCARD_MARK: u32 = REINJECTED_MARK + 1;
 
-/// The table of a run.
+/// The nftables table of a run.
 #[derive(Debug)]
 pub struct Firewall {
     table: String,
     host: Membership,
     faults: Vec<PacketFault>,
     /// Started when a fault first needs it.
-    detour: Option<Detour>,
+    userspace_path: Option<UserspacePath>,
 }
 
 impl Firewall {
-    /// Creates the table. No packet is dropped yet.
+    /// Creates the table, without any faults.
     ///
     /// # Errors
-    /// Why not, with a way out.
+    /// If `nft` fails, with the remedy where it is known.
     pub fn create(table: &str, host: &Membership) -> Result<Firewall, Error> {
         nft(&table_rules(table, host, ssh_port()), &["-f", "-"])?;
         let firewall = Firewall {
             table: table.to_owned(),
             host: host.clone(),
             faults: Vec::new(),
-            detour: None,
+            userspace_path: None,
         };
         firewall.renew_lease()?;
         Ok(firewall)
@@ -63,28 +62,28 @@ impl Firewall {
         nft(&table_rules(&table, host, ssh_port()), &["--check", "-f", "-"]).map(drop)
     }
 
-    /// Checks that packets can take the detour. None does.
+    /// Checks that the userspace path is available, without diverting any packet.
     ///
     /// # Errors
-    /// Why they cannot, with a way out.
-    pub fn examine_detour(host: &Membership) -> Result<(), Error> {
+    /// If it is unavailable, with the remedy where it is known.
+    pub fn examine_userspace_path(host: &Membership) -> Result<(), Error> {
         let table = format!("{TABLE_PREFIX}check");
         let rules = table_rules(&table, host, ssh_port());
         let rule = format!(
             "add rule ip {table} leaving {}
 ",
-            to_detour(0, Some(host.address))
+            divert_rule(0, Some(host.address))
         );
         nft(&(rules + &rule), &["--check", "-f", "-"])?;
-        start_detour(host, 0).map(drop)
+        start_userspace_path(host, 0).map(drop)
     }
 
-    /// Lets the faults stay in force for another [`LEASE`].
+    /// Keeps the faults active for another [`LEASE`].
     ///
     /// # Errors
-    /// Why the kernel does not renew it.
+    /// If `nft` fails.
     pub fn renew_lease(&self) -> Result<(), Error> {
-        // An element that exists keeps its time, so it is replaced, in one transaction.
+        // Adding an existing element does not reset its timeout, so replace it in one transaction.
         let (table, seconds) = (&self.table, LEASE.as_secs());
         let add =
             format!("add element ip {table} lease {{ tcp timeout {seconds}s, udp timeout {seconds}s }}\n");
@@ -92,32 +91,32 @@ impl Firewall {
         nft(&replace, &["-f", "-"]).map(drop)
     }
 
-    /// Replaces all faults, and returns the counters, also those of the faults that have ended.
+    /// Replaces all faults. Returns the counters, including the final counters of the removed faults.
     ///
     /// # Errors
-    /// If the kernel refuses. The caller has to name the earlier faults again.
+    /// If the kernel rejects the rules. The caller must then set the previous faults again.
     pub fn disturb(&mut self, faults: Vec<PacketFault>, seed: u64) -> Result<PacketCounts, Error> {
         if let Some(fault) = faults
             .iter()
             .find(|fault| !self.host.others.contains_key(&fault.other))
         {
-            return Err(failure!("{} is no other host of this run", fault.other));
+            return Err(failure!("{} is not a peer of this host", fault.other));
         }
         let is_new = |fault: &&PacketFault| fault.plain_loss().is_none() && !self.faults.contains(fault);
         for fault in faults.iter().filter(is_new) {
-            let detour = match &mut self.detour {
-                Some(detour) => detour,
-                none => none.insert(start_detour(&self.host, seed)?),
+            let userspace_path = match &mut self.userspace_path {
+                Some(userspace_path) => userspace_path,
+                none => none.insert(start_userspace_path(&self.host, seed)?),
             };
-            detour.install(fault.number, &fault.rule(&self.host.node))?;
+            userspace_path.install(fault.number, &fault.rule(&self.host.node))?;
         }
         nft(&self.rules(&faults), &["-f", "-"])?;
         let mut counts = self.count()?;
-        if let Some(detour) = &mut self.detour {
-            // Also those of a call that failed.
+        if let Some(userspace_path) = &mut self.userspace_path {
+            // This also removes faults that an earlier, failed call left behind.
             for (number, counted) in &mut counts.faults {
                 if faults.iter().all(|fault| fault.number != *number)
-                    && let Some(last) = detour.heal(*number)
+                    && let Some(last) = userspace_path.heal(*number)
                 {
                     *counted = last;
                 }
@@ -149,11 +148,11 @@ impl Firewall {
         let mut counts = parse_counters(&text, &self.host.others);
         counts
             .faults
-            .extend(self.detour.iter().flat_map(Detour::counters));
+            .extend(self.userspace_path.iter().flat_map(UserspacePath::counters));
         Ok(counts)
     }
 
-    /// The commands that replace the old faults by new ones.
+    /// The `nft` commands that replace the current faults with `faults`.
     fn rules(&self, faults: &[PacketFault]) -> String {
         let (table, mut text) = (&self.table, String::new());
         let is_new = |fault: &&PacketFault| fault.plain_loss().is_some() && !self.faults.contains(fault);
@@ -170,11 +169,12 @@ impl Firewall {
                 let of_chain =
                     |fault: &&PacketFault| fault.other == *other && fault.is_outgoing == is_outgoing;
                 let of_chain = || faults.iter().filter(of_chain);
-                // First, so that a packet that returns is lost if its link was cut meanwhile.
-                if let Some(detour) = &self.detour
+                // This rule comes first, so that a reinjected packet is dropped if its link was cut
+                // meanwhile.
+                if let Some(userspace_path) = &self.userspace_path
                     && of_chain().any(|fault| fault.plain_loss().is_none())
                 {
-                    let rule = to_detour(detour.group(), is_outgoing.then_some(self.host.address));
+                    let rule = divert_rule(userspace_path.group(), is_outgoing.then_some(self.host.address));
                     let _ = writeln!(text, "add rule ip {table} {chain}{index} {rule}");
                 }
                 for (number, loss) in of_chain().filter_map(|fault| Some((fault.number, fault.plain_loss()?)))
@@ -196,24 +196,25 @@ impl Firewall {
     }
 }
 
-fn start_detour(host: &Membership, seed: u64) -> Result<Detour, Error> {
-    Detour::start(&host.node, host.address, &host.others, seed).map_err(|error| {
+fn start_userspace_path(host: &Membership, seed: u64) -> Result<UserspacePath, Error> {
+    UserspacePath::start(&host.node, host.address, &host.others, seed).map_err(|error| {
         failure!(
-            "the agent cannot take packets from the kernel ({error}); it needs the module nfnetlink_log, and the \
+            "the agent cannot divert packets to userspace ({error}); it needs the module nfnetlink_log, and the \
              capabilities NET_ADMIN and NET_RAW"
         )
     })
 }
 
-/// The rule that passes a copy of a packet to the detour, and removes the original. `sender` is the address
-/// of the host if the packet leaves it.
-fn to_detour(group: u16, sender: Option<Ipv4Addr>) -> String {
+/// The rule that copies a packet to the userspace path and discards the original. For outgoing packets,
+/// `sender` is this host's address.
+fn divert_rule(group: u16, sender: Option<Ipv4Addr>) -> String {
     let removal = match sender {
         None => "drop".to_owned(),
-        // TCP would learn of a drop, and take the packet for unsent. So the host drops it on its arrival.
-        Some(own) => format!("ip daddr set {own} meta mark set {DISCARDED} accept"),
+        // TCP would notice a local drop and treat the packet as unsent. So redirect the packet to this host
+        // and drop it on arrival.
+        Some(own) => format!("ip daddr set {own} meta mark set {DISCARD_MARK} accept"),
     };
-    format!("meta mark != {RETURNED} log group {group} {removal}")
+    format!("meta mark != {REINJECTED_MARK} log group {group} {removal}")
 }
 
 /// The expression that selects the packets to drop.
@@ -222,7 +223,7 @@ fn selection((percent, burst): (u8, u16)) -> String {
     match (percent, burst) {
         (100, _) => String::new(),
         (_, 0 | 1) => format!("numgen random mod 100 < {percent} "),
-        // The kernel has no memory between packets but a count.
+        // The only state that the kernel keeps between packets is a counter, so bursts are periodic.
         _ => format!(
             "numgen inc mod {} < {burst} ",
             (burst * 100).div_ceil(percent).max(burst + 1)
@@ -255,7 +256,7 @@ fn table_rules(table: &str, host: &Membership, ssh_port: u16) -> String {
     let own = host.address;
     let _ = writeln!(
         text,
-        "add rule ip {table} arriving ip saddr {own} ip daddr {own} meta mark {DISCARDED} drop"
+        "add rule ip {table} arriving ip saddr {own} ip daddr {own} meta mark {DISCARD_MARK} drop"
     );
     for (index, address) in host.others.values().enumerate() {
         let _ = writeln!(
@@ -279,14 +280,14 @@ fn table_rules(table: &str, host: &Membership, ssh_port: u16) -> String {
     text
 }
 
-/// The port of this host's SSH server, from the variable that the server sets.
+/// The port of this host's SSH server, from `SSH_CONNECTION`.
 fn ssh_port() -> u16 {
     let connection = std::env::var("SSH_CONNECTION").unwrap_or_default();
     let port = connection.split_ascii_whitespace().nth(3);
     port.and_then(|port| port.parse().ok()).unwrap_or(SSH_PORT)
 }
 
-/// Parses `counter m7 { packets 3 bytes 180 }`, in any number of lines.
+/// Parses entries such as `counter m7 { packets 3 bytes 180 }`, which may span several lines.
 fn parse_counters(text: &str, others: &BTreeMap<String, Ipv4Addr>) -> PacketCounts {
     let mut counts = PacketCounts::default();
     let words: Vec<&str> = text.split_ascii_whitespace().collect();
@@ -312,19 +313,19 @@ fn parse_counters(text: &str, others: &BTreeMap<String, Ipv4Addr>) -> PacketCoun
     counts
 }
 
-/// Deletes a table. It is no error if there is none.
+/// Deletes a table, if it exists.
 pub fn delete(table: &str) {
-    // Declared first, so that deleting it succeeds in any case.
+    // Add the table first, so that the deletion succeeds even if it did not exist.
     let _ = nft(
         &format!("add table ip {table}\ndelete table ip {table}\n"),
         &["-f", "-"],
     );
 }
 
-/// The tables of all runs, of which none is left on a healed host.
+/// Lists the tables of all runs. A healed host has none.
 ///
 /// # Errors
-/// If they cannot be listed.
+/// If the tables cannot be listed.
 pub fn tables() -> Result<Vec<String>, Error> {
     let text = nft("", &["list", "tables", "ip"])?;
     let names = text
@@ -338,7 +339,7 @@ pub fn tables() -> Result<Vec<String>, Error> {
 
 /// Runs `nft` with this input, and returns its output.
 fn nft(input: &str, arguments: &[&str]) -> Result<String, Error> {
-    // Shells over SSH often have no folders for administrators on their PATH.
+    // SSH sessions often lack the sbin directories in their PATH.
     let path = std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/sbin";
     let output = super::run_with_input(
         Command::new("nft").args(arguments).env("PATH", path),
@@ -378,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn only_packets_of_listed_hosts_on_listed_ports_meet_faults_and_never_those_of_ssh() {
+    fn faults_affect_only_listed_hosts_and_ports_and_never_ssh() {
         let rules = table_rules("t", &host(&[7000, 22]), 22);
         let gotos: Vec<&str> = rules.lines().filter(|line| line.contains("goto")).collect();
         assert_eq!(gotos.len(), 8);
@@ -395,7 +396,7 @@ mod tests {
     }
 
     #[test]
-    fn a_loss_in_bursts_has_the_requested_share() {
+    fn burst_loss_has_the_requested_rate() {
         for (percent, burst, expected) in [
             (100, 1, ""),
             (20, 1, "numgen random mod 100 < 20 "),

@@ -1,7 +1,7 @@
-//! The processes of a service that ran before the test, as long as it is the node of a run.
+//! Controls the processes of a pre-existing service while it serves as a node of a run.
 
 use super::service::wait_until_gone;
-use crate::process::{Control, End, Exit, Isolation, Process, ProcessId, ProcessTree};
+use crate::process::{Control, End, Exit, ProcessScope, Process, ProcessId, ProcessTree};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::os::unix::process::ExitStatusExt;
@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Instant;
 use tokio::sync::watch;
 
-/// An attached service. Only a kill ends it.
+/// An attached service. It keeps running unless a fault stops it.
 #[derive(Clone)]
 pub struct Attached(Arc<Inner>);
 
@@ -20,14 +20,15 @@ struct Inner {
     tree: ProcessTree,
     roots: Arc<[ProcessId]>,
     is_killed: AtomicBool,
-    /// Whether the run does not need it any more.
+    /// Wakes the monitor thread when the service has exited or the run has released it.
     released: std::sync::mpsc::Sender<()>,
 }
 
 impl Attached {
-    /// Watches a service. `at_end` is called once: when it has ended, or the run has released it.
+    /// Starts monitoring a service. `at_end` is called once, when the service has exited or the run has
+    /// released it.
     pub fn new(tree: ProcessTree, epoch: Instant, at_end: impl FnOnce(&Exit) + Send + 'static) -> Attached {
-        let Isolation::Service(roots) = &tree.isolation else {
+        let ProcessScope::Service(roots) = &tree.scope else {
             unreachable!("services are found by their processes")
         };
         let roots = Arc::clone(roots);
@@ -42,7 +43,7 @@ impl Attached {
         }));
         std::thread::spawn(move || {
             wait_until_gone(&roots);
-            // Fails if it was released before.
+            // Fails if the service was already released.
             let _ = released.send(());
         });
         let watched = attached.clone();
@@ -72,7 +73,8 @@ impl Attached {
         &self.0.roots
     }
 
-    /// Kills all of its processes. Those that lose their parent meanwhile are known by then.
+    /// Kills all processes of the service. They are stopped and listed first, so that none escapes when its
+    /// parent dies.
     pub fn kill(&self) {
         self.0.is_killed.store(true, Ordering::Release);
         self.0.tree.signal(Signal::SIGSTOP);
@@ -81,13 +83,13 @@ impl Attached {
         members.iter().for_each(|member| member.signal(Signal::SIGKILL));
     }
 
-    /// Lets it go on without faults.
+    /// Resumes the service if it is paused, and leaves it running.
     pub fn release(&self) {
         for pid in self.0.tree.members().unwrap_or_default().into_keys() {
-            // Fails only if it has ended.
+            // Fails only if the process has exited.
             let _ = nix::sys::signal::kill(Pid::from_raw(pid.as_raw()), Signal::SIGCONT);
         }
-        // Fails only if it has ended.
+        // Fails only if the monitor thread has already finished.
         let _ = self.0.released.send(());
     }
 }

@@ -1,8 +1,8 @@
-//! A service that ran before the test: how to find its processes, to watch them, and to start it again.
+//! Finds, monitors and restarts a service that was running before the test.
 
 use crate::error::{Context, Error, failure};
 use crate::hosts::protocol::{FoundBy, Service};
-use crate::process::{Isolation, ProcessId, ProcessTree, listening, marked};
+use crate::process::{ProcessScope, ProcessId, ProcessTree, listening, marked};
 use crate::procfs::Stat;
 use history::text::visible;
 use nix::unistd::Pid;
@@ -11,14 +11,14 @@ use std::path::PathBuf;
 use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Time in which a service that was started has a process.
+/// Timeout for a restarted service to have a process.
 const START_MAX: Duration = Duration::from_secs(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Finds the processes of a service that runs.
+/// Finds the processes of a running service.
 ///
 /// # Errors
-/// Why none was found, or why the harness must not touch them.
+/// If no process is found, or if the harness's own connection depends on the service.
 pub fn find(service: &Service) -> Result<ProcessTree, Error> {
     let place = &service.found_by;
     let roots = match place {
@@ -32,30 +32,30 @@ pub fn find(service: &Service) -> Result<ProcessTree, Error> {
     };
     let tree = ProcessTree {
         leader: Pid::from_raw(main.pid),
-        isolation: Isolation::Service(roots.into()),
+        scope: ProcessScope::Service(roots.into()),
     };
     let members = tree.members()?;
     if own_ancestors().iter().any(|pid| members.contains_key(pid)) {
         return Err(failure!(
-            "{place} carries the connection of the harness, which would cut itself off"
+            "{place} carries the harness's own connection, so faults would disconnect the harness"
         ));
     }
     Ok(tree)
 }
 
-/// Why no signal reaches a service, if so.
+/// The reason why signals cannot reach a service, if there is one.
 pub fn is_protected(tree: &ProcessTree) -> Option<String> {
     (tree.leader.as_raw() == 1).then(|| {
-        "it is the first process of its container, which signals from inside do not reach; let the harness start the \
+        "it is PID 1 of its container and cannot be signalled from inside; let the harness start the \
          node in a container that only sleeps"
             .to_owned()
     })
 }
 
-/// Starts a service that does not run, and waits until it has a process.
+/// Starts a service unless it is running, and waits until it has a process.
 ///
 /// # Errors
-/// If there is no command for that, or it does not help.
+/// If there is no start command, or no process appears in time.
 pub fn start(service: &Service) -> Result<ProcessTree, Error> {
     if let Ok(tree) = find(service) {
         return Ok(tree);
@@ -63,8 +63,8 @@ pub fn start(service: &Service) -> Result<ProcessTree, Error> {
     let command = service
         .start
         .as_ref()
-        .ok_or_else(|| failure!("nothing says how to start it; add `start` to `attach`"))?;
-    // A service that stays a child of the shell keeps running, and must not keep our pipes open.
+        .ok_or_else(|| failure!("there is no command to start the service; add `start` to `attach`"))?;
+    // The service may keep running as a child of the shell, and must not hold the agent's pipes open.
     let child = Command::new(&command[0])
         .args(&command[1..])
         .stdin(Stdio::null())
@@ -72,7 +72,7 @@ pub fn start(service: &Service) -> Result<ProcessTree, Error> {
         .stderr(Stdio::null())
         .spawn();
     let mut child = child.map_err(|error| failure!("{}: {error}", command[0]))?;
-    // Whoever waits for the service to end is reaped here, as long as the agent lives.
+    // Reap the start command in the background, because it may run as long as the service does.
     std::thread::spawn(move || child.wait());
     let deadline = Instant::now() + START_MAX;
     loop {
@@ -87,7 +87,7 @@ pub fn start(service: &Service) -> Result<ProcessTree, Error> {
     }
 }
 
-/// Blocks until none of these processes is left.
+/// Blocks until all these processes have exited.
 pub fn wait_until_gone(processes: &[ProcessId]) {
     while processes.iter().any(|process| process.exists()) {
         std::thread::sleep(POLL_INTERVAL);
@@ -106,7 +106,7 @@ fn main_process(unit: &str) -> Result<Vec<Pid>, Error> {
         Err(_) => {
             let error = String::from_utf8_lossy(&output.stderr);
             Err(failure!(
-                "systemctl names no process of {unit}: {}",
+                "systemctl reports no process for {unit}: {}",
                 visible(error.trim(), 200)
             ))
         }
@@ -125,8 +125,7 @@ fn read_pid_file(file: &str) -> Result<Vec<Pid>, Error> {
     }
 }
 
-/// The processes that listen on a port in this network namespace, without those that inherited it from
-/// another one.
+/// The processes in this network namespace that listen on a port, except children of another listener.
 fn listeners(port: u16) -> Result<Vec<Pid>, Error> {
     let network = std::fs::read_link("/proc/self/ns/net")?;
     let all = marked::with_descendants(|_, _, entry| {
@@ -147,7 +146,7 @@ fn parent(pid: Pid) -> Option<Pid> {
     stat.number(4).map(Pid::from_raw)
 }
 
-/// This process, its parent and so on, up to but without the first process.
+/// This process and its ancestors, except PID 1.
 fn own_ancestors() -> BTreeSet<Pid> {
     let mut found = BTreeSet::new();
     let mut next = Some(Pid::this());
@@ -171,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn a_service_is_found_by_its_pid_file_or_port_and_not_after_its_end() {
+    fn a_service_is_found_by_its_pid_file_until_it_exits() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("pid");
         let service = by(FoundBy::PidFile(file.to_str().unwrap().to_owned()));
@@ -195,11 +194,11 @@ mod tests {
     }
 
     #[test]
-    fn the_harness_does_not_touch_what_carries_its_own_connection() {
+    fn a_service_that_carries_the_harness_connection_is_refused() {
         let dir = tempfile::tempdir().unwrap();
         let file = dir.path().join("pid");
         std::fs::write(&file, Pid::parent().to_string()).unwrap();
         let refused = find(&by(FoundBy::PidFile(file.to_str().unwrap().to_owned()))).unwrap_err();
-        assert!(refused.to_string().contains("would cut itself off"), "{refused}");
+        assert!(refused.to_string().contains("would disconnect the harness"), "{refused}");
     }
 }

@@ -1,12 +1,12 @@
-//! What an agent has done to a host, in a file, and how to undo it.
+//! The undo record: a file that lists an agent's effects on a host, and the code that reverts them.
 //!
-//! Every effect that would last is noted before it begins. Three parties read the file: the agent at the
-//! end of a run, the [`crate::process::reaper`] when the agent has died for any reason, and `harness heal` when
-//! both were killed. Undoing twice does no harm.
+//! Every lasting effect is recorded before it begins. The file has three readers: the agent at the end of a
+//! run, the [`crate::process::reaper`] if the agent dies, and `harness heal` if both were killed. Undoing is
+//! idempotent.
 
 use super::{firewall, service};
 use crate::hosts::protocol::{Healed, Service};
-use crate::process::{Isolation, ProcessId, ProcessTree, pause, reaper};
+use crate::process::{ProcessScope, ProcessId, ProcessTree, pause, reaper};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
@@ -16,7 +16,7 @@ use std::{fs, io};
 
 const FOLDER_PREFIX: &str = "harness-run-";
 const FILE: &str = "undo.json";
-/// Time in which a killed agent is cleaned up by its reaper.
+/// How long to wait for the reaper of a killed agent to clean up.
 const REAPER_MAX: Duration = Duration::from_secs(3);
 
 /// The effects of an agent.
@@ -25,21 +25,21 @@ pub struct Record {
     /// See [`crate::hosts::protocol::Greeting::machine`].
     pub machine: String,
     pub agent: ProcessId,
-    /// Mark in the environment of all processes that it started.
+    /// Marker in the environment of all processes that the agent started.
     pub mark: String,
     pub table: String,
     pub has_table: bool,
     /// The processes of a service that are, or may be, stopped.
     pub paused: Vec<ProcessId>,
-    /// The service that was killed, and has to run again.
+    /// The service that was killed and must be restarted.
     pub killed: Option<Service>,
 }
 
 impl Record {
-    /// Replaces the file. The effect may begin when this returns.
+    /// Atomically replaces the file. The effect may begin once this returns.
     ///
     /// # Errors
-    /// Those of the file system. Nothing may be done then.
+    /// If the file cannot be written. The effect must not begin then.
     pub fn save(&self, folder: &Path) -> io::Result<()> {
         let new = folder.join("undo.new");
         fs::write(&new, serde_json::to_vec(self).expect("it is plain JSON"))?;
@@ -55,13 +55,14 @@ pub fn create_folder(parent: &Path) -> io::Result<PathBuf> {
     Ok(folder)
 }
 
-/// Undoes what the agent of this folder did, and removes the folder. Returns what that was.
+/// Undoes the effects recorded in a run's directory and removes the directory. Returns the undone and the
+/// remaining effects.
 pub fn undo(folder: &Path) -> Healed {
     let mut healed = Healed::default();
     if let Some(record) = read(folder) {
         undo_effects(&record, &mut healed);
     }
-    // The folder remains as long as it says what is left to do.
+    // Keep the directory, and with it the record, while anything is left to undo.
     if healed.left.is_empty()
         && let Err(error) = fs::remove_dir_all(folder)
         && error.kind() != io::ErrorKind::NotFound
@@ -84,11 +85,11 @@ fn undo_effects(record: &Record, healed: &mut Healed) {
             Ok(tables) if tables.contains(&record.table) => {
                 healed
                     .left
-                    .push(format!("the table {} of nftables", record.table));
+                    .push(format!("the nftables table {}", record.table));
             }
             Ok(_) => healed
                 .removed
-                .push(format!("the table {} of nftables", record.table)),
+                .push(format!("the nftables table {}", record.table)),
             Err(reason) => healed.left.push(format!("the table {}: {reason}", record.table)),
         }
     }
@@ -101,7 +102,7 @@ fn undo_effects(record: &Record, healed: &mut Healed) {
     if let Some(main) = stopped.first() {
         let tree = ProcessTree {
             leader: Pid::from_raw(main.pid),
-            isolation: Isolation::Service(stopped.clone().into()),
+            scope: ProcessScope::Service(stopped.clone().into()),
         };
         match pause::resume(&tree) {
             Ok(_) => healed.removed.push(format!("the pause of process {}", main.pid)),
@@ -124,7 +125,8 @@ fn undo_effects(record: &Record, healed: &mut Healed) {
     }
 }
 
-/// Whether a folder belongs to a run. The user may have chosen one with other contents for them.
+/// Whether this is the name of a run's directory. The parent directory is chosen by the user and may contain
+/// unrelated files.
 fn is_run(name: &str) -> bool {
     let numbers = name
         .strip_prefix(FOLDER_PREFIX)
@@ -133,14 +135,14 @@ fn is_run(name: &str) -> bool {
     numbers.is_some_and(|(pid, time)| is_number(pid) && is_number(time))
 }
 
-/// Whether a file is a copy of the harness, which has its SHA-256 as a name. A number follows if it did not
-/// arrive whole.
+/// Whether this is the name of a copy of the harness: its SHA-256, followed by a number if the upload was
+/// incomplete.
 fn is_program(name: &str) -> bool {
     let name = name.split('.').next().unwrap_or_default();
     name.len() == 64 && name.bytes().all(|byte| byte.is_ascii_hexdigit())
 }
 
-/// Undoes what all agents have done on this machine. Those that still run are ended.
+/// Undoes the effects of all other agents on this machine, and kills agents that are still running.
 pub fn undo_all(parent: &Path, machine: &str, own: &Path) -> Healed {
     let mut healed = Healed::default();
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
@@ -150,7 +152,8 @@ pub fn undo_all(parent: &Path, machine: &str, own: &Path) -> Healed {
             continue;
         }
         let record = read(&folder);
-        // Hosts that share the folder have other processes and rules.
+        // The directory may be shared with other hosts. Their processes and rules cannot be cleaned up from
+        // here.
         if record.as_ref().is_some_and(|record| record.machine != machine) {
             continue;
         }
@@ -172,19 +175,19 @@ pub fn undo_all(parent: &Path, machine: &str, own: &Path) -> Healed {
             healed.left.extend(of_folder.left);
         }
     }
-    // Copies of the harness, this one among them, are of no use any more.
+    // Remove all copies of the harness, including the running one.
     for entry in fs::read_dir(parent).into_iter().flatten().flatten() {
         if is_program(&entry.file_name().to_string_lossy()) {
             let _ = fs::remove_file(entry.path());
         }
     }
-    // Without a folder, nobody knows what else a table belongs to.
+    // Remove orphaned tables, which no longer have a run directory.
     for table in firewall::tables().unwrap_or_default() {
         firewall::delete(&table);
-        healed.removed.push(format!("the table {table} of nftables"));
+        healed.removed.push(format!("the nftables table {table}"));
     }
     for table in firewall::tables().unwrap_or_default() {
-        healed.left.push(format!("the table {table} of nftables"));
+        healed.left.push(format!("the nftables table {table}"));
     }
     healed
 }
@@ -194,7 +197,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_runs_have_left_is_removed_from_a_shared_folder() {
+    fn cleanup_keeps_unrelated_files_in_a_shared_directory() {
         let parent = tempfile::tempdir().unwrap();
         let path = |name: &str| parent.path().join(name);
         let others = ["harness-run-of-mine", "harness-run-1-x", "run-1-2", "data"];
@@ -209,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn what_another_machine_has_to_undo_stays() {
+    fn cleanup_skips_the_records_of_other_machines() {
         let parent = tempfile::tempdir().unwrap();
         let run = create_folder(parent.path()).unwrap();
         let record = Record {

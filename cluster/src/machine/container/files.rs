@@ -6,16 +6,16 @@ use std::os::unix::fs::{MetadataExt, lchown, symlink};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-/// Folder of a node for what it changes in the image.
+/// The node's directory for its changes to the image.
 const CHANGES: &str = "image";
 
-/// The files of a node in an image. At the end of the run, its changes of the image are deleted, and its data
-/// belongs to whoever runs the harness.
+/// The files of a container node. On drop, its changes to the image are deleted, and its data is chowned to
+/// the user who runs the harness.
 #[derive(Debug)]
 pub struct NodeFiles {
     dir: PathBuf,
     data: PathBuf,
-    /// Number of folders for changes: one for each container that the node has had.
+    /// Number of containers that the node has had. Each has a separate directory for its changes.
     containers: usize,
 }
 
@@ -28,7 +28,8 @@ impl NodeFiles {
         }
     }
 
-    /// The folder for the changes of the next container. As with `docker run`, only data outlives the last one.
+    /// Returns the directory for the next container's changes. As with `docker run`, only volumes outlive a
+    /// container.
     pub fn next_changes(&mut self) -> PathBuf {
         self.containers += 1;
         self.changes(self.containers)
@@ -53,12 +54,13 @@ impl Drop for NodeFiles {
         for folder in (1..=self.containers).map(|number| self.changes(number)) {
             warn(&folder, fs::remove_dir_all(&folder));
         }
-        warn(&self.data, take_over(&self.data));
+        warn(&self.data, chown_to_harness_user(&self.data));
     }
 }
 
-/// Takes the files of other users, which only programs that change to them have left.
-fn take_over(folder: &Path) -> io::Result<()> {
+/// Recursively chowns files to the harness's user. Files have other owners only if a program changed its
+/// user.
+fn chown_to_harness_user(folder: &Path) -> io::Result<()> {
     let own = fs::metadata(folder.parent().unwrap_or(folder))?.uid();
     let mut folders = vec![folder.to_owned()];
     while let Some(folder) = folders.pop() {
@@ -77,8 +79,8 @@ fn take_over(folder: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Fills the data directory of a node with what the image has in its volumes, as Docker does. Call it before
-/// the disk is mounted: a power failure does not take it away.
+/// Copies the image's content of each volume into the node's data directory, as Docker does. Call this before
+/// the disk is mounted, so that a power failure cannot lose the content.
 pub fn fill_volumes(image: &Image, data: &Path) -> io::Result<()> {
     for volume in image.volumes(data) {
         fs::create_dir_all(&volume.machine)?;

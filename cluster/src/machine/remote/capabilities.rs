@@ -1,4 +1,5 @@
-//! What other machines allow: the limits of all of them, of attached services, and those that their agents report.
+//! The capabilities of remote machines: general limits, limits of attached services, and the abilities that
+//! the agents report.
 
 use crate::capabilities::{Capabilities, Need};
 use crate::error::{Error, failure};
@@ -7,10 +8,10 @@ use descriptor::NodeRecipe;
 use history::fault::PacketEffect;
 use history::text::visible;
 
-/// Refuses what a descriptor needs and other machines do not have.
+/// Rejects a descriptor that needs a feature that remote machines lack.
 ///
 /// # Errors
-/// What that is, and what to do.
+/// Names the feature and the remedy.
 pub fn check_descriptor(recipe: &NodeRecipe) -> Result<(), Error> {
     if recipe.image.is_some() {
         return Err(failure!(
@@ -21,7 +22,7 @@ pub fn check_descriptor(recipe: &NodeRecipe) -> Result<(), Error> {
     if let Some(user) = &recipe.user {
         return Err(failure!(
             "the descriptor runs nodes as {user}, and on a host they run as the user that `transport` logs in as; log in \
-             as {user} and omit `user` of [node], or attach to the service that runs already"
+             as {user} and omit `user` of [node], or attach to a running service"
         ));
     }
     let program = recipe.command_words().into_iter().next().unwrap_or_default();
@@ -36,8 +37,8 @@ pub fn check_descriptor(recipe: &NodeRecipe) -> Result<(), Error> {
 
 /// The capabilities of a service that the harness did not start (`attach` in the file for `--hosts`).
 ///
-/// The harness controls neither its data directory nor its command line, so it cannot bring back a removed member
-/// or an old version. Only what is listed here is allowed, so a new kind of fault is refused by default.
+/// The harness controls neither the service's data directory nor its command line, so it cannot restore a
+/// removed member or an old version. This is an allowlist, so a new kind of fault is refused by default.
 pub struct AttachedService;
 
 impl Capabilities for AttachedService {
@@ -47,7 +48,7 @@ impl Capabilities for AttachedService {
             Need::PacketEffect(_) | Need::PacketMatch | Need::Kill | Need::Pause | Need::ClientControl => {
                 return None;
             }
-            Need::EmptyCluster => "a service that runs already may hold earlier data",
+            Need::EmptyCluster => "an attached service may already contain data",
             _ => "the harness can undo it only for a node that it starts itself",
         };
         Some(reason.to_owned())
@@ -66,18 +67,18 @@ impl Capabilities for AttachedService {
 pub struct RemoteCapabilities(pub Vec<(String, Vec<Ability>)>);
 
 impl RemoteCapabilities {
-    /// Asks each host what it can do with the nodes of a recipe.
+    /// Asks each host which faults it supports for the nodes of a recipe.
     ///
     /// # Errors
     /// If a host does not respond.
     pub fn examine(hosts: &Hosts, recipe: Option<&NodeRecipe>) -> Result<RemoteCapabilities, Error> {
-        // A program that the harness brings is not there yet.
+        // A program that the harness copies is not on the host yet, so it cannot be checked.
         let argv = recipe.map(NodeRecipe::command_words);
         let argv = argv.filter(|argv| argv.first().is_some_and(|program| !program.contains('{')));
         hosts.examine(argv.as_deref()).map(RemoteCapabilities)
     }
 
-    /// Why a host lacks an ability, if one does.
+    /// The reason from the first host that lacks this ability, if any.
     pub fn lacks(&self, kind: AbilityKind) -> Option<String> {
         self.0.iter().find_map(|(node, abilities)| {
             let ability = abilities.iter().find(|ability| ability.kind == kind)?;

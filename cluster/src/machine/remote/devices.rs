@@ -3,7 +3,7 @@
 use crate::clock::ClockReading;
 use crate::error::{Error, failure};
 use crate::hosts::protocol::{Answer, Call, DeviceCall};
-use crate::hosts::{Connection, unexpected_answer};
+use crate::hosts::{Connection, unexpected_response};
 use crate::machine::{NodeBreakpoint, NodeClock, NodeDisk};
 use crate::threads::run_blocking;
 use disk::{DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress};
@@ -28,14 +28,14 @@ impl NodeDisk for RemoteDevices {
         let files = files.map(Regex::to_string);
         match self.call(DeviceCall::InstallDiskFault { effect, files })? {
             Answer::DiskFault(id) => Ok(id),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 
     fn heal(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
         match self.call(DeviceCall::HealDiskFault(id))? {
             Answer::DiskCounters(counters) => Ok(counters),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 
@@ -48,7 +48,7 @@ impl NodeDisk for RemoteDevices {
                 devices: self.clone(),
                 number,
             })),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 
@@ -59,7 +59,7 @@ impl NodeDisk for RemoteDevices {
     fn lose_power(&self, policy: LossPolicy) -> Result<Lost, Error> {
         match self.call(DeviceCall::LosePower(policy))? {
             Answer::Lost(lost) => Ok(lost),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 
@@ -73,7 +73,7 @@ impl NodeClock for RemoteDevices {
     fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
         match self.call(DeviceCall::SetClock(effect))? {
             Answer::Jumps(jumps) => Ok(jumps),
-            _ => Err(unexpected_answer()),
+            _ => Err(unexpected_response()),
         }
     }
 
@@ -82,7 +82,7 @@ impl NodeClock for RemoteDevices {
         Box::pin(run_blocking(move || {
             match devices.call(DeviceCall::MeasureClock)? {
                 Answer::Reading(reading) => Ok(reading),
-                _ => Err(unexpected_answer()),
+                _ => Err(unexpected_response()),
             }
         }))
     }
@@ -116,6 +116,6 @@ impl Drop for RemoteBreakpoint {
     fn drop(&mut self) {
         self.devices
             .0
-            .tell(Call::Device(DeviceCall::RemoveBreakpoint(self.number)));
+            .call_without_waiting(Call::Device(DeviceCall::RemoveBreakpoint(self.number)));
     }
 }

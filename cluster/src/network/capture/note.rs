@@ -1,5 +1,5 @@
-//! The comment of a captured packet that programs read. It has the same facts as the prose comment
-//! beside it, which is for people in Wireshark.
+//! The machine-readable comment of a captured packet. It accompanies the prose comment, which is meant for
+//! people who use Wireshark.
 
 use super::super::counters::{Action, ActionRecord};
 use serde::{Deserialize, Serialize};
@@ -7,10 +7,10 @@ use serde::{Deserialize, Serialize};
 /// Marks the comments that hold a note.
 const PREFIX: &str = "harness:";
 
-/// What rules did to a captured packet, in total.
+/// A summary of the actions of all rules on a captured packet.
 ///
-/// It is stored as a comment of the packet, on one line:
-/// `harness:{"dropped":true,"delay_ns":12500000}`. Packets that no rule touched have none.
+/// It is stored as a one-line packet comment: `harness:{"dropped":true,"delay_ns":12500000}`. Packets that no
+/// rule touched have no note.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PacketNote {
     /// Whether a rule dropped the packet.
@@ -58,7 +58,7 @@ mod tests {
     use super::*;
     use std::time::Duration;
 
-    /// Reads a note from a comment. `None` for comments that hold something else.
+    /// Parses a note from a comment. Returns `None` for other comments.
     fn from_comment(comment: &str) -> Option<PacketNote> {
         serde_json::from_str(comment.strip_prefix(PREFIX)?).ok()
     }

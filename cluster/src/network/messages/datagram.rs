@@ -1,8 +1,8 @@
-//! Wraps a message in the UDP datagram that could have carried it, so that rules, counters and
-//! captures can treat it as a packet.
+//! Wraps a message in a synthetic UDP datagram, so that rules, counters and captures can treat it as a
+//! packet.
 //!
-//! A message that is too long for the length fields has a length of 0 in them, like a jumbogram
-//! (RFC 2675) and like large packets inside a kernel.
+//! If a message is too long for the length fields, they are set to 0, as in a jumbogram (RFC 2675) and in
+//! large packets inside the kernel.
 
 use etherparse::checksum::Sum16BitWords;
 use std::net::Ipv4Addr;
@@ -10,7 +10,7 @@ use std::net::Ipv4Addr;
 /// Length of the headers: 20 bytes of IP, 8 of UDP.
 pub const HEADER_BYTES: usize = 28;
 
-/// Port of all hosts. Maelstrom has no ports, but captures are easier to filter with one.
+/// The port of all endpoints. Maelstrom has no ports, but a fixed port makes captures easier to filter.
 const PORT: u16 = 7000;
 
 /// Protocol number of UDP in the IP header.
@@ -26,7 +26,7 @@ pub fn write(addresses: (Ipv4Addr, Ipv4Addr), line: &[u8]) -> Vec<u8> {
     packet.extend([0, 0, 0x40, 0, 64, UDP, 0, 0]);
     packet.extend(addresses.0.octets());
     packet.extend(addresses.1.octets());
-    // The sum is in the byte order of the words.
+    // The sum already has the byte order of the input, so do not convert it.
     let sum = Sum16BitWords::new().add_slice(&packet).ones_complement();
     packet[10..12].copy_from_slice(&sum.to_ne_bytes());
     packet.extend(PORT.to_be_bytes());

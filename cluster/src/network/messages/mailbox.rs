@@ -1,12 +1,12 @@
-//! Delivers messages to the stdin of a process. Each process has its own writer thread, because one
-//! that is paused or does not read must not block the others.
+//! Delivers messages to the stdin of a process. Each process has a dedicated writer thread, so that a process
+//! that is paused or does not read cannot block the others.
 
 use std::io::{self, PipeWriter, Write};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, Sender, channel};
 
-/// Largest number of bytes that wait for a process; further messages are lost.
+/// Maximum number of bytes queued for a process; further messages are lost.
 pub const MAILBOX_BYTES_MAX: usize = 64 << 20;
 
 /// Messages for one process. Dropping it ends the thread once everything is written.
@@ -32,8 +32,8 @@ impl Mailbox {
         Ok(Mailbox { lines, waiting_bytes })
     }
 
-    /// Adds a line, without its line end. Returns false when the mailbox is full or the process is
-    /// gone.
+    /// Queues a line, given without its newline. Returns false if the mailbox is full or the process has
+    /// exited.
     pub fn put(&self, mut line: Vec<u8>) -> bool {
         line.push(b'\n');
         let bytes = line.len();

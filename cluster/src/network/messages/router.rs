@@ -55,7 +55,7 @@ impl Router {
 
     fn pass_due(&mut self) {
         self.pipeline.pass_due(Instant::now(), &mut self.sink);
-        // Answers of services pass the rules too.
+        // Responses from services pass through the rules too.
         while let Some((link, line)) = self.sink.answers.pop_front() {
             self.enter(link, &line);
         }
@@ -75,19 +75,19 @@ impl Router {
     }
 }
 
-/// Takes the messages that leave the pipeline.
+/// Receives the messages that leave the pipeline.
 struct MessageSink {
     messages: Arc<Messages>,
     services: Services,
-    /// Answers of services that have yet to enter the pipeline.
+    /// Responses from services that have yet to enter the pipeline.
     answers: VecDeque<(Link, Vec<u8>)>,
     tap: Option<Tap>,
 }
 
 impl MessageSink {
-    /// Answers a client's request to a node without a process with an error, like a refused
-    /// connection: the request had no effect and is not delivered later. Messages from nodes,
-    /// including those that they forward for a client, are lost silently.
+    /// Returns an error to a client whose request is for a node that is down. Like a refused connection, this
+    /// means that the request had no effect and will not be delivered later. Messages from nodes, including
+    /// requests that they forward for a client, are dropped silently.
     fn refuse(&self, link: Link, line: &[u8]) {
         if link.from + 1 != self.messages.names.len() {
             return;
@@ -104,7 +104,7 @@ impl MessageSink {
     }
 
     /// Delivers a message to the service or client that it is addressed to.
-    fn deliver_to_client(&mut self, host: usize, line: &[u8]) {
+    fn deliver_to_client(&mut self, endpoint: usize, line: &[u8]) {
         // Always a valid message: it was checked when it was written, and no rule corrupts
         // messages.
         let Ok(message) = Message::read(line) else { return };
@@ -115,8 +115,8 @@ impl MessageSink {
                 .answer(Message::read_answer(line).unwrap_or(message));
         };
         self.messages.count(&answer);
-        match self.messages.host_of(&answer.dest) {
-            Some(to) if to != host => self.answers.push_back((Link { from: host, to }, answer.write())),
+        match self.messages.endpoint_of(&answer.dest) {
+            Some(to) if to != endpoint => self.answers.push_back((Link { from: endpoint, to }, answer.write())),
             _ => self.messages.requests.answer(answer),
         }
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, PipeReader};
 use std::time::{Duration, Instant};
 
-/// A message network whose nodes are pipes.
+/// A message network with pipes in place of nodes.
 struct TestNetwork {
     network: Network,
     stdins: Vec<BufReader<PipeReader>>,
@@ -45,8 +45,8 @@ impl TestNetwork {
         serde_json::from_str(&line).unwrap()
     }
 
-    /// Waits until a link has carried this many packets and dropped that many: a message is counted
-    /// only after its delivery.
+    /// Waits until a link has the expected numbers of delivered and dropped packets. Polling is needed
+    /// because a message is counted only after its delivery.
     fn expect_carried(&self, from: &str, to: &str, expected: (u64, u64)) {
         let deadline = Instant::now() + Duration::from_secs(10);
         while self.carried(from, to) != expected && Instant::now() < deadline {
@@ -81,7 +81,7 @@ fn a_message_arrives_at_its_destination_and_is_counted() {
 }
 
 #[test]
-fn a_cut_applies_to_the_node_that_wrote_a_message_whatever_its_src() {
+fn a_cut_applies_to_the_writing_node_regardless_of_src() {
     let mut test = TestNetwork::new(&["n1", "n2", "n3"]);
     let cut = test.network.cut(&[link("n1", "n2")]).unwrap();
     test.send(0, "c7", "n2", &json!({"type": "forwarded"}));
@@ -126,7 +126,7 @@ fn a_held_message_of_any_size_arrives_when_the_rule_is_healed() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_client_receives_only_the_answer_to_its_request() {
+async fn a_client_receives_only_the_response_to_its_request() {
     let mut test = TestNetwork::new(&["n1"]);
     let asking = test.network.asking(3).unwrap();
     let request = protocols::maelstrom::object(json!({"type": "read", "key": 1}));
@@ -160,14 +160,14 @@ async fn a_client_receives_only_the_answer_to_its_request() {
     let (asking, answer) = exchange.await.unwrap();
     assert_eq!(answer.unwrap()["value"], 4);
     let unanswered = asking.ask("n1", request.clone(), Duration::from_millis(20)).await;
-    assert_eq!(unanswered.unwrap_err().to_string(), "no answer within 20 ms");
+    assert_eq!(unanswered.unwrap_err().to_string(), "no response within 20 ms");
     test.network.close("n1");
     let refused = asking.ask("n1", request, Duration::from_secs(60)).await.unwrap();
     assert_eq!((&refused["type"], &refused["code"]), (&json!("error"), &json!(1)));
 }
 
 #[test]
-fn requests_and_answers_of_services_pass_the_rules() {
+fn requests_and_responses_of_services_pass_the_rules() {
     let mut test = TestNetwork::new(&["n1", "n2"]);
     let write = json!({"type": "write", "key": "x", "value": 5, "msg_id": 1});
     test.send(0, "n1", "lin-kv", &write);

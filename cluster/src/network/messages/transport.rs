@@ -1,4 +1,4 @@
-//! The message router as a backend, and the faults that messages cannot have.
+//! The message router as a network backend, and its unsupported faults.
 
 use super::Messages;
 use crate::capabilities::Need;
@@ -8,7 +8,7 @@ use crate::network::counters::Counters;
 use crate::network::names::address;
 use crate::network::rules::{RuleId, Rules};
 use crate::network::worker::{Command, Worker};
-use crate::network::{HostId, LinkRule};
+use crate::network::{EndpointId, LinkRule};
 use history::fault::PacketEffect;
 use protocols::maelstrom::is_reserved;
 use std::net::Ipv4Addr;
@@ -50,7 +50,7 @@ fn effect_obstacle(effect: PacketEffect) -> Option<&'static str> {
         | PacketEffect::Late { .. } => return None,
         PacketEffect::Duplicate { .. } => {
             "Maelstrom delivers no message twice, and its nodes may rely on that: a request that is carried out twice \
-             would look like a bug of theirs"
+             would look like a bug in the node"
         }
         PacketEffect::Corrupt { .. } => {
             "a message with flipped bits is not valid JSON, and Maelstrom's nodes need not handle that"
@@ -92,9 +92,9 @@ impl Transport for MessageTransport {
         Backend::Messages
     }
 
-    /// The addresses of the switch, which appear only in captures.
-    fn address(&self, _viewer: HostId, host: HostId) -> Ipv4Addr {
-        address(host, self.messages.names.len() - 1)
+    /// The same addresses as on the switch. They appear only in captures.
+    fn address(&self, _viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr {
+        address(endpoint, self.messages.names.len() - 1)
     }
 
     fn install(&self, rules: &Rules, rule: &LinkRule) -> Result<RuleId, Error> {
@@ -109,11 +109,11 @@ impl Transport for MessageTransport {
         Some(&self.worker)
     }
 
-    fn set_running(&self, host: HostId, is_running: bool) {
+    fn set_running(&self, endpoint: EndpointId, is_running: bool) {
         self.worker.execute(if is_running {
-            Command::Open(host)
+            Command::Open(endpoint)
         } else {
-            Command::Close(host)
+            Command::Close(endpoint)
         });
     }
 

@@ -13,7 +13,7 @@ use std::time::Duration;
 const ONE_TO_TWO: Link = Link { from: 0, to: 1 };
 const TWO_TO_ONE: Link = Link { from: 1, to: 0 };
 
-/// A network of three hosts without interfaces.
+/// A network of three endpoints without interfaces.
 struct TestNetwork {
     rules: Rules,
     pipeline: Pipeline,
@@ -183,7 +183,7 @@ fn delays_add_up() {
 }
 
 #[test]
-fn packets_under_way_are_dropped_by_a_later_cut() {
+fn packets_in_flight_are_dropped_by_a_later_cut() {
     let mut network = TestNetwork::new();
     let delay = network.install(constant_delay(10));
     let hold = network.install_on(&[("n2", "n1")], None, PacketEffect::Hold);
@@ -227,7 +227,7 @@ fn packets_beyond_the_waiting_limit_are_dropped_and_counted() {
     assert_eq!(link.dropped, link.overflowed);
     assert_eq!(link.held.packets + link.dropped.packets, sent as u64);
     assert_eq!(network.take_arrived().len() as u64, link.held.packets);
-    assert!(network.sink.dropped[0].1.ends_with("no room to wait"));
+    assert!(network.sink.dropped[0].1.ends_with("packet buffer full"));
     assert!(network.pipeline.waiting == WaitingBytes::default());
 }
 

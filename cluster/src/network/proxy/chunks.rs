@@ -88,8 +88,8 @@ impl Proxies {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
-        // A reset is not retransmitted: a peer that goes on sending gets another one. The exception
-        // is a refused connection, because a retransmitted SYN would be refused again.
+        // A reset is not retransmitted: a peer that keeps sending gets another reset. The exception is a
+        // refused connection, because a retransmitted SYN would be refused again.
         if header.kind == Kind::Reset && connection.stage != Stage::Dialling {
             return;
         }
@@ -99,7 +99,7 @@ impl Proxies {
         }
     }
 
-    /// Answers a chunk of an unknown connection with a reset, as a kernel does.
+    /// Replies to a chunk of an unknown connection with a reset, as a kernel does.
     fn refuse_unknown(&mut self, link: Link, header: Header) {
         if header.kind == Kind::Reset {
             return;
@@ -136,7 +136,7 @@ impl Proxies {
         }
     }
 
-    /// Gives the next chunk in order from `side` to the program on the other side.
+    /// Delivers the next in-order chunk from `side` to the program on the other side.
     pub(super) fn hand_over(&mut self, id: u64, side: usize, chunk: &Chunk) {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;

@@ -1,8 +1,7 @@
-//! A connection between two programs. Each of them has a socket to the harness, not to the other:
-//! the program that connected (the dialer), and the one that the harness then connected to (the
-//! dialled).
+//! A proxied connection between two programs, each of which has a socket to the harness. The *dialer* is the
+//! program that connected, and the *dialled* side is the program that the harness then connected to.
 
-use super::super::HostId;
+use super::super::EndpointId;
 use super::super::queue::Link;
 use super::flow::Flow;
 use super::loopback::Block;
@@ -22,11 +21,11 @@ pub const DIALLED: usize = 1;
 /// Progress of the handshake.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stage {
-    /// The SYN is under way to the dialled host.
+    /// The SYN is in flight to the dialled endpoint.
     SynSent,
     /// The harness is connecting to the dialled program.
     Dialling,
-    /// The dialled program has accepted, and the answer is under way to the dialer.
+    /// The dialled program has accepted, and the SYN-ACK is in flight to the dialer.
     Accepted,
     /// Data can go both ways.
     Open,
@@ -35,7 +34,7 @@ pub enum Stage {
 /// A connection. Arrays are indexed by side, [`DIALER`] or [`DIALLED`].
 #[derive(Debug)]
 pub struct Connection {
-    pub hosts: [HostId; 2],
+    pub endpoints: [EndpointId; 2],
     pub ports: [u16; 2],
     pub stage: Stage,
     /// Whether a part of the handshake was dropped.
@@ -49,10 +48,10 @@ pub struct Connection {
 impl Connection {
     /// The link on which a side sends.
     pub fn link(&self, side: usize) -> Link {
-        Link::new(self.hosts[side], self.hosts[1 - side])
+        Link::new(self.endpoints[side], self.endpoints[1 - side])
     }
 
-    /// The port of a side, and that of the other.
+    /// The ports of a side and of its peer.
     pub fn ports_of(&self, side: usize) -> (u16, u16) {
         (self.ports[side], self.ports[1 - side])
     }
@@ -68,7 +67,7 @@ impl Connection {
     }
 }
 
-/// A non-blocking socket to a program, with a buffer for data that the kernel does not take yet.
+/// A non-blocking socket to a program, with a buffer for data that the kernel has not accepted yet.
 #[derive(Debug)]
 pub struct ProgramSocket {
     pub stream: TcpStream,
@@ -79,7 +78,7 @@ pub struct ProgramSocket {
     unwritten: VecDeque<u8>,
     /// Whether no more data will come for the program.
     has_finished: bool,
-    /// Whether the program has been notified of that.
+    /// Whether the socket has been shut down for writing.
     is_shut_down: bool,
 }
 
@@ -95,8 +94,8 @@ impl ProgramSocket {
         }
     }
 
-    /// Writes data to the program, and buffers what the kernel does not take. Returns the number of
-    /// bytes that it took.
+    /// Writes data to the program and buffers the remainder. Returns the number of bytes that the kernel
+    /// accepted.
     pub fn write(&mut self, mut bytes: &[u8]) -> io::Result<usize> {
         let mut taken = 0;
         if self.unwritten.is_empty() {
@@ -109,14 +108,14 @@ impl ProgramSocket {
         Ok(taken)
     }
 
-    /// Notes that no more data will come for the program.
+    /// Marks the end of the data. The socket is shut down for writing once the buffer is empty.
     pub fn finish(&mut self) {
         self.has_finished = true;
         self.shut_down_if_done();
     }
 
-    /// Writes buffered data, now that the socket is writable again. Returns the number of bytes
-    /// that the kernel took.
+    /// Writes buffered data after the socket has become writable again. Returns the number of bytes that the
+    /// kernel accepted.
     pub fn flush(&mut self) -> io::Result<usize> {
         self.is_writable = true;
         let mut taken = 0;
@@ -140,7 +139,7 @@ impl ProgramSocket {
 
     /// Closes the socket so that the program sees a reset.
     pub fn reset(self) {
-        // If this fails, the program sees an ordinary end, as for every closed socket.
+        // If this fails, the program sees a normal close instead of a reset.
         let _ = SockRef::from(&self.stream).set_linger(Some(Duration::ZERO));
     }
 }
@@ -159,15 +158,14 @@ fn write(stream: &mut TcpStream, is_writable: &mut bool, bytes: &[u8]) -> io::Re
     }
 }
 
-/// Starts to connect to the host `dialled` on behalf of the host `dialer`: from the address at
-/// which `dialled` would reach it.
+/// Starts connecting to the endpoint `dialled` on behalf of `dialer`. The source address is the address
+/// at which `dialled` would reach `dialer`.
 ///
 /// # Errors
-/// When the kernel refuses the connection at once.
-pub fn dial(block: &Block, dialer: HostId, dialled: HostId, port: u16) -> io::Result<TcpStream> {
+/// When the kernel refuses the connection immediately.
+pub fn dial(block: &Block, dialer: EndpointId, dialled: EndpointId, port: u16) -> io::Result<TcpStream> {
     let socket = Socket::new(Domain::IPV4, Type::STREAM.nonblocking(), Some(Protocol::TCP))?;
-    // The kernel then selects the local port when it knows the destination, and so has more to
-    // choose from.
+    // Defer the choice of the local port until the destination is known, which makes more ports available.
     setsockopt(&socket, sockopt::IpBindAddressNoPort, &true)?;
     socket.bind(&SocketAddrV4::new(block.seen(dialled, dialer), 0).into())?;
     socket.set_tcp_nodelay(true)?;

@@ -1,9 +1,9 @@
-//! The event loop of the proxies' thread, and accepting connections.
+//! The event loop of the proxy thread, which also accepts connections.
 //!
-//! Nothing here recurses: when a step lets another side continue, that side is added to `readable`
-//! and gets its turn in the next round.
+//! Nothing here recurses: when a step unblocks another side, that side is added to `readable` and handled in
+//! the next round.
 //!
-//! Read next: `chunks` for what travels along links, `sockets` for the data of programs.
+//! Read next: `chunks` for the data on links, `sockets` for I/O with programs.
 
 use super::super::worker::{Command, Commands};
 use super::connection::{Connection, DIALER, DIALLED, ProgramSocket, Stage};
@@ -18,7 +18,7 @@ use std::time::{Duration, Instant};
 /// Token of the event that signals a command.
 pub const COMMAND: usize = usize::MAX - 1;
 
-/// Time after which a listener tries again to accept a connection.
+/// Delay before a listener retries a failed `accept`.
 const ACCEPT_RETRY: Duration = Duration::from_millis(100);
 
 impl Proxies {
@@ -45,7 +45,7 @@ impl Proxies {
         }
     }
 
-    /// Time until there is something to do without an event. `None` for never.
+    /// Time until the next timer or pending read. `None` to wait for events indefinitely.
     fn poll_timeout(&self) -> Option<Duration> {
         if !self.readable.is_empty() && self.buffered < BUFFERED_BYTES_MAX {
             return Some(Duration::ZERO);
@@ -71,10 +71,10 @@ impl Proxies {
                 }
             }
             Command::SetTap(tap) => self.outbox.tap = tap,
-            Command::Open(host) => self.set_listening(host, true),
-            Command::Close(host) => self.set_listening(host, false),
+            Command::Open(endpoint) => self.set_listening(endpoint, true),
+            Command::Close(endpoint) => self.set_listening(endpoint, false),
             Command::Flush => {
-                // First, so that no late chunk opens a connection to a node.
+                // Remove the connections first, so that no late chunk opens a connection to a node.
                 let ids: Vec<_> = self.connections.keys().copied().collect();
                 ids.into_iter().for_each(|id| self.remove(id));
                 self.pipeline.flush(&mut self.outbox);
@@ -83,10 +83,10 @@ impl Proxies {
         self.handle_outbox();
     }
 
-    /// Opens or closes all listeners for a host.
-    fn set_listening(&mut self, host: usize, open: bool) {
+    /// Opens or closes all listeners for an endpoint.
+    fn set_listening(&mut self, endpoint: usize, open: bool) {
         for (index, listener) in self.listeners.iter_mut().enumerate() {
-            if listener.host != host {
+            if listener.endpoint != endpoint {
                 continue;
             }
             let changed = if !open {
@@ -103,7 +103,7 @@ impl Proxies {
             };
             if let Err(why) = changed {
                 let (action, port) = (if open { "open" } else { "close" }, listener.port);
-                tracing::error!("cannot {action} the proxy for port {port} of host {host}: {why}");
+                tracing::error!("cannot {action} the proxy for port {port} of endpoint {endpoint}: {why}");
             }
         }
     }
@@ -129,8 +129,8 @@ impl Proxies {
         let gave_up = event.is_read_closed() || event.is_error();
         match connection.stage {
             Stage::Dialling if side == DIALLED => self.handle_dial_event(id),
-            // Without an answer to its SYN, nothing else that the dialer sent would have left its
-            // host.
+            // The dialer gave up before the handshake completed. On a real network its data would never have
+            // been sent, so discard it.
             Stage::SynSent | Stage::Dialling | Stage::Accepted
                 if side == DIALER && gave_up && connection.lost_handshake =>
             {
@@ -150,17 +150,17 @@ impl Proxies {
     fn accept(&mut self, index: usize) {
         loop {
             let listener = &mut self.listeners[index];
-            let (viewer, host, port) = (listener.viewer, listener.host, listener.port);
+            let (viewer, endpoint, port) = (listener.viewer, listener.endpoint, listener.port);
             let Some(socket) = listener.socket() else { return };
             match socket.accept() {
                 Ok((stream, from)) => {
-                    self.connect([viewer, host], [from.port(), port], ProgramSocket::new(stream));
+                    self.connect([viewer, endpoint], [from.port(), port], ProgramSocket::new(stream));
                     self.handle_outbox();
                 }
                 Err(why) if why.kind() == ErrorKind::WouldBlock => return,
                 Err(why) if matches!(why.kind(), ErrorKind::Interrupted | ErrorKind::ConnectionAborted) => {}
                 Err(why) => {
-                    tracing::warn!("cannot accept a connection to host {host} yet: {why}");
+                    tracing::warn!("cannot accept a connection to endpoint {endpoint} yet: {why}");
                     self.accept_retries.insert(index);
                     return;
                 }
@@ -168,10 +168,10 @@ impl Proxies {
         }
     }
 
-    /// Starts the connection of a dialer that was accepted: sends its SYN to the other host.
-    fn connect(&mut self, hosts: [usize; 2], ports: [u16; 2], mut socket: ProgramSocket) {
+    /// Sets up a connection for an accepted dialer, and sends its SYN to the other endpoint.
+    fn connect(&mut self, endpoints: [usize; 2], ports: [u16; 2], mut socket: ProgramSocket) {
         let id = self.next_id;
-        let is_known = self.by_key.contains_key(&(hosts, ports));
+        let is_known = self.by_key.contains_key(&(endpoints, ports));
         if is_known || self.connections.len() >= self.connections_max {
             tracing::warn!(
                 "reset a connection from port {}: it is a duplicate, or there are too many",
@@ -179,7 +179,7 @@ impl Proxies {
             );
             return socket.reset();
         }
-        // Fails when the program is gone already, which the first read notices.
+        // Fails if the program has already exited, which the first read detects.
         let _ = socket.stream.set_nodelay(true);
         let token = self.token(id, DIALER);
         let interest = Interest::READABLE | Interest::WRITABLE;
@@ -188,14 +188,14 @@ impl Proxies {
             return socket.reset();
         }
         self.next_id += 1;
-        // Spread out, so that a late chunk of an earlier connection between the same ports does not
-        // fit in.
+        // Spread out the initial sequence numbers, so that a late chunk of an earlier connection between the
+        // same ports is not accepted.
         let first = (id as u32).wrapping_mul(0x9e37_79b1);
-        self.by_key.insert((hosts, ports), id);
+        self.by_key.insert((endpoints, ports), id);
         self.connections.insert(
             id,
             Connection {
-                hosts,
+                endpoints,
                 ports,
                 stage: Stage::SynSent,
                 lost_handshake: false,
@@ -211,7 +211,7 @@ impl Proxies {
         Token(self.listeners.len() + 2 * id as usize + side)
     }
 
-    /// Continues delayed chunks and retransmits dropped ones that are due.
+    /// Resumes delayed chunks and retransmits dropped chunks that are due.
     fn pass_due(&mut self) {
         let now = Instant::now();
         self.pipeline.pass_due(now, &mut self.outbox);
@@ -221,8 +221,7 @@ impl Proxies {
         {
             self.retries.pop_first();
             let connection = self.connections.get(&id);
-            // The time is outdated if the chunks were retransmitted earlier, because a rule was
-            // healed.
+            // The entry is stale if the chunks were already retransmitted because a rule was healed.
             if connection.is_some_and(|connection| connection.flows[side].is_retry_time(at)) {
                 self.retransmit(id, side);
             }
@@ -237,7 +236,7 @@ impl Proxies {
 
     fn remove(&mut self, id: u64) {
         if let Some(connection) = self.connections.remove(&id) {
-            self.by_key.remove(&(connection.hosts, connection.ports));
+            self.by_key.remove(&(connection.endpoints, connection.ports));
             self.buffered -= connection.flows.iter().map(Flow::buffered).sum::<u64>();
         }
     }

@@ -1,14 +1,14 @@
-//! One direction of a connection: what its sender has sent, and where that is now. Does no I/O and
-//! reads no clock.
+//! One direction of a connection: tracks which data has been sent, has arrived and has been written. Does no
+//! I/O and reads no clock.
 //!
-//! This is a small TCP for links on which only rules delay or drop anything. Chunks are numbered
-//! and arrive in the order of their numbers, whatever rules did to single ones. Chunks that a cut
-//! dropped are retransmitted at growing intervals, as by a kernel.
+//! This is a minimal TCP for links on which only rules delay or drop anything. Chunks have sequence numbers
+//! and are delivered in order, whatever rules did to individual chunks. Chunks that a cut dropped are
+//! retransmitted with exponential backoff, as in a kernel.
 
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-/// Number of bytes of a flow that may be under way before its sender has to wait.
+/// Maximum number of bytes in flight before the sender of a flow has to wait.
 pub const WINDOW_BYTES: u64 = 256 << 10;
 
 /// Time to the first retransmission of a dropped chunk. Doubles for each further one.
@@ -20,7 +20,7 @@ const DOUBLINGS_MAX: u32 = 4;
 /// A part of a stream.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Chunk {
-    /// The beginning: a SYN, or the answer to one.
+    /// The start of the stream: a SYN or SYN-ACK.
     Begin,
     Bytes(Vec<u8>),
     /// The end: a FIN.
@@ -28,7 +28,8 @@ pub enum Chunk {
 }
 
 impl Chunk {
-    /// How many sequence numbers it takes: one for the beginning and the end, as for SYN and FIN.
+    /// The number of sequence numbers that the chunk occupies. `Begin` and `End` occupy one each, like SYN
+    /// and FIN.
     pub fn length(&self) -> u64 {
         match self {
             Chunk::Begin | Chunk::End => 1,
@@ -47,7 +48,7 @@ pub struct Flow {
     sent: u64,
     /// Position after everything that has arrived in order.
     arrived: u64,
-    /// Position after everything that the receiver's kernel has taken.
+    /// Position after everything that the receiver's kernel has accepted.
     written: u64,
     /// Chunks that arrived before earlier ones, by position.
     out_of_order: BTreeMap<u64, Chunk>,
@@ -61,7 +62,7 @@ pub struct Flow {
 }
 
 impl Flow {
-    /// A flow whose first sequence number is `first`.
+    /// Creates a flow with the initial sequence number `first`.
     pub fn new(first: u32) -> Flow {
         Flow {
             first,
@@ -83,15 +84,15 @@ impl Flow {
         sequence
     }
 
-    /// Counts a chunk of this length as sent and arrived. No other chunk may be under way.
+    /// Counts a chunk of this length as sent and arrived. No other chunk may be in flight.
     pub fn send_at_once(&mut self, length: u64) {
         debug_assert!(self.is_idle());
         self.sent += length;
         self.arrived += length;
     }
 
-    /// Takes a chunk that arrives. Returns the chunks that the receiver gets now, in order. Ignores
-    /// chunks that were never sent.
+    /// Handles an arriving chunk. Returns the chunks that can now be delivered, in order. Ignores chunks that
+    /// were never sent.
     pub fn arrive(&mut self, sequence: u32, chunk: Chunk) -> Vec<Chunk> {
         let position = self.position(sequence);
         if position + chunk.length() > self.sent {
@@ -107,7 +108,8 @@ impl Flow {
         in_order
     }
 
-    /// Counts bytes that the receiver's kernel has taken, or that have no receiver any more.
+    /// Counts bytes that the receiver's kernel has accepted, or that were discarded because the receiver is
+    /// gone.
     pub fn record_written(&mut self, length: u64) {
         self.written += length;
     }
@@ -132,8 +134,8 @@ impl Flow {
         self.sequence(self.arrived)
     }
 
-    /// Keeps a dropped packet for retransmission. Returns the time for it, unless one is set
-    /// already.
+    /// Stores a dropped packet for retransmission. Returns the retransmission time, or `None` if one is
+    /// already scheduled.
     pub fn lose(&mut self, sequence: u32, packet: Vec<u8>, now: Instant) -> Option<Instant> {
         let position = self.position(sequence);
         self.lost.insert(position, packet);
@@ -166,7 +168,8 @@ impl Flow {
         self.first.wrapping_add(position as u32)
     }
 
-    /// Position of a sequence number. One from before `arrived` gives a position beyond `sent`.
+    /// Position of a sequence number. A number from before `arrived` wraps around to a position beyond
+    /// `sent`.
     fn position(&self, sequence: u32) -> u64 {
         let ahead = sequence.wrapping_sub(self.sequence(self.arrived));
         self.arrived + u64::from(ahead)

@@ -1,9 +1,9 @@
-//! The sockets on which proxies listen: one per directed link and port.
+//! The listening sockets of the proxies: one per directed link and port.
 //!
-//! A listener is open while the node behind it has a process. A closed one keeps its address, and
-//! the kernel refuses connections to it, as it would without a proxy.
+//! A listener is open while its node has a process. A closed listener stays bound to its address, and the
+//! kernel refuses connections to it, as it would without a proxy.
 
-use super::super::HostId;
+use super::super::EndpointId;
 use super::loopback::Block;
 use crate::error::{Error, failure};
 use mio::net::TcpListener;
@@ -11,17 +11,17 @@ use socket2::{Domain, Protocol, Socket, Type};
 use std::io;
 use std::net::{Ipv4Addr, SocketAddrV4};
 
-/// Largest number of connections that wait to be accepted by one listener.
+/// The listen backlog of each socket.
 const BACKLOG: i32 = 1024;
 
 /// The socket of a link and port.
 #[derive(Debug)]
 pub struct ProxyListener {
-    /// Host that connects here.
-    pub viewer: HostId,
-    /// Host that it means to reach.
-    pub host: HostId,
-    /// Port of both the listener and that host.
+    /// The endpoint that connects to this listener.
+    pub viewer: EndpointId,
+    /// The destination endpoint of the connections.
+    pub endpoint: EndpointId,
+    /// The port of both the listener and the destination.
     pub port: u16,
     address: Ipv4Addr,
     state: State,
@@ -36,26 +36,26 @@ enum State {
     Unbound,
 }
 
-/// Binds the listeners of all nodes for all other hosts, closed.
+/// Binds a listener for each port and each link that leads to a node. The listeners start closed.
 ///
 /// # Errors
-/// When a program listens on one of the ports on all addresses.
+/// When another program listens on one of the ports on all addresses.
 pub fn bind_all(block: &Block, names: &[String], ports: &[u16]) -> Result<Vec<ProxyListener>, Error> {
     let mut listeners = Vec::new();
     for viewer in 0..names.len() {
-        for host in (0..names.len() - 1).filter(|host| *host != viewer) {
+        for endpoint in (0..names.len() - 1).filter(|endpoint| *endpoint != viewer) {
             for &port in ports {
-                let address = block.seen(viewer, host);
+                let address = block.seen(viewer, endpoint);
                 let socket = bind(address, port).map_err(|source| {
                     failure!(
                         "cannot listen on {address}:{port}, for {}: {source}; is a program using this port on all \
                          addresses (0.0.0.0)?",
-                        names[host]
+                        names[endpoint]
                     )
                 })?;
                 listeners.push(ProxyListener {
                     viewer,
-                    host,
+                    endpoint,
                     port,
                     address,
                     state: State::Closed(socket),
@@ -90,7 +90,7 @@ impl ProxyListener {
         Ok(self.socket())
     }
 
-    /// Refuses connections from now on, including those that were not accepted yet.
+    /// Refuses connections from now on, including connections in the backlog.
     pub fn close(&mut self) -> io::Result<()> {
         if matches!(self.state, State::Open(_)) {
             // Closes the old socket first, which frees the address.

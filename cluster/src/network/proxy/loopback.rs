@@ -10,7 +10,7 @@
 //! A proxy connects to node i from 127.x.i.j, so that i sees node j at the address at which it
 //! would reach j itself.
 
-use super::super::HostId;
+use super::super::EndpointId;
 use crate::error::{Error, failure};
 use std::net::Ipv4Addr;
 use std::os::linux::net::SocketAddrExt;
@@ -23,15 +23,13 @@ const CLIENT: u8 = 254;
 /// links, with a socket for each port.
 pub const NODES_MAX: usize = 99;
 
-/// A claimed block of addresses. It is free again when this is dropped or the process ends, in any
-/// way.
+/// A claimed block of addresses. It is released on drop, or when the process exits for any reason.
 #[derive(Debug)]
 pub struct Block {
     /// Second byte of all addresses.
     second: u8,
     nodes: usize,
-    /// Holds an abstract socket name with the number of the block, which the kernel gives to one
-    /// process only.
+    /// Holds an abstract socket name that contains the block's number. Only one process can bind that name.
     _claim: UnixDatagram,
 }
 
@@ -47,7 +45,7 @@ impl Block {
                  --network switch"
             ));
         }
-        // Leaves out 127.0.0.0/16, which other programs use, and 127.255.0.0/16.
+        // Skip 127.0.0.0/16, which other programs use, and 127.255.0.0/16.
         let blocks = (0..254).map(|step| 1 + ((seed % 254 + step) % 254) as u8);
         let mut last = None;
         for second in blocks {
@@ -71,21 +69,21 @@ impl Block {
         ))
     }
 
-    /// Address at which a host listens.
-    pub fn own(&self, host: HostId) -> Ipv4Addr {
-        Ipv4Addr::new(127, self.second, 0, self.number(host))
+    /// Address on which an endpoint listens.
+    pub fn own(&self, endpoint: EndpointId) -> Ipv4Addr {
+        Ipv4Addr::new(127, self.second, 0, self.number(endpoint))
     }
 
-    /// Address at which `viewer` reaches another host: that of the link's proxy.
-    pub fn seen(&self, viewer: HostId, host: HostId) -> Ipv4Addr {
-        Ipv4Addr::new(127, self.second, self.number(viewer), self.number(host))
+    /// Another endpoint's address as seen by `viewer`, which is the address of the link's proxy.
+    pub fn seen(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr {
+        Ipv4Addr::new(127, self.second, self.number(viewer), self.number(endpoint))
     }
 
-    fn number(&self, host: HostId) -> u8 {
-        if host == self.nodes {
+    fn number(&self, endpoint: EndpointId) -> u8 {
+        if endpoint == self.nodes {
             CLIENT
         } else {
-            u8::try_from(host + 1).expect("there are at most NODES_MAX nodes")
+            u8::try_from(endpoint + 1).expect("there are at most NODES_MAX nodes")
         }
     }
 }
@@ -109,9 +107,9 @@ mod tests {
     #[test]
     fn every_link_has_its_own_address() {
         let block = Block::claim(5, 1).unwrap();
-        let own = (0..=5).map(|host| block.own(host));
-        let seen = (0..=5).flat_map(|viewer| (0..=5).map(move |host| (viewer, host)));
-        let seen = seen.map(|(viewer, host)| block.seen(viewer, host));
+        let own = (0..=5).map(|endpoint| block.own(endpoint));
+        let seen = (0..=5).flat_map(|viewer| (0..=5).map(move |endpoint| (viewer, endpoint)));
+        let seen = seen.map(|(viewer, endpoint)| block.seen(viewer, endpoint));
         let all: Vec<_> = own.chain(seen).collect();
         assert_eq!(all.iter().collect::<BTreeSet<_>>().len(), all.len());
         assert!(all.iter().all(|ip| ip.octets()[..2] == [127, block.second]));

@@ -17,7 +17,7 @@ pub enum Outcome {
 /// Chunks that have left the pipeline and wait to be handled.
 #[derive(Debug)]
 pub struct Outbox {
-    /// In the order in which they left.
+    /// Oldest first.
     pub chunks: VecDeque<(Outcome, Link, Vec<u8>)>,
     pub counters: Arc<Counters>,
     /// Capture that gets a copy of every chunk.

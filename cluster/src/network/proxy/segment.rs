@@ -1,5 +1,5 @@
-//! Wraps a chunk of a stream in the TCP segment that could have carried it, so that rules, counters
-//! and captures can treat it as a packet.
+//! Wraps a chunk of a stream in a synthetic TCP segment, so that rules, counters and captures can treat it as
+//! a packet.
 
 use super::super::headers::Headers;
 use etherparse::{PacketBuilder, TcpSlice};
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn a_segment_can_be_answered_with_resets_to_both_ends() {
+    fn resets_can_be_forged_for_both_ends_of_a_segment() {
         let header = Header {
             kind: Kind::Data,
             ports: (40_000, 7001),

@@ -1,5 +1,5 @@
-//! The sockets of a connection: connects to programs, reads what they send, writes what has arrived
-//! for them, and notices when they are gone.
+//! Socket I/O of the proxies: connects to programs, reads and writes their data, and detects closed
+//! connections.
 
 use super::connection::{DIALER, DIALLED, ProgramSocket, Stage, dial};
 use super::flow::Chunk;
@@ -12,12 +12,12 @@ use std::io::{ErrorKind, Read};
 const READS_MAX: usize = 16;
 
 impl Proxies {
-    /// Connects to the dialled program, now that the SYN has reached its host.
+    /// Connects to the dialled program, after the SYN has reached its endpoint.
     pub(super) fn dial(&mut self, id: u64) {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;
         };
-        let ([dialer, dialled], [_, port]) = (connection.hosts, connection.ports);
+        let ([dialer, dialled], [_, port]) = (connection.endpoints, connection.ports);
         connection.stage = Stage::Dialling;
         let token = self.token(id, DIALLED);
         let started = dial(&self.block, dialer, dialled, port).and_then(|mut stream| {
@@ -44,7 +44,7 @@ impl Proxies {
             return;
         };
         if let Ok(Some(_)) | Err(_) = socket.stream.take_error() {
-            // No program listens there, and a kernel would answer with a reset.
+            // No program listens there, so send a reset as a kernel would.
             connection.sockets[DIALLED] = None;
             return self.send(id, DIALLED, Kind::Reset, &[]);
         }
@@ -73,8 +73,8 @@ impl Proxies {
         }
     }
 
-    /// Reads and sends the next data of a side. Returns false when there is none, or the side has
-    /// to wait.
+    /// Reads and sends the next data of a side. Returns false if no data is available or the side has to
+    /// wait.
     fn read_side(&mut self, id: u64, side: usize) -> bool {
         let Some(connection) = self.connections.get_mut(&id) else {
             return false;
@@ -94,7 +94,7 @@ impl Proxies {
         if !may_send || !socket.is_readable {
             return false;
         }
-        // Without rules, captures and earlier data under way, data can bypass the pipeline.
+        // Data can bypass the pipeline if there are no rules, no capture and no earlier data in flight.
         let at_once = flow.is_idle() && self.pipeline.is_clear(link) && self.outbox.tap.is_none();
         let bytes_max = if at_once {
             CHUNK_BYTES_MAX
@@ -141,7 +141,7 @@ impl Proxies {
         true
     }
 
-    /// Writes buffered data to a side whose socket is writable again.
+    /// Writes buffered data to a side after its socket has become writable again.
     pub(super) fn flush(&mut self, id: u64, side: usize) {
         let Some(connection) = self.connections.get_mut(&id) else {
             return;

@@ -1,4 +1,4 @@
-//! The proxies as a backend, and the faults that streams cannot have.
+//! The proxies as a network backend, and their unsupported faults.
 
 use super::loopback::Block;
 use crate::capabilities::Need;
@@ -7,7 +7,7 @@ use crate::network::backend::{Backend, BackendInfo, Transport, obstacle_without_
 use crate::network::counters::Counters;
 use crate::network::rules::{RuleId, Rules};
 use crate::network::worker::{Command, Worker};
-use crate::network::{HostId, LinkRule};
+use crate::network::{EndpointId, LinkRule};
 use history::fault::PacketEffect;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -53,7 +53,7 @@ fn effect_obstacle(effect: PacketEffect) -> Option<&'static str> {
             "a proxy forwards streams, and TCP makes up for losses before a program sees them"
         }
         PacketEffect::Duplicate { .. } => "a proxy forwards streams, in which nothing arrives twice",
-        PacketEffect::Reorder { .. } => "a proxy forwards streams, in which nothing overtakes",
+        PacketEffect::Reorder { .. } => "a proxy forwards streams, in which data cannot be reordered",
         PacketEffect::Corrupt { .. } => {
             "a proxy forwards streams, and has no checksum that could catch a flipped bit"
         }
@@ -96,11 +96,11 @@ impl Transport for ProxyTransport {
         Backend::Proxy
     }
 
-    fn address(&self, viewer: HostId, host: HostId) -> Ipv4Addr {
-        if viewer == host {
-            self.block.own(host)
+    fn address(&self, viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr {
+        if viewer == endpoint {
+            self.block.own(endpoint)
         } else {
-            self.block.seen(viewer, host)
+            self.block.seen(viewer, endpoint)
         }
     }
 
@@ -116,11 +116,11 @@ impl Transport for ProxyTransport {
         Some(&self.worker)
     }
 
-    fn set_running(&self, host: HostId, is_running: bool) {
+    fn set_running(&self, endpoint: EndpointId, is_running: bool) {
         self.worker.execute(if is_running {
-            Command::Open(host)
+            Command::Open(endpoint)
         } else {
-            Command::Close(host)
+            Command::Close(endpoint)
         });
     }
 }

@@ -3,13 +3,13 @@
 use crate::error::{Context, Error, failure};
 use crate::network::backend::{Backend, BackendInfo, Transport};
 use crate::network::counters::Counters;
-use crate::network::host::{Host, INTERFACE};
+use crate::network::endpoint::{Endpoint, INTERFACE};
 use crate::network::localhost::PortOwners;
 use crate::network::names::{CLIENT, address};
 use crate::network::ports::Ports;
 use crate::network::rules::{RuleId, Rules};
 use crate::network::worker::{Command, Worker};
-use crate::network::{HostId, LinkRule};
+use crate::network::{EndpointId, LinkRule};
 use crate::sandbox::is_inside;
 use std::net::Ipv4Addr;
 use std::os::fd::OwnedFd;
@@ -35,7 +35,7 @@ pub struct SwitchTransport {
 }
 
 impl SwitchTransport {
-    /// With `localhost`, all hosts share 127.0.0.1.
+    /// With `localhost`, all endpoints share 127.0.0.1.
     pub fn start(
         names: &Arc<[String]>,
         localhost: Option<PortOwners>,
@@ -47,9 +47,9 @@ impl SwitchTransport {
             ));
         }
         let nodes = &names[..names.len() - 1];
-        let hosts = build_hosts(nodes, localhost.as_ref())?.into_iter();
-        let (namespaces, devices) = hosts.map(|host| (Arc::new(host.namespace), host.device)).unzip();
-        let addresses = (0..names.len()).map(|host| address(host, nodes.len())).collect();
+        let endpoints = build_endpoints(nodes, localhost.as_ref())?.into_iter();
+        let (namespaces, devices) = endpoints.map(|endpoint| (Arc::new(endpoint.namespace), endpoint.device)).unzip();
+        let addresses = (0..names.len()).map(|endpoint| address(endpoint, nodes.len())).collect();
         let shares_localhost = localhost.is_some();
         let ports = Ports::new(devices, addresses, localhost, counters);
         let worker = super::start(ports).context("cannot start the switch")?;
@@ -66,10 +66,10 @@ impl Transport for SwitchTransport {
         Backend::Switch
     }
 
-    fn address(&self, _viewer: HostId, host: HostId) -> Ipv4Addr {
+    fn address(&self, _viewer: EndpointId, endpoint: EndpointId) -> Ipv4Addr {
         match self.shares_localhost {
             true => Ipv4Addr::LOCALHOST,
-            false => address(host, self.namespaces.len() - 1),
+            false => address(endpoint, self.namespaces.len() - 1),
         }
     }
 
@@ -85,16 +85,16 @@ impl Transport for SwitchTransport {
         Some(&self.worker)
     }
 
-    fn namespace(&self, host: HostId) -> Option<&Arc<OwnedFd>> {
-        Some(&self.namespaces[host])
+    fn namespace(&self, endpoint: EndpointId) -> Option<&Arc<OwnedFd>> {
+        Some(&self.namespaces[endpoint])
     }
 }
 
-/// Builds all hosts in parallel, because the kernel takes some milliseconds for each namespace.
-fn build_hosts(nodes: &[String], localhost: Option<&PortOwners>) -> Result<Vec<Host>, Error> {
-    let configure = |id: HostId, host: Host| match localhost.map_or(Ok(()), |it| it.configure(id, INTERFACE))
+/// Creates all endpoints in parallel, because each namespace takes the kernel a few milliseconds.
+fn build_endpoints(nodes: &[String], localhost: Option<&PortOwners>) -> Result<Vec<Endpoint>, Error> {
+    let configure = |id: EndpointId, endpoint: Endpoint| match localhost.map_or(Ok(()), |it| it.configure(id, INTERFACE))
     {
-        Ok(()) => Ok(host),
+        Ok(()) => Ok(endpoint),
         Err(why) => Err(failure!(
             "cannot set up `localhost = true`: {why}; it needs a kernel with policy routing, and a writable /proc/sys \
              (in Docker: --privileged)"
@@ -105,11 +105,11 @@ fn build_hosts(nodes: &[String], localhost: Option<&PortOwners>) -> Result<Vec<H
             .iter()
             .enumerate()
             .map(|(i, node)| {
-                scope.spawn(move || configure(i, Host::with_own_namespace(node, address(i, nodes.len()))?))
+                scope.spawn(move || configure(i, Endpoint::with_own_namespace(node, address(i, nodes.len()))?))
             })
             .collect();
-        let client = Host::in_this_namespace(CLIENT, address(nodes.len(), nodes.len()));
-        let client = client.and_then(|host| configure(nodes.len(), host));
+        let client = Endpoint::in_this_namespace(CLIENT, address(nodes.len(), nodes.len()));
+        let client = client.and_then(|endpoint| configure(nodes.len(), endpoint));
         let built = builders
             .into_iter()
             .map(|builder| builder.join().expect("building a host does not panic"));

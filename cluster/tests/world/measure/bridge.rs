@@ -1,5 +1,5 @@
-//! What the switch is compared with: the kernel's own bridge, with a veth pair to each of two namespaces, built in
-//! the same sandbox by `ip` of iproute2.
+//! The baseline for the switch: a kernel bridge with a veth pair to each of two namespaces, built in the same
+//! sandbox with `ip` from iproute2.
 
 use nix::sched::{CloneFlags, unshare};
 use std::fs::File;
@@ -7,16 +7,16 @@ use std::net::Ipv4Addr;
 use std::os::fd::AsRawFd;
 use std::process::Command;
 
-/// Two hosts on a bridge: their network namespaces, and the addresses in them.
+/// Two endpoints on a bridge, each with its network namespace and address.
 pub struct Bridge {
     pub hosts: [(File, Ipv4Addr); 2],
 }
 
 impl Bridge {
-    /// Builds it in the caller's network namespace.
+    /// Builds the bridge in the caller's network namespace.
     ///
     /// # Errors
-    /// What `ip` said: it is missing, or the kernel has no bridge or no veth.
+    /// If `ip` is missing, or the kernel lacks bridge or veth support.
     pub fn build() -> Result<Bridge, String> {
         ip(None, "link add name bridge type bridge")?;
         ip(None, "link set bridge up")?;
@@ -44,7 +44,7 @@ impl Bridge {
     }
 }
 
-/// Runs `ip`, in a namespace or here.
+/// Runs `ip` in the given network namespace, or in the current one.
 fn ip(namespace: Option<&File>, arguments: &str) -> Result<(), String> {
     let run = || Command::new("ip").args(arguments.split(' ')).output();
     let output = match namespace {

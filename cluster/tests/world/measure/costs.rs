@@ -1,4 +1,4 @@
-//! What rules and a capture cost the packets that they leave alone, and how exactly packets are late.
+//! Measures the overhead of rules and captures on unaffected packets, and the precision of delays.
 
 use super::{ROUND_TRIPS, ROUNDS, median, udp_round_trips, within};
 use cluster::network::{LinkRule, Network};
@@ -40,7 +40,7 @@ pub fn measure(network: &Network) {
     lateness(network);
 }
 
-/// By how much a delay of five milliseconds is exceeded, as the receiver sees it, beside a plain sleep of a thread.
+/// Measures by how much a 5 ms delay is exceeded at the receiver, compared with a plain thread sleep.
 fn lateness(network: &Network) {
     let delay = PacketEffect::Delay {
         mean_ms: TIME.as_millis() as u64,

@@ -1,6 +1,7 @@
-//! What a disk costs: the same work on it, on one that does not pass syncs on, and in a plain directory, in turns.
+//! Benchmarks of the FUSE disk. Each workload runs in turn in a plain directory, on a disk, and on a disk
+//! that does not sync its backing directory.
 //!
-//! The work is done by a process of its own ([`main`]), as nodes do it.
+//! A separate process ([`main`]) runs the workload, as a node would.
 
 use disk::{Disk, DiskSpec};
 use history::fault::DirectorySync;
@@ -11,10 +12,10 @@ use std::path::Path;
 use std::process::{Command, ExitCode};
 use std::time::{Duration, Instant};
 
-/// Each work is done this often; the median counts.
+/// Number of repetitions of each workload; the median is reported.
 const ROUNDS: usize = 5;
 
-/// A kind of work: its name, how much of it, and in which unit.
+/// The workloads: name, number of operations, and unit of the result.
 const WORK: [(&str, u64, &str); 8] = [
     ("append 256 B + fdatasync, 1 writer", 1000, "/s"),
     ("append 256 B + fdatasync, 8 writers", 4000, "/s"),
@@ -26,7 +27,7 @@ const WORK: [(&str, u64, &str); 8] = [
     ("create + rename + unlink", 4000, "/s"),
 ];
 
-/// `directory work`: does it and prints how many nanoseconds it took.
+/// Arguments: `directory work`. Runs the workload and prints the elapsed nanoseconds.
 pub fn main(arguments: &[&str]) -> ExitCode {
     let [dir, work] = arguments else {
         panic!("which directory, and which work?")
@@ -89,7 +90,7 @@ fn append(path: &Path, count: u64) {
     }
 }
 
-/// Prints a line for each kind of work.
+/// Runs all workloads and prints a line for each.
 pub fn disks() {
     println!(
         "{:<36} {:>11} {:>17} {:>17}",
@@ -119,7 +120,8 @@ pub fn disks() {
     power_failures();
 }
 
-/// Seconds for some work in a fresh directory: plain, on a disk, on one that does not sync its backing.
+/// Runs a workload in a fresh directory and returns the elapsed seconds. `kind` is 0 for a plain directory, 1
+/// for a disk, and 2 for a disk that does not sync its backing directory.
 fn once(kind: usize, number: usize) -> f64 {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");
@@ -143,7 +145,7 @@ fn once(kind: usize, number: usize) -> f64 {
     nanoseconds / 1e9
 }
 
-/// How long a disk takes to come, and to lose what a node has not synced.
+/// Measures how long it takes to mount a disk, and to drop unsynced changes in a power failure.
 fn power_failures() {
     let dir = tempfile::tempdir().unwrap();
     let data = dir.path().join("data");

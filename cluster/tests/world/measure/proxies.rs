@@ -1,4 +1,4 @@
-//! What a proxy costs, beside the switch and plain loopback, in one run.
+//! Benchmarks of the proxies, compared with the switch and plain loopback in the same run.
 
 use super::{ROUNDS, median, stream, tcp_round_trips, within};
 use cluster::network::{LinkRule, Network};
@@ -8,8 +8,8 @@ use std::time::Instant;
 
 const PORT: u16 = 7001;
 
-/// Somebody listens, and somebody dials.
-struct Way<'a> {
+/// A path to measure: a listener, a function that connects to it, and the measurements.
+struct Route<'a> {
     name: &'static str,
     server: TcpListener,
     dial: Box<dyn Fn() -> TcpStream + 'a>,
@@ -18,9 +18,9 @@ struct Way<'a> {
     connect_us: Vec<f64>,
 }
 
-impl Way<'_> {
-    fn new<'a>(name: &'static str, server: TcpListener, dial: impl Fn() -> TcpStream + 'a) -> Way<'a> {
-        Way {
+impl Route<'_> {
+    fn new<'a>(name: &'static str, server: TcpListener, dial: impl Fn() -> TcpStream + 'a) -> Route<'a> {
+        Route {
             name,
             server,
             dial: Box::new(dial),
@@ -84,23 +84,23 @@ pub fn measure(switch: &Network) {
     proxies.open("n2");
     let through = |viewer: &str| (proxies.address(viewer, "n2"), PORT);
     let (clear, ruled) = (through("n1"), through("n3"));
-    let mut ways = [
-        Way::new("loopback", loopback, || {
+    let mut routes = [
+        Route::new("loopback", loopback, || {
             TcpStream::connect(loopback_address).unwrap()
         }),
-        Way::new("switch", switched, || {
+        Route::new("switch", switched, || {
             within(&namespace, || TcpStream::connect(switched_address).unwrap())
         }),
-        Way::new("proxy", proxied.try_clone().unwrap(), || {
+        Route::new("proxy", proxied.try_clone().unwrap(), || {
             TcpStream::connect(clear).unwrap()
         }),
-        Way::new("proxy, regular expression", proxied, || {
+        Route::new("proxy, regular expression", proxied, || {
             TcpStream::connect(ruled).unwrap()
         }),
     ];
     for _ in 0..ROUNDS {
-        ways.iter_mut().for_each(Way::measure);
+        routes.iter_mut().for_each(Route::measure);
     }
-    ways.iter().for_each(Way::print);
+    routes.iter().for_each(Route::print);
     proxies.heal(rule);
 }

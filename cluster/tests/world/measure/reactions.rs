@@ -1,5 +1,5 @@
-//! How soon a node is paused, resumed and killed, how soon a line of its log is acted upon, and what its clock
-//! costs and is worth.
+//! Measures the latency of pause, resume, kill and log subscriptions, and the overhead and accuracy of
+//! adjustable clocks.
 
 use crate::processes::{get, run, serving, spec, system};
 use cluster::{Cluster, LinePattern};
@@ -20,15 +20,15 @@ pub fn measure() {
             paused.push(cluster.pause("n1").await.unwrap().took);
             resumed.push(cluster.resume("n1").await.unwrap().took);
         }
-        told("pause, until confirmed", paused);
-        told("resume, until confirmed", resumed);
+        print_latency("pause, until confirmed", paused);
+        print_latency("resume, until confirmed", resumed);
 
         let said = LinePattern::new("^said /say$").unwrap();
         let (mut seen, mut gone) = (Vec::new(), Vec::new());
         for _ in 0..TIMES {
             let watch = cluster.watch_log("n1", said.clone());
             let begun = Instant::now();
-            // The node says it before it answers.
+            // The node prints the line before it responds.
             let (answer, kill) = tokio::join!(get(&cluster, "n1", "/say"), async {
                 watch.matched().await.unwrap();
                 seen.push(begun.elapsed());
@@ -39,8 +39,8 @@ pub fn measure() {
             drop((answer, kill));
             cluster.start("n1").await.unwrap();
         }
-        told("connect, ask, line seen", seen);
-        told("kill, until all is gone", gone);
+        print_latency("connect, ask, line seen", seen);
+        print_latency("kill, until all is gone", gone);
         let plain = get(&cluster, "n1", "/cost").await.unwrap();
         cluster.stop_all().await;
         drop(cluster);
@@ -48,7 +48,7 @@ pub fn measure() {
     });
 }
 
-/// A clock that can be changed, beside one that cannot.
+/// Compares an adjustable clock with the plain clock, which takes `plain_ns` per read.
 async fn clocks(dir: &Path, plain_ns: &str) {
     let mut spec = spec(dir, 5, system("serve", "timeout_ms = 10000"));
     spec.clocks = true;
@@ -63,7 +63,7 @@ async fn clocks(dir: &Path, plain_ns: &str) {
     );
     cluster.start("n1").await.unwrap();
     let cost = get(&cluster, "n1", "/cost").await.unwrap();
-    println!("a look at the time         {cost:>9} ns; without clocks {plain_ns} ns");
+    println!("read the time              {cost:>9} ns; without clocks {plain_ns} ns");
     let clock = cluster.clock("n1").unwrap();
     let (mut set, mut doubt, mut wrong) = (Vec::new(), Vec::new(), Vec::new());
     for turn in 0..TIMES {
@@ -80,9 +80,9 @@ async fn clocks(dir: &Path, plain_ns: &str) {
         let off = reading.offset_ns - reading.expected_ns;
         wrong.push(Duration::from_nanos(off.unsigned_abs()));
     }
-    told("set a clock", set);
-    told("measured: doubt", doubt);
-    told("measured: off from told", wrong);
+    print_latency("set a clock", set);
+    print_latency("measured: uncertainty", doubt);
+    print_latency("measured: error", wrong);
     clock
         .set(ClockEffect::Strobe {
             ms: 100,
@@ -94,7 +94,7 @@ async fn clocks(dir: &Path, plain_ns: &str) {
     cluster.stop_all().await;
 }
 
-fn told(what: &str, mut times: Vec<Duration>) {
+fn print_latency(what: &str, mut times: Vec<Duration>) {
     times.sort_unstable();
     let us = |rank: usize| times[rank].as_secs_f64() * 1e6;
     let (median, high) = (us(times.len() / 2), us(times.len() * 99 / 100));

@@ -1,4 +1,4 @@
-//! Receives the copies of packets that `log group` of nftables makes, over netlink.
+//! Receives packet copies from the nftables `log group` statement over netlink (NFLOG).
 
 use crate::network::netlink::{attribute, request};
 use crate::network::packet::PACKET_BYTES_MAX;
@@ -12,11 +12,11 @@ use std::ops::Range;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::time::Duration;
 
-/// The groups to try. Each has one subscriber at most, and firewalls usually log to low ones.
+/// The NFLOG groups to try. A group can have only one subscriber, and firewalls usually use low numbers.
 const GROUPS: Range<u16> = 26_000..26_032;
-/// Bytes that the kernel keeps while the agent is busy. It loses further copies.
+/// Size of the socket's receive buffer. The kernel drops copies when it is full.
 const QUEUE_BYTES: usize = 16 << 20;
-/// Types of messages.
+/// Netlink message types.
 const CONFIGURE: u16 = (libc::NFNL_SUBSYS_ULOG << 8 | libc::NFULNL_MSG_CONFIG) as u16;
 const PACKET: u16 = (libc::NFNL_SUBSYS_ULOG << 8 | libc::NFULNL_MSG_PACKET) as u16;
 
@@ -37,10 +37,10 @@ impl Copies {
             SockFlag::SOCK_CLOEXEC,
             protocol,
         )?;
-        // Root of a user namespace is bound by the machine's limit.
+        // Root in a user namespace cannot exceed the system-wide buffer limit.
         setsockopt(&socket, sockopt::RcvBufForce, &QUEUE_BYTES)
             .or_else(|_| setsockopt(&socket, sockopt::RcvBuf, &QUEUE_BYTES))?;
-        // The kernel refuses a group that is taken as it refuses a user without privileges.
+        // The kernel returns the same error for a group in use as for missing privileges.
         let mut last_error = Errno::EPERM;
         for group in GROUPS {
             match request(&socket, CONFIGURE, &subscription(group)) {
@@ -62,18 +62,18 @@ impl Copies {
         self.group
     }
 
-    /// Waits for packets, at most for this time.
+    /// Waits up to `time_max` for packets.
     pub fn receive(&mut self, time_max: Duration) -> impl Iterator<Item = &[u8]> {
         let mut ready = [PollFd::new(self.socket.as_fd(), PollFlags::POLLIN)];
-        // Whatever ends the wait, the read below finds out what there is.
+        // Ignore why the wait ended; the read below is non-blocking.
         let _ = ppoll(&mut ready, Some(time_max.into()), None);
-        // It fails without packets, and once after the queue was full.
+        // Fails if there are no packets, and once after a buffer overflow.
         let bytes = recv(self.socket.as_raw_fd(), &mut self.buffer, MsgFlags::MSG_DONTWAIT);
         packets(&self.buffer[..bytes.unwrap_or(0)])
     }
 }
 
-/// The request for whole packets of a group, each without delay.
+/// Builds the request that subscribes to complete packets of a group, without batching.
 fn subscription(group: u16) -> Vec<u8> {
     let mode = [
         &0xffff_u32.to_be_bytes()[..],
@@ -96,14 +96,14 @@ fn packets(datagram: &[u8]) -> impl Iterator<Item = &[u8]> {
     let attribute_length = |bytes: &[u8]| Some(usize::from(u16::from_ne_bytes(*bytes.first_chunk()?)));
     records(datagram, message_length)
         .filter(|message| message.get(4..6) == Some(&PACKET.to_ne_bytes()))
-        // After the headers of netlink and netfilter.
+        // Skip the netlink and netfilter headers.
         .filter_map(|message| message.get(20..))
         .flat_map(move |attributes| records(attributes, attribute_length))
         .filter(|attribute| attribute[2..4] == (libc::NFULA_PAYLOAD as u16).to_ne_bytes())
         .map(|attribute| &attribute[4..])
 }
 
-/// Splits bytes into records of at least four bytes, which begin with their length and are padded to four.
+/// Splits bytes into length-prefixed records of at least four bytes, each padded to a multiple of four.
 fn records(mut rest: &[u8], length: impl Fn(&[u8]) -> Option<usize>) -> impl Iterator<Item = &[u8]> {
     std::iter::from_fn(move || {
         let record = rest.get(..length(rest).filter(|bytes| *bytes >= 4)?)?;

@@ -1,4 +1,4 @@
-//! Nodes are as far apart as machines: none finds in memory, among its processes or in `/tmp` what another one has.
+//! Nodes are separated like machines: no node sees another node's shared memory, processes or `/tmp`.
 
 use crate::processes::{run, serving, serving_on_disks, sh, spec, system};
 use crate::suite::tests;
@@ -7,23 +7,24 @@ use disk::LossPolicy;
 use std::path::Path;
 
 tests![
-    what_a_node_leaves_in_memory_is_its_own_and_outlives_its_process,
-    the_machines_own_files_in_tmp_are_there_when_a_command_names_them,
-    a_node_that_misses_a_file_of_the_machine_is_told_how_to_get_it,
-    a_lock_file_of_another_node_or_life_names_no_process,
+    shared_memory_and_tmp_are_private_and_survive_a_restart,
+    files_in_tmp_are_shared_if_the_command_names_them,
+    a_start_error_explains_a_hidden_file_in_tmp,
+    pids_of_other_nodes_and_earlier_starts_are_not_in_use,
     a_node_sees_its_own_processes_and_no_others: [PRIVATE_PROC],
-    a_node_is_the_user_that_its_descriptor_names,
+    a_node_runs_as_the_user_in_its_descriptor,
     a_power_failure_empties_memory_and_tmp: [FUSE],
 ];
 
-/// Leaves a file in `/tmp`, one in `/dev/shm` and a shared memory segment, and prints them, one a line: two paths and a key.
+/// A script that creates a file in `/tmp`, a file in `/dev/shm` and a shared memory segment. It prints the
+/// two paths and the key, one per line.
 pub const LITTER: &str = "set -e
     mktemp /tmp/litter.XXXXXX
     mktemp /dev/shm/litter.XXXXXX
     ipcmk --shmem 4096 >/dev/null
     tail -n 1 /proc/sysvipc/shm | awk '{ print $1 }'";
 
-/// Prints which of these are there.
+/// Builds a script that prints which of these paths and keys exist.
 fn look_for(litter: &str) -> String {
     let mut script = String::new();
     for what in litter.lines() {
@@ -36,7 +37,7 @@ fn look_for(litter: &str) -> String {
     script
 }
 
-/// Which of these are there for us.
+/// Which of these paths and keys are visible to the test process.
 fn seen_here(litter: &str) -> String {
     let output = std::process::Command::new("sh")
         .args(["-c", &look_for(litter)])
@@ -44,7 +45,7 @@ fn seen_here(litter: &str) -> String {
     String::from_utf8(output.unwrap().stdout).unwrap()
 }
 
-fn what_a_node_leaves_in_memory_is_its_own_and_outlives_its_process() {
+fn shared_memory_and_tmp_are_private_and_survive_a_restart() {
     run(async |dir| {
         let cluster = serving(dir, 2);
         for node in ["n1", "n2"] {
@@ -62,7 +63,7 @@ fn what_a_node_leaves_in_memory_is_its_own_and_outlives_its_process() {
     });
 }
 
-fn the_machines_own_files_in_tmp_are_there_when_a_command_names_them() {
+fn files_in_tmp_are_shared_if_the_command_names_them() {
     let named = tempfile::Builder::new().tempdir_in("/tmp").unwrap();
     let other = tempfile::Builder::new().tempdir_in("/tmp").unwrap();
     run(async |dir| {
@@ -85,7 +86,7 @@ fn the_machines_own_files_in_tmp_are_there_when_a_command_names_them() {
     });
 }
 
-fn a_node_that_misses_a_file_of_the_machine_is_told_how_to_get_it() {
+fn a_start_error_explains_a_hidden_file_in_tmp() {
     let hidden = tempfile::Builder::new().tempdir_in("/tmp").unwrap();
     run(async |dir| {
         let program = hidden.path().join("server");
@@ -101,16 +102,16 @@ fn a_node_that_misses_a_file_of_the_machine_is_told_how_to_get_it() {
             1,
             descriptor::System::parse(text, "test.toml").unwrap(),
         ));
-        let told = cluster.unwrap().start("n1").await.unwrap_err().to_string();
+        let reported = cluster.unwrap().start("n1").await.unwrap_err().to_string();
         let hint = format!(
             "{} exists on this machine, but each node has its own /tmp",
             hidden.path().display()
         );
-        assert!(told.contains(&hint), "{told}");
+        assert!(reported.contains(&hint), "{reported}");
     });
 }
 
-fn a_lock_file_of_another_node_or_life_names_no_process() {
+fn pids_of_other_nodes_and_earlier_starts_are_not_in_use() {
     run(async |dir| {
         let cluster = serving(dir, 3);
         let mut written = Vec::new();
@@ -162,7 +163,7 @@ fn a_node_sees_its_own_processes_and_no_others() {
     });
 }
 
-fn a_node_is_the_user_that_its_descriptor_names() {
+fn a_node_runs_as_the_user_in_its_descriptor() {
     run(async |dir| {
         let as_user = |user: &str| {
             let mut system = system("serve", "timeout_ms = 10000");
@@ -173,7 +174,7 @@ fn a_node_is_the_user_that_its_descriptor_names() {
         cluster.start("n1").await.unwrap();
         let script = "id -un; touch data/file; stat -c %U data/file";
         assert_eq!(sh(&cluster, dir, "n1", script).await, "daemon\ndaemon");
-        // It can be stopped and started like any other.
+        // The node can be paused, killed and restarted as usual.
         cluster.pause("n1").await.unwrap();
         cluster.resume("n1").await.unwrap();
         cluster.kill("n1").await.unwrap();
@@ -200,7 +201,7 @@ fn a_power_failure_empties_memory_and_tmp() {
         let pid = cluster.start("n1").await.unwrap().pid;
         assert_eq!(sh(&cluster, dir, "n1", &look_for(&litter)).await, "");
         assert_eq!(sh(&cluster, dir, "n2", &look_for(&others)).await, others);
-        // It has its own disk again, and all that it needs.
+        // The node has its disk mounted again, and still works.
         assert_eq!(
             sh(
                 &cluster,

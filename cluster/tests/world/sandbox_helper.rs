@@ -1,7 +1,7 @@
-//! Somebody who enters the sandbox, does one thing, and is watched from outside.
+//! A helper program that enters the sandbox and performs one action, while a test observes it from outside.
 
 use crate::suite::eventually;
-use crate::{apart, disk_faults, processes};
+use crate::{separation, disk_faults, processes};
 use cluster::Cluster;
 use cluster::probe::Capability;
 use cluster::sandbox::{Side, enter};
@@ -43,14 +43,14 @@ fn inside(arguments: &[&str]) -> ExitCode {
             ExitCode::SUCCESS
         }
         ["wait"] => {
-            say("here");
+            report("here");
             std::thread::sleep(Duration::from_secs(60));
             ExitCode::FAILURE
         }
         ["wait-for-terminate"] => runtime().block_on(async {
             let mut signal =
                 tokio::signal::unix::signal(tokio::signal::unix::SignalKind::terminate()).unwrap();
-            say("here");
+            report("here");
             signal.recv().await;
             ExitCode::from(7)
         }),
@@ -60,7 +60,7 @@ fn inside(arguments: &[&str]) -> ExitCode {
                 cluster.start(node).await.unwrap();
             }
             litter(&cluster, dir.as_ref()).await;
-            say("here");
+            report("here");
             tokio::time::sleep(Duration::from_secs(60)).await;
             ExitCode::FAILURE
         }),
@@ -75,19 +75,19 @@ fn inside(arguments: &[&str]) -> ExitCode {
             let disk = crate::disks::local_disk(&cluster);
             let fault = disk.install(disk_faults::HANGING, None);
             eventually("it hangs", || disk.counters(fault).unwrap().affected > 0);
-            say("here");
+            report("here");
             tokio::time::sleep(Duration::from_secs(60)).await;
             ExitCode::FAILURE
         }),
-        other => panic!("no such visitor: {other:?}"),
+        other => panic!("no such sandbox_helper: {other:?}"),
     }
 }
 
-/// Has each node leave something in memory, and writes down what.
+/// Makes each node create temporary files and shared memory, and records them in the file `litter`.
 async fn litter(cluster: &Cluster, dir: &Path) {
     let mut all = String::new();
     for node in cluster.nodes() {
-        all += &processes::sh(cluster, dir, node, apart::LITTER).await;
+        all += &processes::sh(cluster, dir, node, separation::LITTER).await;
         all += "\n";
     }
     std::fs::write(dir.join("litter"), all).unwrap();
@@ -111,8 +111,8 @@ fn runtime() -> tokio::runtime::Runtime {
         .unwrap()
 }
 
-/// Tells whoever started us how far we are.
-fn say(word: &str) {
+/// Reports progress to the parent test.
+fn report(word: &str) {
     println!("{word}");
     std::io::stdout().flush().unwrap();
 }

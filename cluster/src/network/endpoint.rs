@@ -1,8 +1,8 @@
-//! One host of the switch: a network namespace with a TUN interface, whose other end the harness
-//! holds.
+//! One endpoint of the switch: a network namespace with a TUN interface. The harness holds the TUN device
+//! open.
 //!
-//! A TUN interface carries plain IP packets. There are no Ethernet addresses and no ARP, so a
-//! partition cannot let neighbour entries expire.
+//! A TUN interface carries plain IP packets. There are no Ethernet addresses and no ARP, so a partition
+//! cannot make neighbour entries expire.
 
 use super::netlink;
 use crate::error::{Error, failure};
@@ -17,25 +17,24 @@ use std::net::Ipv4Addr;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::os::unix::fs::OpenOptionsExt;
 
-/// Name of the interface in each namespace. Container images expect this one.
+/// Name of the interface in each namespace. Container images expect this name.
 pub const INTERFACE: &str = "eth0";
 
 /// Packets that the kernel queues while the switch is busy. Longer than the default of 500, because
 /// a full queue loses packets, and the harness must not cause losses that no rule asked for.
 pub const QUEUE_PACKETS: u32 = 8192;
 
-/// A host whose interface is up.
-pub struct Host {
+/// A configured endpoint, with its interface up.
+pub struct Endpoint {
     pub namespace: OwnedFd,
-    /// The harness's end of the interface, non-blocking. Reading it returns packets from the host,
-    /// and writing it delivers packets to the host.
+    /// The non-blocking TUN device. Reads return packets from the endpoint, and writes deliver packets to it.
     pub device: File,
 }
 
-impl Host {
-    /// Creates a host in a new network namespace. Moves the calling thread there for good, so that
-    /// one should end afterwards.
-    pub fn with_own_namespace(name: &str, address: Ipv4Addr) -> Result<Host, Error> {
+impl Endpoint {
+    /// Creates an endpoint in a new network namespace. This moves the calling thread into the namespace
+    /// permanently, so use a throwaway thread.
+    pub fn with_own_namespace(name: &str, address: Ipv4Addr) -> Result<Endpoint, Error> {
         let failed = |what| move |why: nix::errno::Errno| build_error(what, name, why.into());
         unshare(CloneFlags::CLONE_NEWNET).map_err(failed("create the network namespace"))?;
         bring_up_loopback().map_err(failed("enable the loopback interface"))?;
@@ -43,11 +42,11 @@ impl Host {
         if let Err(why) = std::fs::write("/proc/sys/net/ipv4/tcp_max_tw_buckets", "0") {
             tracing::debug!("TIME_WAIT stays enabled: {why}");
         }
-        Host::in_this_namespace(name, address)
+        Endpoint::in_this_namespace(name, address)
     }
 
-    /// Creates a host in the calling thread's network namespace.
-    pub fn in_this_namespace(name: &str, address: Ipv4Addr) -> Result<Host, Error> {
+    /// Creates an endpoint in the calling thread's network namespace.
+    pub fn in_this_namespace(name: &str, address: Ipv4Addr) -> Result<Endpoint, Error> {
         disable_ipv6();
         let failed = |what| move |why: nix::errno::Errno| build_error(what, name, why.into());
         let device = File::options()
@@ -65,7 +64,7 @@ impl Host {
         interface.bring_up().map_err(failed("enable the interface"))?;
         let namespace = File::open("/proc/thread-self/ns/net")
             .map_err(|why| build_error("open the network namespace", name, why))?;
-        Ok(Host {
+        Ok(Endpoint {
             namespace: namespace.into(),
             device,
         })
@@ -92,8 +91,8 @@ pub fn has_occupied_port(namespace: &OwnedFd, ports: &[u16]) -> bool {
     std::thread::scope(|scope| scope.spawn(check).join()).unwrap_or(false)
 }
 
-fn build_error(what: &'static str, host: &str, source: io::Error) -> Error {
-    failure!("cannot {what} for {host}: {source}")
+fn build_error(what: &'static str, endpoint: &str, source: io::Error) -> Error {
+    failure!("cannot {what} for {endpoint}: {source}")
 }
 
 /// Keeps interfaces from searching for IPv6 neighbours, which do not exist. Fails where /proc/sys

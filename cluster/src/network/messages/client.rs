@@ -1,7 +1,7 @@
-//! Clients of the message network: they send a request to a node and wait for the answer. Answers
-//! that come too late, a second time, or without a request are ignored.
+//! Clients of the message network, which send a request to a node and wait for the response. Late, duplicate
+//! and unsolicited responses are ignored.
 
-use super::super::HostId;
+use super::super::EndpointId;
 use super::super::queue::Link;
 use super::Messages;
 use crate::threads::lock;
@@ -16,12 +16,12 @@ use tokio::sync::oneshot;
 /// Name of the client that initialises nodes. Its messages bypass all faults.
 pub const OPERATOR: &str = "c0";
 
-/// A request got no answer in time.
+/// A request timed out.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-#[error("no answer within {} ms", .0.as_millis())]
-pub struct NoAnswer(Duration);
+#[error("no response within {} ms", .0.as_millis())]
+pub struct NoResponse(Duration);
 
-/// A client that sends requests as messages, under a name of its own.
+/// A named client that sends requests as Maelstrom messages.
 #[derive(Debug)]
 pub struct Asking {
     messages: Arc<Messages>,
@@ -37,11 +37,10 @@ impl Asking {
         }
     }
 
-    /// Sends a request to a node through the rules of the network, and returns the body of the
-    /// answer.
+    /// Sends a request to a node through the network's rules, and returns the body of the response.
     ///
     /// # Errors
-    /// When there is no answer in time. The node may or may not have received the request.
+    /// On timeout. The node may or may not have received the request.
     ///
     /// # Panics
     /// When no node has this name.
@@ -50,10 +49,10 @@ impl Asking {
         node: &str,
         body: Map<String, Value>,
         timeout: Duration,
-    ) -> Result<Map<String, Value>, NoAnswer> {
+    ) -> Result<Map<String, Value>, NoResponse> {
         let to = self
             .messages
-            .host_of(node)
+            .endpoint_of(node)
             .unwrap_or_else(|| panic!("no node {node:?}"));
         let from = self.messages.names.len() - 1;
         let (messages, link) = (Arc::clone(&self.messages), Link { from, to });
@@ -61,24 +60,24 @@ impl Asking {
             .await
     }
 
-    /// Like [`Asking::ask`], but bypasses all links and rules. Initialises nodes.
+    /// Like [`Asking::ask`], but bypasses all links and rules. Used to initialise nodes.
     pub(crate) async fn ask_directly(
         &self,
-        node: HostId,
+        node: EndpointId,
         body: Map<String, Value>,
         timeout: Duration,
-    ) -> Result<Map<String, Value>, NoAnswer> {
+    ) -> Result<Map<String, Value>, NoResponse> {
         let messages = Arc::clone(&self.messages);
         let name = self.messages.names[node].clone();
         self.exchange(&name, body, timeout, move |line| {
-            // Fails when the node has no process, and then there is no answer either.
+            // Fails if the node has no process; the request then times out.
             let _ = messages.deliver(node, line);
         })
         .await
     }
 
-    /// Explains why a node may not have answered: it wrote something that is no message.
-    pub(crate) fn output_problem(&self, node: HostId) -> Option<String> {
+    /// Describes a node's invalid output, which may explain a missing response.
+    pub(crate) fn output_problem(&self, node: EndpointId) -> Option<String> {
         self.messages.output_problem(node)
     }
 
@@ -88,14 +87,14 @@ impl Asking {
         mut body: Map<String, Value>,
         timeout: Duration,
         send: impl FnOnce(Vec<u8>),
-    ) -> Result<Map<String, Value>, NoAnswer> {
+    ) -> Result<Map<String, Value>, NoResponse> {
         let requests = &self.messages.requests;
         let number = requests.last_number.fetch_add(1, Ordering::Relaxed) + 1;
         body.insert("msg_id".to_owned(), number.into());
         let (sender, answer) = oneshot::channel();
         let key = (self.name.clone(), number);
         lock(&requests.senders).insert(key.clone(), sender);
-        // Removes the request however the waiting ends, also when this future is dropped.
+        // Removes the pending request on every exit path, including when this future is dropped.
         let _guard = RemoveOnDrop { requests, key };
         let request = Message {
             src: self.name.clone(),
@@ -107,16 +106,16 @@ impl Asking {
             Ok(Ok(body)) => Ok(body),
             Ok(Err(_)) | Err(_) => {
                 self.messages.warn_missing_line_end(node);
-                Err(NoAnswer(timeout))
+                Err(NoResponse(timeout))
             }
         }
     }
 }
 
-/// Name of the client, and number of its request. Numbers are unique in the network.
+/// The client's name and the request's `msg_id`. IDs are unique within the network.
 type RequestKey = (String, u64);
 
-/// Requests that wait for an answer.
+/// Requests that are waiting for a response.
 #[derive(Debug, Default)]
 pub struct PendingRequests {
     last_number: AtomicU64,
@@ -124,13 +123,13 @@ pub struct PendingRequests {
 }
 
 impl PendingRequests {
-    /// Passes an answer to the client that waits for it.
+    /// Passes a response to the client that is waiting for it.
     pub fn answer(&self, message: Message) {
         let Some(number) = message.in_reply_to() else {
             return;
         };
         if let Some(sender) = lock(&self.senders).remove(&(message.dest, number)) {
-            // Fails when the client gave up a moment ago.
+            // Fails if the client has just timed out.
             let _ = sender.send(message.body);
         }
     }

@@ -1,16 +1,16 @@
-//! Finishes what the kernel leaves to the network card: it passes several TCP segments as one large packet,
-//! and often without a checksum.
+//! Does the work that the kernel offloads to the network card. The kernel passes several TCP segments as one
+//! large packet, often without a checksum.
 
 use crate::network::corruption::set_checksum;
 use crate::network::headers::Headers;
 
-/// Payload of a segment that fits any usual link, also through a tunnel.
+/// A payload size that fits the MTU of any common link, even through a tunnel.
 const PAYLOAD_BYTES_MAX: usize = 1200;
 /// The flags FIN and PSH, which only the last segment keeps.
-const OF_THE_END: u8 = 0x01 | 0x08;
+const LAST_SEGMENT_FLAGS: u8 = 0x01 | 0x08;
 
-/// The packets that a wire would carry, with their checksums.
-pub fn as_on_the_wire(packet: &[u8]) -> Vec<Vec<u8>> {
+/// Splits a packet into wire-sized segments and computes their checksums.
+pub fn wire_segments(packet: &[u8]) -> Vec<Vec<u8>> {
     let headers = Headers::parse(packet);
     let mut segments = match headers.sequence {
         Some(sequence) if headers.payload.len() > PAYLOAD_BYTES_MAX => split(packet, &headers, sequence),
@@ -36,7 +36,7 @@ fn split(packet: &[u8], headers: &Headers, sequence: u32) -> Vec<Vec<u8>> {
         segment[2..4].copy_from_slice(&length.to_be_bytes());
         segment[tcp + 4..tcp + 8].copy_from_slice(&sequence.wrapping_add(offset as u32).to_be_bytes());
         if end < payload.len() {
-            segment[tcp + 13] &= !OF_THE_END;
+            segment[tcp + 13] &= !LAST_SEGMENT_FLAGS;
         }
         segment
     });
@@ -49,10 +49,10 @@ mod tests {
     use crate::network::headers::tests::{tcp, udp};
 
     #[test]
-    fn a_large_packet_becomes_the_segments_of_its_bytes() {
+    fn a_large_packet_is_split_into_segments() {
         let payload: Vec<u8> = (0..2500).map(|index| index as u8).collect();
         let first = u32::MAX - 1300;
-        let segments = as_on_the_wire(&tcp(first, &payload));
+        let segments = wire_segments(&tcp(first, &payload));
         assert_eq!(segments.len(), 3);
         for ((segment, bytes), offset) in segments.iter().zip(payload.chunks(1200)).zip([0, 1200, 2400]) {
             let expected = tcp(first.wrapping_add(offset), bytes);
@@ -65,7 +65,7 @@ mod tests {
         for (whole, checksum) in [(tcp(7, b"propose"), 36), (udp(&[7; 2000]), 26)] {
             let mut unfinished = whole.clone();
             unfinished[checksum] ^= 0xff;
-            assert_eq!(as_on_the_wire(&unfinished), [whole]);
+            assert_eq!(wire_segments(&unfinished), [whole]);
         }
     }
 }
