@@ -1,8 +1,8 @@
 //! The setting of a node's clock, and its encoding for libfaketime. Pure arithmetic.
 //!
-//! libfaketime computes `anchor + offset + (now - anchor) * rate`. The anchor cancels out only if the rate is
-//! 1. When the rate changes, the offset must compensate for all the time since the anchor, or the clock would
-//! jump. So every process of a node needs the same anchor, and the harness must know it; see `library`.
+//! libfaketime computes `anchor + offset + (now - anchor) * rate`. The anchor cancels out only at the true
+//! rate. When the rate changes, the offset must compensate for all the time since the anchor, or the clock
+//! would jump. So every process of a node needs the same anchor, and the harness must know it; see `library`.
 
 /// Nanoseconds per second.
 const NS: i128 = 1_000_000_000;
