@@ -1,8 +1,9 @@
-//! Converts the Compose file of a system to a descriptor, by copying each service to a node. A harmless difference
-//! gets a remark, and any other difference is an error, both with the line.
+//! Converts a Compose file to a descriptor, with one node for each container. Where the descriptor cannot
+//! match the Compose file, a harmless difference produces a remark and any other difference is an error. Both
+//! give the line number.
 //!
-//! Read next: `file` and `interpolate` for the file, `service` for the keys of a service, `choice` for the services
-//! that become nodes, `roles` for their groups, `output` for the result.
+//! Read next: `file` and `interpolate` parse the file, `service` reads the keys of a service, `choice`
+//! selects the services that become nodes, `roles` groups the nodes, and `output` writes the descriptor.
 
 mod addresses;
 mod choice;
@@ -56,9 +57,9 @@ pub enum Protocol {
     Http,
     /// RESP, the protocol of Redis.
     Resp,
-    /// SQL over the protocol of PostgreSQL.
+    /// SQL over the PostgreSQL wire protocol.
     Sql,
-    /// SQL over the protocol of MySQL.
+    /// SQL over the MySQL wire protocol.
     MySql,
 }
 
@@ -67,7 +68,7 @@ pub enum Protocol {
 pub struct ClientSections {
     /// The key `failover_ms`, if it is known.
     pub failover_ms: Option<i64>,
-    /// `[node.database]`, or nothing.
+    /// The `[node.database]` table, or an empty string.
     pub database: String,
     /// The `[workload]` tables.
     pub workloads: String,
@@ -83,8 +84,8 @@ pub struct Conversion {
 }
 
 impl Conversion {
-    /// Reads a Compose file. `services` are the services to convert, or empty for a guess. `directory` is where the
-    /// descriptor will be.
+    /// Reads a Compose file. `services` names the services to convert; if it is empty, heuristics select
+    /// them. `directory` is where the descriptor will be written.
     ///
     /// # Errors
     /// If the file is invalid, or a descriptor cannot start the same cluster.
@@ -148,7 +149,8 @@ impl Conversion {
         })
     }
 
-    /// The port for clients: a number if all serving nodes have the same, else `{port}`. `None` if it is unknown.
+    /// The client port: a number if all serving nodes use the same port, otherwise `{port}`. `None` if it is
+    /// unknown.
     pub fn client_port(&self) -> Option<String> {
         let nodes = self.serving().flat_map(|role| &role.nodes);
         let ports: Vec<&u16> = nodes.map(|node| node.ports.first()).collect::<Option<_>>()?;
@@ -158,13 +160,14 @@ impl Conversion {
         })
     }
 
-    /// The image of the serving nodes without its registry, owner and tag, such as `etcd`. For an image that has
-    /// only `build`, the name of the role.
+    /// The image of the serving nodes without its registry, owner and tag, such as `etcd`. Falls back to the
+    /// role name if the service has only `build`.
     pub fn image_name(&self) -> &str {
         image_name(self.first_serving())
     }
 
-    /// The protocol that fits the image or the client port, unless it is HTTP.
+    /// Guesses the client protocol from the image or the client port. Returns `None` for HTTP and unknown
+    /// protocols.
     pub fn guess_protocol(&self) -> Option<Guess> {
         Guess::new(&self.first_serving().nodes[0], self.client_port()?)
     }
@@ -174,7 +177,7 @@ impl Conversion {
         quote::string(&guess.url(&self.first_serving().nodes[0]))
     }
 
-    /// The text of the descriptor of a system with this name.
+    /// Generates the descriptor as TOML, with `name` as the system name.
     ///
     /// # Errors
     /// If the result is not a valid descriptor.
@@ -209,18 +212,18 @@ fn image_name(role: &Role) -> &str {
 fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
     let folder = path.parent().unwrap_or(Path::new(""));
     let mut file = file::parse(&read_text(path, BYTES_MAX)?)?;
-    let variables = Variables::of_folder(folder)?;
+    let variables = Variables::from_directory(folder)?;
     variables.fill(&mut file, remarks)?;
     for (key, value) in file.entries() {
         unsupported::check_top_level(key, value, remarks)?;
     }
-    // Version 1 of the format has the services at the top.
+    // In version 1 of the Compose format, the services are top-level keys.
     let is_version_1 = file
         .entries()
         .iter()
         .any(|(_, value)| value.get("image").or(value.get("build")).is_some());
     let Some(services) = file.get("services").or(is_version_1.then_some(&file)) else {
-        bail!("there is no `services`, so this is no Compose file");
+        bail!("there is no `services`, so this is not a Compose file");
     };
     match services.entries().len() {
         0 => return Err(at(services.line, "there are no services")),
@@ -237,7 +240,7 @@ fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
         .iter()
         .map(|(name, yaml)| reader.read(name, yaml))
         .collect();
-    // A service may use the image that another one builds.
+    // A service may use an image that another service builds.
     let built: Vec<_> = services
         .iter()
         .map(|service| service.image.clone())

@@ -1,8 +1,8 @@
-//! The `[node.database]` part of a descriptor: how clients connect to an SQL server, and the
-//! statements that create its tables.
+//! The `[node.database]` table of a descriptor: how clients connect to an SQL server, and the statements that
+//! create its tables.
 //!
-//! [`protocols::sql`] opens the connections. Operations, readiness and the question for the primary share
-//! them.
+//! [`protocols::sql`] opens the connections. Operations, the readiness probe and the primary probe all use
+//! these settings.
 
 use crate::error::invalid;
 use crate::node_info::{AddressTemplate, fill_address};
@@ -20,8 +20,8 @@ pub struct Database {
     /// The server's address, user and database: postgres://postgres@{ip}:5432/postgres, or
     /// mysql://root@{ip}:3306/test. Variables: {node} {index} {index0} {ip} {port}.
     url: UrlTemplate,
-    /// Statements that create the tables. They are executed once, when all nodes are ready, each
-    /// at the first node that accepts it.
+    /// Statements that create the tables. They run once, when all nodes are ready. Each runs on the first
+    /// node that accepts it.
     #[serde(default)]
     pub setup: Vec<String>,
 }
@@ -32,7 +32,7 @@ impl Database {
         fill_address(&self.url.template, node, ip)
     }
 
-    /// The SQL that the servers understand.
+    /// The servers' SQL dialect.
     pub(crate) fn dialect(&self) -> Dialect {
         self.url.dialect
     }

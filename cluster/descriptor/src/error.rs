@@ -1,11 +1,11 @@
-//! The error of validation. [`crate::DescriptorError`] adds the position in the file.
+//! The validation error type. [`crate::DescriptorError`] adds the position in the file.
 
-/// Why a value is invalid, and what is allowed instead.
+/// A validation error: the problem, and the allowed values.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("{0}")]
 pub struct Invalid(pub(crate) String);
 
-/// An [`Invalid`] from the arguments of `format!`.
+/// Builds an [`Invalid`] from `format!` arguments.
 macro_rules! invalid {
     ($($arguments:tt)+) => {
         $crate::Invalid(format!($($arguments)+))

@@ -1,4 +1,4 @@
-//! Assigns roles, numbers and ports to the nodes of a run, and determines the order in which they start.
+//! Assigns roles, numbers and ports to the nodes of a run, and determines their start order.
 
 use crate::error::invalid;
 use crate::{Invalid, NODES_MAX, NodeInfo, Role, System, suggest};
@@ -16,7 +16,7 @@ impl System {
         roles
     }
 
-    /// The names of the nodes unless the user chooses others. Empty if the descriptor has none.
+    /// The default node names, which the user can override. Empty if the descriptor names no nodes.
     pub fn default_nodes(&self) -> Vec<String> {
         let of_roles = self.ordered_roles().into_iter();
         let of_roles = of_roles.flat_map(|(name, role)| role.nodes.names(name));
@@ -73,10 +73,11 @@ impl System {
         Ok(layout)
     }
 
-    /// The names of the nodes in groups that start together, each when all earlier groups are ready.
+    /// Groups the node names by start order. The nodes of a group start together, once all earlier groups are
+    /// ready.
     ///
     /// # Errors
-    /// If `after` names an unknown node or role, or nodes wait for each other.
+    /// If `after` names an unknown node or role, or the dependencies form a cycle.
     pub fn start_groups(&self, layout: &[NodeInfo]) -> Result<Vec<Vec<String>>, Invalid> {
         let waits_for = |node: &NodeInfo, other: &NodeInfo| {
             let recipe = self.node.of(node);
@@ -107,7 +108,7 @@ impl System {
         Ok(groups)
     }
 
-    /// Makes the recipes of all roles and overrides part of `node`, and checks how they refer to each other.
+    /// Stores the recipes of all roles and overrides in `node`, and checks the references between them.
     pub(crate) fn join_roles(&mut self) -> Result<(), Invalid> {
         if !self.roles.is_empty() {
             self.check_roles()?;
@@ -124,7 +125,7 @@ impl System {
             .iter()
             .map(|(name, role)| (name.clone(), role.node.clone()))
             .collect();
-        self.node.of_nodes = self.overrides.clone();
+        self.node.node_recipes = self.overrides.clone();
         self.node.check_references()?;
         match self.default_nodes() {
             nodes if nodes.is_empty() => Ok(()),
@@ -152,7 +153,7 @@ impl System {
     }
 }
 
-/// On localhost, only the port tells which node a packet is for.
+/// With `localhost = true`, the port alone identifies the destination node of a packet.
 fn check_distinct_ports(layout: &[NodeInfo]) -> Result<(), Invalid> {
     let mut owners = BTreeMap::new();
     for node in layout {
@@ -172,7 +173,7 @@ fn check_distinct_ports(layout: &[NodeInfo]) -> Result<(), Invalid> {
     Ok(())
 }
 
-/// The ports of all nodes, each once.
+/// The distinct ports of all nodes.
 pub fn all_ports(layout: &[NodeInfo]) -> Vec<u16> {
     let mut seen = BTreeSet::new();
     let ports = layout.iter().flat_map(|node| node.ports.iter().copied());

@@ -1,14 +1,13 @@
-//! Descriptors: TOML files that define how to start a system and how clients talk to it. They make
-//! a system testable without any Rust code.
+//! Descriptors: TOML files that define how to start a system and how clients talk to it. They make a system
+//! testable without any Rust code.
 //!
-//! [`System::parse`] validates the whole descriptor, so that nothing in it can fail during a run.
-//! The functions here then compute commands and requests, and interpret answers. They do no I/O:
-//! the crate `cluster` starts the nodes, and the harness has the clients.
+//! [`System::parse`] validates the whole descriptor up front, so that descriptor errors cannot surface during
+//! a run. The other functions build commands and requests, and interpret responses. They do no I/O: the
+//! `cluster` crate starts the nodes, and the `harness` crate runs the clients.
 //!
-//! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` part; `workload` for the
-//! `[workload]` part; `role` and `layout` for nodes that differ; `template` for `{variables}`;
-//! `settings` for `{settings.x}`;
-//! [`compose`] for the conversion of Compose files.
+//! Read next: `cluster/systems/paxos.toml` for an example; `node` for the `[node]` table; `workload` for the
+//! `[workload]` tables; `role` and `layout` for heterogeneous nodes; `template` for `{variables}`; `settings`
+//! for `{settings.x}`; [`compose`] for the conversion of Compose files.
 
 pub mod compose;
 mod database;
@@ -75,40 +74,42 @@ use std::collections::{BTreeMap, BTreeSet};
 pub struct System {
     /// Name of the system.
     pub name: String,
-    /// One line about it.
+    /// A one-line description of the system.
     pub description: String,
-    /// Milliseconds that a connected majority may need after a fault until it serves requests
-    /// again, including failure detection and election. By default, successful operations are
-    /// expected after a second or two.
+    /// The time in milliseconds that a connected majority may need after a fault before it serves requests
+    /// again, including failure detection and leader election. By default, operations are expected to succeed
+    /// after a second or two.
     #[serde(rename = "failover_ms")]
     #[schemars(with = "Option<u32>", range(min = 1, max = 600_000))]
     pub failover: Option<Failover>,
-    /// The number or the names of the nodes, unless the user chooses others: --nodes, --node-count. Default: n1 to n5.
+    /// The number of nodes, or their names. --nodes and --node-count override it. Default: n1 to n5.
     #[serde(default)]
     pub nodes: NodeNames,
-    /// How to start a node and recognize that it is ready. With roles: the keys that they share.
+    /// How to start a node and detect that it is ready. With roles, this table holds the keys that all roles
+    /// share.
     #[serde(default)]
     pub node: NodeRecipe,
-    /// Groups of nodes that run different programs, by name. Each has the keys of `node` that differ.
+    /// Groups of nodes that run different programs, by role name. A role sets the keys of `node` that differ
+    /// for its nodes.
     #[serde(default, rename = "role")]
     pub roles: BTreeMap<String, Role>,
-    /// The keys of `node` that differ for single nodes, by their names.
+    /// Per-node overrides of the keys of `node`, by node name.
     #[serde(default, rename = "override")]
     pub overrides: BTreeMap<String, NodeRecipe>,
-    /// The versions that nodes have in the course of the run, the first one first. Empty if there is only one,
-    /// which `node` describes.
+    /// The versions that nodes run during the test, starting with the initial version. Empty if there is only
+    /// one version, which `node` describes.
     #[serde(skip)]
     pub versions: Vec<Version>,
-    /// How to install the programs, for users who lack them: `apt-get install etcd-server`.
+    /// An installation hint, shown if the programs are missing: `apt-get install etcd-server`.
     pub install: Option<String>,
     /// Files that the programs need. If one is missing, the error shows `install`.
     #[serde(default)]
     pub needs: Vec<String>,
-    /// Arguments with which the node's program prints its version and exits, such as `--version`.
-    /// Without them, runs do not record the version.
+    /// Arguments that make the node's program print its version and exit, such as `--version`. Without them,
+    /// runs do not record the version.
     #[serde(default)]
     pub version_args: Vec<String>,
-    /// Values for {settings.name} anywhere in the descriptor. `--set name=value` replaces one.
+    /// Values for {settings.name} anywhere in the descriptor. `--set name=value` overrides a value.
     #[serde(default)]
     pub settings: BTreeMap<String, String>,
     /// Workloads by name. Each has an operation for every function, or a client program.
@@ -120,8 +121,8 @@ pub struct System {
     /// Text of the descriptor. Empty if there is none.
     #[serde(skip)]
     pub text: String,
-    /// Files that belong to an embedded descriptor, such as its client program: paths below
-    /// `{dir}`, and their contents.
+    /// The supporting files of an embedded descriptor, such as its client program, as (path below `{dir}`,
+    /// contents).
     #[serde(skip)]
     pub files: &'static [(&'static str, &'static str)],
     /// The workload of a system that speaks Maelstrom's protocol. Such a system has no descriptor.
@@ -133,8 +134,8 @@ pub struct System {
 }
 
 impl System {
-    /// A system whose nodes speak Maelstrom's protocol. `command` is used as it is, without
-    /// variables.
+    /// A system whose nodes speak Maelstrom's protocol. `command` is used literally, without variable
+    /// substitution.
     pub fn maelstrom(name: &str, command: &[String], workload: Workload) -> System {
         System {
             name: name.to_owned(),
@@ -145,8 +146,8 @@ impl System {
         }
     }
 
-    /// The files that the system takes from the descriptor's directory: arguments of the form
-    /// `{dir}/path` and such paths in the nodes' files, without the `{dir}/`.
+    /// The files that the system uses from the descriptor's directory, relative to that directory. They are
+    /// found as `{dir}/path` in command arguments and in the nodes' files.
     pub fn named_files(&self) -> BTreeSet<String> {
         let clients = self
             .workloads
@@ -164,7 +165,7 @@ impl System {
             .collect()
     }
 
-    /// Whether an operation writes to the stdin of the nodes, which then stays open.
+    /// Whether any operation writes to a node's stdin, which must then stay open.
     pub fn uses_node_stdin(&self) -> bool {
         self.text_operations().any(TextOperation::uses_node_stdin)
     }
@@ -180,8 +181,8 @@ impl System {
         })
     }
 
-    /// What the system promises about the objects of a workload. A variant inherits the promises
-    /// that it does not state.
+    /// The system's guarantees for the objects of a workload. A variant inherits the guarantees that it does
+    /// not override.
     pub fn promises(&self, workload: &str) -> WorkloadPromises {
         let of = |name: &str| self.workloads.get(name).map(|recipe| recipe.promises);
         let base = workload.split_once('/').and_then(|(base, _)| of(base));
@@ -226,15 +227,15 @@ pub fn schema() -> serde_json::Value {
     field_prefix(field)
 )]
 pub struct DescriptorError {
-    /// Name of the file, as the user typed it.
+    /// File name, as given by the user.
     pub origin: String,
-    /// Line, from 1.
+    /// 1-based line number.
     pub line: usize,
-    /// Column in characters, from 1.
+    /// 1-based column, in characters.
     pub column: usize,
     /// Path of the field, such as `node.command[2]`. Empty if the text is not valid TOML.
     pub field: String,
-    /// The problem, and what is allowed instead.
+    /// The problem, and the allowed values.
     pub reason: String,
 }
 
@@ -247,20 +248,19 @@ fn field_prefix(field: &str) -> String {
 }
 
 impl System {
-    /// Parses and validates a descriptor. `origin` names the text in errors; usually it is the name
-    /// of the file.
+    /// Parses and validates a descriptor. `origin` identifies the text in errors, and is usually the file
+    /// name.
     ///
     /// # Errors
-    /// The first error in the descriptor, with its position, its field, and what is allowed there.
+    /// The first error in the descriptor, with its position, its field, and the allowed values.
     pub fn parse(text: &str, origin: &str) -> Result<System, DescriptorError> {
         System::parse_with(text, origin, &Settings::default())
     }
 
-    /// Parses a descriptor like [`System::parse`], with these values instead of those in its
-    /// `[settings]`.
+    /// Like [`System::parse`], but `settings` overrides the values in the descriptor's `[settings]`.
     ///
     /// # Errors
-    /// As [`System::parse`], and if the descriptor does not have one of the settings.
+    /// Same as [`System::parse`]. Also fails if the descriptor does not define one of the settings.
     pub fn parse_with(text: &str, origin: &str, settings: &Settings) -> Result<System, DescriptorError> {
         let error_at = |(line, column), field, reason| DescriptorError {
             origin: origin.to_owned(),
@@ -291,7 +291,7 @@ impl System {
         let document = toml::Deserializer::from(document);
         let mut system: System = serde_path_to_error::deserialize(document).map_err(|error| {
             let mut path = error.path().to_string();
-            // The subtable is not in the text.
+            // `role::complete` added the `node` subtable, so hide it from the user.
             if path.starts_with("role.") {
                 path = path
                     .replacen(".node.", ".", 1)
@@ -314,7 +314,7 @@ impl System {
     }
 }
 
-/// Converts a byte offset to a line and a column, both from 1.
+/// Converts a byte offset to a 1-based line and column.
 fn position(text: &str, offset: usize) -> (usize, usize) {
     let before = text.get(..offset).unwrap_or(text);
     let line_start = before.rfind('\n').map_or(0, |newline| newline + 1);

@@ -1,21 +1,21 @@
-//! Times in a descriptor that are checked while they are read, so that an error has the number's own position.
+//! Durations in a descriptor. They are validated during deserialization, so that an error points at the
+//! number itself.
 
 use serde::de::{Deserialize, Deserializer, Error, Visitor};
 use std::fmt;
 use std::time::Duration;
 
-/// Time that a connected majority may need after a fault until it serves requests again, including
-/// failure detection and election: `failover_ms`.
+/// `failover_ms`: the time that a connected majority may need after a fault before it serves requests again,
+/// including failure detection and leader election.
 ///
-/// A run uses it to decide how long faults of the primary last, and how soon after a fault operations
-/// must succeed again: see `nemesis/src/schedule/failovers.rs` and
-/// `checker/evidence/src/coverage/progress.rs`.
+/// It determines how long faults that target the primary last, and how soon after a fault operations must
+/// succeed again: see `nemesis/src/schedule/failovers.rs` and `checker/evidence/src/coverage/progress.rs`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Failover(pub Duration);
 
 impl<'de> Deserialize<'de> for Failover {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        // Ten minutes. The limit catches typing errors, which would switch off the check for progress.
+        // Ten minutes. The limit catches typos that would effectively disable the progress check.
         let limits = Limits {
             min: 1,
             max: 600_000,
@@ -25,12 +25,12 @@ impl<'de> Deserialize<'de> for Failover {
     }
 }
 
-/// A time of up to an hour, in milliseconds.
+/// A duration of up to an hour, written in milliseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Milliseconds(pub Duration);
 
 impl Milliseconds {
-    /// An hour. The limit catches typing errors, which would make a run wait for ever.
+    /// One hour. The limit catches typos that would make a run hang.
     pub const MAX: i64 = 3_600_000;
 }
 
@@ -49,7 +49,7 @@ impl<'de> Deserialize<'de> for Milliseconds {
 struct Limits {
     min: i64,
     max: i64,
-    /// The end of the error for other numbers.
+    /// Appended to the error for an out-of-range number.
     advice: &'static str,
 }
 

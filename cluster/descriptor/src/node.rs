@@ -1,9 +1,9 @@
-//! The `[node]` part of a descriptor: how to start a node.
+//! The `[node]` table of a descriptor: how to start a node.
 //!
-//! Read next: `descriptor` for its keys, `variables` and `fill` for its templates, `differences` for roles;
-//! `image` for container images,
-//! `version` for upgrades, `companion` for further programs of a node, `file` for its initial files, `start` for the
-//! order of the nodes, `readiness` for recognizing that it is ready, `primary` and `member` for what faults need to know.
+//! Read next: `descriptor` for the keys, `variables` and `fill` for templates, `differences` for roles and
+//! overrides, `image` for container images, `version` for upgrades, `companion` for additional programs,
+//! `file` for initial files, `start` for the start order, `readiness` for readiness probes, and `primary` and
+//! `member` for the requests that faults use.
 
 pub(crate) mod companion;
 mod descriptor;
@@ -43,54 +43,54 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-/// How to start a node and recognize that it is ready.
+/// How to start a node and detect that it is ready.
 #[derive(Debug, Clone, Default)]
 pub struct NodeRecipe {
-    /// The container image that the descriptor names, as `docker pull` takes it, or a path.
+    /// The container image named in the descriptor: a `docker pull` reference or a path.
     pub image_name: Option<String>,
     /// The container image that the nodes run in, once it is unpacked.
     pub image: Option<Arc<Image>>,
     entrypoint: Option<Vec<CommandTemplate>>,
     command: Vec<CommandTemplate>,
     args: Vec<CommandTemplate>,
-    /// Further arguments of the version.
+    /// Extra arguments for the current version.
     version_args: Vec<CommandTemplate>,
     setup: Vec<CommandTemplate>,
     env: BTreeMap<String, CommandTemplate>,
     peers: Option<PeerList>,
-    /// Further host names, with the node that each means.
+    /// Maps additional host names to node names.
     pub aliases: BTreeMap<String, String>,
     companions: Vec<CompanionRecipe>,
     files: Vec<FileRecipe>,
     volumes: Vec<String>,
     working_dir: Option<CommandTemplate>,
-    /// The user that runs its programs, for servers that refuse root.
+    /// The user to run the node's programs as, for servers that refuse to run as root.
     pub user: Option<String>,
     stop_signal: Option<StopSignal>,
-    /// If set, the first node is ready before the others start.
+    /// If set, the first node must be ready before the others start.
     pub first: Option<FirstNode>,
     others: OtherNodes,
     /// How clients connect to the node's SQL server, if it is one.
     pub database: Option<Database>,
     ports: Vec<Port>,
-    /// Whether the nodes listen on 127.0.0.1 and reach each other there, by their ports.
+    /// Whether the nodes listen on 127.0.0.1 and address each other there by port.
     pub is_on_localhost: bool,
-    /// The nodes and roles that are ready before this node starts for the first time.
+    /// The nodes and roles that must be ready before this node first starts.
     pub(crate) after: Vec<String>,
-    /// The sync that makes changes of directories durable.
+    /// Which sync makes directory changes durable.
     pub directory_sync: DirectorySync,
-    /// How to recognize that a node is ready.
+    /// The readiness probe.
     pub ready: Readiness,
     /// How to ask a node whether it is the primary, if the system has one.
     pub primary: Option<PrimaryRecipe>,
     /// How to remove and add members, if the descriptor defines it.
     pub member: Option<MemberRecipe>,
-    /// The versions that the descriptor knows, in the order of upgrades.
+    /// The versions that the descriptor defines, in upgrade order.
     pub versions: Vec<VersionRecipe>,
     /// The recipes of the roles, by name; see [`NodeRecipe::of`].
     pub(crate) of_roles: BTreeMap<String, NodeRecipe>,
     /// The recipes of the nodes that have an override.
-    pub(crate) of_nodes: BTreeMap<String, NodeRecipe>,
+    pub(crate) node_recipes: BTreeMap<String, NodeRecipe>,
 }
 
 /// A program with its arguments and environment.
@@ -100,8 +100,8 @@ pub struct CommandLine {
     pub argv: Vec<String>,
     /// Environment variables.
     pub env: BTreeMap<String, String>,
-    /// Whether the program also gets some variables of the harness, such as `PATH`. Programs in an image do
-    /// not.
+    /// Whether the program inherits some environment variables from the harness, such as `PATH`. Programs in
+    /// an image do not.
     pub inherits: bool,
     /// The working directory, if it is not the node's directory.
     #[serde(default)]
@@ -109,7 +109,7 @@ pub struct CommandLine {
 }
 
 impl NodeRecipe {
-    /// The recipe for nodes that speak Maelstrom's protocol. `command` is used without variables.
+    /// The recipe for nodes that speak Maelstrom's protocol. `command` is used literally.
     pub(super) fn maelstrom(command: &[String]) -> NodeRecipe {
         NodeRecipe {
             command: image::literal(command),
@@ -119,7 +119,8 @@ impl NodeRecipe {
         }
     }
 
-    /// Takes the nodes for services that run already, so that nothing has to be known about their start.
+    /// Treats the nodes as already running services, so that the recipe needs no image, user or start
+    /// command.
     pub fn attach(&mut self) {
         self.differing_mut().for_each(NodeRecipe::attach);
         self.image_name = None;
@@ -129,17 +130,19 @@ impl NodeRecipe {
         }
     }
 
-    /// Runs the nodes in a container image. It provides what the descriptor leaves open.
+    /// Configures the nodes to run in a container image, which supplies defaults for the keys that the
+    /// descriptor omits.
     ///
     /// # Errors
-    /// What neither the image nor the descriptor says.
+    /// If neither the image nor the descriptor defines a command or a readiness probe, or if the recipe uses
+    /// `{harness}` or a reserved path.
     pub fn run_in(&mut self, mut image: Image) -> Result<(), Invalid> {
         image.add_volumes(&self.volumes);
         if let Some(folder) = &self.working_dir {
             image.working_dir = folder.to_string().into();
         }
         if self.image_name.is_none() {
-            // A command for an installed program is complete.
+            // The descriptor was written for an installed program, so its command needs no entrypoint.
             self.entrypoint = Some(Vec::new());
         }
         if self.entrypoint.is_none() {
@@ -154,7 +157,7 @@ impl NodeRecipe {
         let mut words = self.command.iter().chain(self.entrypoint.iter().flatten());
         if words.any(|word| word.uses(CommandVariable::Harness)) {
             return Err(invalid!(
-                "{{harness}} is a program of this machine, which is not in the image"
+                "{{harness}} is a program on this machine and is not available in the image"
             ));
         }
         for path in self
@@ -172,23 +175,23 @@ impl NodeRecipe {
         Ok(())
     }
 
-    /// The signal that asks a node to end.
+    /// The signal that requests a graceful shutdown.
     pub fn stop_signal(&self) -> StopSignal {
         self.stop_signal.unwrap_or_default()
     }
 
-    /// The command that is executed once in the first node, when all nodes have been started. Empty if the
+    /// The command that runs once in the first node, after all nodes have been started. Empty if the
     /// descriptor has none.
     pub fn setup(&self, variables: &NodeVariables<'_>) -> CommandLine {
         self.fill_command(&self.setup, &self.env, variables)
     }
 
-    /// The words of the command, with variables in braces.
+    /// The words of the command, with variables unexpanded.
     pub fn command_words(&self) -> Vec<String> {
         self.command.iter().map(Template::to_string).collect()
     }
 
-    /// The words and environment variables of all programs: those of the node, and the probes.
+    /// The command words and environment values of all the node's programs, including probes.
     fn commands(&self) -> impl Iterator<Item = &CommandTemplate> {
         let companions = self.companions.iter();
         self.command
@@ -207,7 +210,7 @@ impl NodeRecipe {
             .chain(self.versions.iter().flat_map(VersionRecipe::commands))
     }
 
-    /// The names and texts of the files that nodes have before their first start, with variables in braces.
+    /// The names and contents of the nodes' initial files, with variables unexpanded.
     pub fn file_templates(&self) -> Vec<(String, String)> {
         let files = self.files.iter();
         let described = files.map(|file| {
@@ -222,7 +225,7 @@ impl NodeRecipe {
         described.collect()
     }
 
-    /// The paths below `{dir}/` that programs get, or that the node's files name.
+    /// The paths below `{dir}/` that appear in commands or in the node's files.
     pub(super) fn named_files(&self) -> Vec<String> {
         let words = self.commands().map(Template::to_string);
         let named = words.filter_map(|word| word.strip_prefix("{dir}/").map(str::to_owned));
@@ -266,15 +269,15 @@ impl NodeRecipe {
         }
     }
 
-    /// Adds what a version has beside its program: arguments, environment variables and files.
-    pub(super) fn differ(
+    /// Applies a version's arguments, environment variables and files.
+    pub(super) fn apply_version(
         &mut self,
         args: &[CommandTemplate],
         env: &BTreeMap<String, CommandTemplate>,
         files: &[FileRecipe],
     ) {
-        for other in self.like_this_mut() {
-            other.differ(args, env, files);
+        for other in self.with_same_program_mut() {
+            other.apply_version(args, env, files);
         }
         self.version_args = args.to_vec();
         self.env.extend(env.clone());
@@ -302,7 +305,7 @@ impl NodeRecipe {
         self.fill_command(command.chain(&others.args), &env, variables)
     }
 
-    /// The extra arguments of one node until it has been ready once. Only the first node has any.
+    /// Extra arguments that apply until the node has been ready once. Only the first node has any.
     pub fn first_args(&self, variables: &NodeVariables<'_>) -> Vec<String> {
         let args = self.first.iter().flat_map(|first| &first.args);
         match variables.node.index {
@@ -331,8 +334,7 @@ impl NodeRecipe {
             .collect()
     }
 
-    /// The probe that recognizes whether one node is ready. `ip` is the address at which clients reach
-    /// the node.
+    /// The readiness probe for one node. `ip` is the node's address as seen by clients.
     pub fn ready_probe(&self, variables: &NodeVariables<'_>, ip: Ipv4Addr) -> ReadyProbe {
         let variables = NodeVariables { ip, ..*variables };
         let fill = |template: &CommandTemplate| self.fill(template, &variables);
@@ -340,8 +342,8 @@ impl NodeRecipe {
         self.ready.probe(variables.node, ip, fill, fill_in_node)
     }
 
-    /// The request that asks one node whether it is the primary, if the descriptor defines one.
-    /// `ip` is the address at which clients reach the node.
+    /// The primary probe for one node, if the descriptor defines one. `ip` is the node's address as seen by
+    /// clients.
     pub fn primary_probe(&self, variables: &NodeVariables<'_>, ip: Ipv4Addr) -> Option<PrimaryProbe> {
         let variables = NodeVariables { ip, ..*variables };
         let fill = |template: &CommandTemplate| self.fill(template, &variables);
@@ -354,7 +356,7 @@ impl NodeRecipe {
         self.fill_files(&self.files, variables)
     }
 
-    /// The words of a program that runs in a node.
+    /// Expands the command of a program that runs inside a node.
     pub(super) fn program(&self, words: &[CommandTemplate], variables: &NodeVariables<'_>) -> Vec<String> {
         self.fill_command(words, &self.env, variables).argv
     }

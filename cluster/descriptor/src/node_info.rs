@@ -1,19 +1,19 @@
-//! The place of one node in a cluster: its name, role, number and ports.
+//! The identity of one node in a cluster: its name, role, number and ports.
 
 use crate::template::{Template, variables};
 
-/// What the descriptor and the list of nodes determine about one node; see [`crate::System::layout`].
+/// The attributes of one node, derived from the descriptor and the node list; see [`crate::System::layout`].
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NodeInfo {
     /// `{node}`.
     pub name: String,
     /// `None` in a system without roles.
     pub role: Option<String>,
-    /// `{index}`: its number from 1, counted within its role.
+    /// `{index}`: the node's 1-based number within its role.
     pub index: usize,
-    /// Its `ports`. The first one is `{port}`.
+    /// The node's `ports`. The first is `{port}`.
     pub ports: Vec<u16>,
-    /// Whether clients send requests to it.
+    /// Whether clients send requests to this node.
     pub serves_clients: bool,
 }
 
@@ -29,18 +29,18 @@ impl NodeInfo {
         }
     }
 
-    /// `{port}`. Without `ports` it is 0, which refuses connections.
+    /// `{port}`. Without `ports` it is 0, so connections to it are refused.
     pub fn port(&self) -> u16 {
         self.ports.first().copied().unwrap_or(0)
     }
 
-    /// Whether a name is that of the node or of its role.
+    /// Whether `name` is the node's name or role.
     pub fn is_named(&self, name: &str) -> bool {
         self.name == name || self.role.as_deref() == Some(name)
     }
 }
 
-/// A text with the variables that identify one node, such as a URL.
+/// A template for a per-node value, such as a URL.
 pub type AddressTemplate = Template<AddressVariable>;
 
 variables! {

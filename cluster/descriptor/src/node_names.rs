@@ -1,4 +1,4 @@
-//! Names of nodes: what is allowed, and the default ones of a system, `nodes` in a descriptor.
+//! Node names: validation, and the default names that `nodes` sets in a descriptor.
 
 use crate::Invalid;
 use crate::error::invalid;
@@ -8,7 +8,7 @@ use serde::de::{Deserialize, Deserializer, Error, SeqAccess, Visitor};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// The names that stand for roles in the targets of faults. A node with such a name hides the role.
+/// Reserved fault target names. A node with one of these names shadows the target.
 pub const ROLE_NAMES: [&str; 4] = ["primary", "others", "another", "rest"];
 
 /// The maximum number of nodes.
@@ -16,10 +16,10 @@ pub const NODES_MAX: usize = 99;
 /// The maximum length of a name.
 const NAME_MAX: usize = 30;
 
-/// Checks the name of a node. It also becomes a directory, a host name and part of command lines.
+/// Checks a node name, which is also used as a directory name, as a host name and in command lines.
 ///
 /// # Errors
-/// What is allowed.
+/// If the name is invalid. The error describes valid names.
 pub fn check_node_name(text: &str) -> Result<(), Invalid> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     let has_valid_start = text.starts_with(|c: char| c.is_ascii_alphanumeric());
@@ -35,7 +35,7 @@ pub fn check_node_name(text: &str) -> Result<(), Invalid> {
 #[derive(Debug, Clone, JsonSchema)]
 #[schemars(untagged)]
 pub enum NodeNames {
-    /// The number of nodes. Their names are a prefix and a number from 1.
+    /// The number of nodes. Each name is a prefix followed by a number, starting at 1.
     Count(#[schemars(range(min = 1, max = 99))] usize),
     /// The names of the nodes.
     Names(Vec<String>),

@@ -6,7 +6,8 @@ use serde::de::{DeserializeOwned, Error, SeqAccess, Unexpected, Visitor};
 use std::fmt;
 use std::marker::PhantomData;
 
-/// The forms of such a field. The macro `one_or_list!` derives `Deserialize` and `JsonSchema` from them.
+/// Parses the forms of such a field. The `one_or_list!` macro implements `Deserialize` and `JsonSchema` with
+/// this trait.
 pub trait OneOrList: Sized {
     /// Describes all forms, in errors and in the schema.
     const EXPECTED: &'static str;
@@ -21,7 +22,7 @@ pub trait OneOrList: Sized {
         None
     }
 
-    /// The list is not empty.
+    /// Combines the elements of a list, which is never empty.
     fn of_list(elements: Vec<Self::Element>) -> Self;
 }
 

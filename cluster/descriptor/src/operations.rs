@@ -17,7 +17,7 @@ pub enum Operations {
     Resp(BTreeMap<String, RespOperation>),
     /// SQL statements for each function, and how to connect to a node.
     Sql(Database, BTreeMap<String, SqlOperation>),
-    /// A text or a command for each function.
+    /// A raw text request or a command for each function.
     Text(BTreeMap<String, TextOperation>),
     /// A client program for all functions.
     Program(ClientCommand),
@@ -33,14 +33,14 @@ impl Operations {
             Operations::Resp(operations) => operations.contains_key(function),
             Operations::Sql(_, operations) => operations.contains_key(function),
             Operations::Text(operations) => operations.contains_key(function),
-            // The program itself refuses functions that it does not know.
+            // The client program itself rejects functions that it does not know.
             Operations::Program(_) => true,
             Operations::Maelstrom(workload) => workload.functions().contains(&function),
         }
     }
 
-    /// Whether an optional function of the workload is defined. A client program has those that its
-    /// descriptor lists.
+    /// Whether an optional function of the workload is defined. For a client program, the descriptor lists
+    /// the optional functions.
     pub fn has_optional(&self, function: &str) -> bool {
         match self {
             Operations::Program(client) => client.has_optional(function),
@@ -115,7 +115,7 @@ impl Operations {
         })
     }
 
-    /// Whether some request contains a key. Otherwise the system cannot tell one object from another.
+    /// Whether any request includes the key. If none does, the system cannot distinguish between objects.
     /// Client programs and Maelstrom nodes always receive the key.
     pub fn name_keys(&self, place: KeyPlace) -> bool {
         match self {
@@ -142,7 +142,7 @@ impl Operations {
             Operations::Text(operations) => {
                 operations.get(function).is_some_and(TextOperation::returns_value)
             }
-            // Unknown before the first answer, so assume the best.
+            // Unknown until the first response, so assume that it does.
             Operations::Program(_) | Operations::Maelstrom(_) => true,
         }
     }

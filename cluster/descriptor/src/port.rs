@@ -25,7 +25,7 @@ variables! {
 impl Port {
     fn parse(text: &str) -> Result<Port, Invalid> {
         let port = Port(Template::parse(text)?);
-        // With the second node, no variable is 0.
+        // Validate with the second node, so that no variable is 0.
         match port.of(&NodeInfo {
             ports: vec![1],
             ..NodeInfo::new("", 2)
@@ -35,7 +35,7 @@ impl Port {
         }
     }
 
-    /// The port of a node. `None` if the result is not from 1 to 65535.
+    /// The port for a node, or `None` if the result is outside 1 to 65535.
     pub fn of(&self, node: &NodeInfo) -> Option<u16> {
         let text = self.0.fill(|variable| match variable {
             PortVariable::Index => node.index.to_string(),
@@ -47,7 +47,7 @@ impl Port {
 }
 
 impl NodeInfo {
-    /// The value of an optional `port` key for this node.
+    /// The value of an optional `port` key for this node. Defaults to the node's first port.
     pub(crate) fn port_or_first(&self, port: Option<&Port>) -> u16 {
         port.map_or(self.port(), |port| port.of(self).unwrap_or(0))
     }

@@ -1,7 +1,8 @@
-//! Nodes that differ: `[role.NAME]` for a group of nodes, and `[override.NODE]` for a single one.
+//! Heterogeneous nodes: `[role.NAME]` for a group of nodes, and `[override.NODE]` for a single node.
 //!
-//! Both take the keys of `[node]`. A role inherits from `[node]`, and an override from the node's role. The tables
-//! are merged before they are deserialized, so an error in an inherited key has the position of the original.
+//! Both take the keys of `[node]`. A role inherits from `[node]`, and an override inherits from the node's
+//! role. The tables are merged before deserialization, so an error in an inherited key points at the original
+//! definition.
 
 use crate::node_names::NodeNames;
 use crate::{NodeRecipe, ROLE_NAMES, check_node_name};
@@ -26,7 +27,7 @@ const CLUSTER_KEYS: [&str; 7] = [
     "version",
 ];
 
-/// The lists that extend an inherited list. All others replace it.
+/// List keys that append to the inherited list. All other lists replace it.
 const EXTENDING_KEYS: [&str; 2] = ["args", "file"];
 
 /// A group of nodes that run the same program, such as the acceptors of Paxos.
@@ -84,10 +85,10 @@ impl JsonSchema for Role {
 /// An error with its byte offset.
 type Located = (usize, String);
 
-/// Adds the inherited keys to all roles and overrides, and moves the keys of each role's nodes to a subtable `node`.
-/// With roles, `[node]` is removed, because it need not be complete. Returns the offset of each role.
+/// Adds the inherited keys to all roles and overrides, and moves each role's node keys to a `node` subtable.
+/// If there are roles, removes `[node]`, because it may be incomplete. Returns the byte offset of each role.
 ///
-/// Tables of a wrong type are left to the deserializer.
+/// Values of the wrong type are left for the deserializer to report.
 pub(crate) fn complete(descriptor: &mut DeTable<'_>) -> Result<Vec<(String, usize)>, Located> {
     let base = descriptor.get("node").and_then(|node| node.get_ref().as_table());
     let base = base.cloned().unwrap_or_default();
@@ -148,7 +149,7 @@ fn check_role_name(name: &str) -> Result<(), String> {
     }
 }
 
-/// Whether a role lists a node, or would give this name to one.
+/// Whether `node` is in the role's list of names, or has the form of the role's generated names.
 fn has_node(role: &str, nodes: Option<&Spanned<DeValue<'_>>>, node: &str) -> bool {
     match nodes.and_then(|nodes| nodes.get_ref().as_array()) {
         Some(names) => names.iter().any(|name| name.get_ref().as_str() == Some(node)),

@@ -1,26 +1,26 @@
-//! `[settings]` of a descriptor: values that stand as `{settings.name}` anywhere in its strings, and
-//! that `--set name=value` replaces.
+//! `[settings]` in a descriptor: values that any string can refer to as `{settings.name}`, and that `--set
+//! name=value` overrides.
 //!
-//! The names are replaced in the text, before it is parsed. That is safe because a value cannot end
-//! the string in which it stands, and errors keep their positions.
+//! Settings are substituted in the text before it is parsed. That is safe because a value cannot terminate
+//! the enclosing string, and errors keep their positions.
 
 use crate::Invalid;
 use crate::error::invalid;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// Begin of a name in the text.
-const BEGIN: &str = "{settings.";
+/// The prefix of a reference to a setting.
+const PREFIX: &str = "{settings.";
 
-/// Values that replace those in a descriptor.
+/// Values that override a descriptor's settings.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Settings(BTreeMap<String, String>);
 
 impl Settings {
-    /// Parses values of the form `name=value`. The last one of a name counts.
+    /// Parses `name=value` pairs. If a name is repeated, the last value wins.
     ///
     /// # Errors
-    /// Names the first that has another form.
+    /// If a pair is malformed. The error names the first such pair.
     pub fn parse(given: &[String]) -> Result<Settings, Invalid> {
         let parse = |text: &String| -> Result<(String, String), Invalid> {
             let (name, value) = text
@@ -37,12 +37,12 @@ impl Settings {
             .map(Settings)
     }
 
-    /// Replaces the settings in a descriptor.
+    /// Substitutes the settings in a descriptor.
     ///
     /// # Errors
-    /// The byte offset of an unknown or invalid setting, and what is wrong with it.
+    /// The byte offset of an unknown or invalid setting, and the reason.
     pub(super) fn fill<'a>(&self, text: &'a str) -> Result<Cow<'a, str>, (usize, String)> {
-        if self.0.is_empty() && !text.contains(BEGIN) {
+        if self.0.is_empty() && !text.contains(PREFIX) {
             return Ok(Cow::Borrowed(text));
         }
         let Some(mut values) = defaults(text) else {
@@ -84,9 +84,9 @@ fn defaults(text: &str) -> Option<BTreeMap<String, String>> {
 fn replace(text: &str, values: &BTreeMap<String, String>) -> Result<String, (usize, String)> {
     let mut filled = String::new();
     let mut rest = text;
-    while let Some(begin) = rest.find(BEGIN) {
+    while let Some(begin) = rest.find(PREFIX) {
         let offset = text.len() - rest.len() + begin;
-        let inside = &rest[begin + BEGIN.len()..];
+        let inside = &rest[begin + PREFIX.len()..];
         let (name, after) = inside.split_once('}').unwrap_or((inside, ""));
         let value = values.get(name).ok_or_else(|| {
             let name: String = name.chars().take_while(|c| !c.is_control()).take(40).collect();
@@ -108,7 +108,7 @@ fn is_name(name: &str) -> bool {
     !name.is_empty() && name.bytes().all(is_allowed)
 }
 
-/// Checks that a value cannot end the string in which it stands.
+/// Checks that a value cannot terminate the enclosing TOML string.
 fn check_value(value: &str) -> Result<(), Invalid> {
     match value.contains(|c: char| c.is_control() || "\"'\\".contains(c)) {
         true => Err(invalid!(
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_value_cannot_end_its_string() {
+    fn values_cannot_terminate_the_enclosing_string() {
         for bad in ["sync=\"", "sync='", "sync=\\", "sync=a\nb", "=x", "sync", "a b=c"] {
             assert!(Settings::parse(&[bad.to_owned()]).is_err(), "{bad}");
         }

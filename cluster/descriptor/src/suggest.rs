@@ -18,8 +18,8 @@ pub fn nearest<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
         .map(|(_, candidate)| candidate)
 }
 
-/// Returns the known name of which `name` is a typo. Stricter than [`nearest`], for names that may
-/// belong to another program, such as environment variables.
+/// Returns the known name that `name` is a typo of. Stricter than [`nearest`], for names that may belong to
+/// another program, such as environment variables.
 pub fn typo_of<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
     let typos = |candidate: &str| strsim::damerau_levenshtein(name, candidate);
     known
@@ -35,7 +35,7 @@ pub fn typo_of<'a>(name: &str, known: impl IntoIterator<Item = &'a str>) -> Opti
 pub fn unknown(what: &str, name: &str, known: impl IntoIterator<Item = impl AsRef<str>>) -> Invalid {
     let names: Vec<_> = known.into_iter().collect();
     let known: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
-    // The similarity of short names suffers most from swapped letters.
+    // Jaro-Winkler scores short names with swapped letters too low, so also try edit distance.
     let one_typo = |candidate: &&str| strsim::damerau_levenshtein(name, candidate) == 1;
     let near = nearest(name, known.iter().copied()).or_else(|| known.iter().copied().find(one_typo));
     let hint = match near {

@@ -12,14 +12,14 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD as BASE64;
 use protocols::sql::Dialect;
 
-/// Stands for a variable where a template is checked.
+/// Placeholder for a variable while a template is validated.
 pub const MARK: char = '\0';
 
 /// The set of variables that a field supports.
 pub trait Variable: Copy + PartialEq + 'static {
     /// All variables, with their names.
     const ALL: &'static [(&'static str, Self)];
-    /// Whether the field is a word of a command line, which cannot contain a zero byte.
+    /// Whether the field is a command-line word, which cannot contain a NUL byte.
     const IS_WORD: bool = false;
 
     /// Whether the field supports `{role.NAME}`.
@@ -52,12 +52,12 @@ enum Part<V> {
     Variable(V),
     /// `{role.NAME}`.
     Role(String),
-    /// The base64 encoding of another template. That contains no base64 itself, because the first end mark
-    /// closes the outer part.
+    /// The base64 encoding of another template. Base64 parts cannot be nested, because the first closing
+    /// delimiter ends the outer part.
     Base64(Template<V>),
 }
 
-/// Begin and end of a part in base64.
+/// The opening and closing delimiters of a base64 part.
 const BASE64_MARKS: [&str; 2] = ["{base64(", ")}"];
 
 validated!(Template<V: Variable> from String, "a string");
@@ -67,7 +67,7 @@ impl<V: Variable> TryFrom<String> for Template<V> {
 
     fn try_from(text: String) -> Result<Self, Invalid> {
         if V::IS_WORD && text.contains('\0') {
-            return Err(invalid!("a program cannot get an argument with a zero byte"));
+            return Err(invalid!("a command argument cannot contain a zero byte"));
         }
         Template::parse(&text)
     }
@@ -142,7 +142,7 @@ impl<V: Variable> Template<V> {
         Ok(Template(parts))
     }
 
-    /// A template without variables, whatever braces the text contains.
+    /// A template without variables. Braces in `text` are literal.
     pub fn literal(text: &str) -> Template<V> {
         Template(vec![Part::Text(text.to_owned())])
     }
@@ -152,8 +152,8 @@ impl<V: Variable> Template<V> {
         self.fill_as(&value_of, &value_of, &|base64| base64)
     }
 
-    /// Replaces every variable, with different values inside and outside of base64. `escape` is
-    /// applied to the text in base64, which a URL has to encode again.
+    /// Replaces every variable, with different values inside and outside base64 parts. `escape` is applied to
+    /// the base64 output, which must be percent-encoded in a URL.
     pub fn fill_as(
         &self,
         value_of: &dyn Fn(V) -> String,
@@ -169,7 +169,8 @@ impl<V: Variable> Template<V> {
         parts.collect()
     }
 
-    /// Replaces every variable in a JSON text. `value_of` also learns whether the variable is inside a JSON string.
+    /// Replaces every variable in JSON text. The second argument of `value_of` is true if the variable is
+    /// inside a JSON string.
     pub fn fill_json(
         &self,
         value_of: &dyn Fn(V, bool) -> String,
@@ -188,7 +189,8 @@ impl<V: Variable> Template<V> {
         json
     }
 
-    /// The template with the text of each `{role.NAME}`. In a system without that role, it remains plain text.
+    /// Replaces each `{role.NAME}` with the result of `text_of`. If the role does not exist, the reference
+    /// remains as plain text.
     pub fn with_roles(&self, text_of: &dyn Fn(&str) -> Option<String>) -> Template<V> {
         let parts = self.0.iter().map(|part| match part {
             Part::Role(name) => text_of(name).map_or(part.clone(), Part::Text),
@@ -213,7 +215,7 @@ impl<V: Variable> Template<V> {
         matches!(self.0[..], [Part::Variable(_) | Part::Role(_)])
     }
 
-    /// Replaces every variable by an SQL literal with its value.
+    /// Replaces every variable with its value as an SQL literal.
     pub fn fill_sql(&self, dialect: Dialect, value_of: impl Fn(V) -> String) -> String {
         let quoted = |variable| dialect.quote(&value_of(variable));
         self.fill_as(&quoted, &value_of, &|base64| dialect.quote(&base64))
@@ -254,7 +256,7 @@ fn split_role(text: &str) -> Option<(&str, &str)> {
     is_name.then_some((name, rest))
 }
 
-/// Whether a JSON string is open at the end of a text.
+/// Whether `json` ends inside a string literal.
 fn ends_in_string(json: &str) -> bool {
     let (mut is_open, mut bytes) = (false, json.bytes());
     while let Some(byte) = bytes.next() {
@@ -267,7 +269,7 @@ fn ends_in_string(json: &str) -> bool {
     is_open
 }
 
-/// A text as it stands inside a JSON string.
+/// Escapes text for use inside a JSON string, without adding quotes.
 pub fn json_escaped(text: &str) -> String {
     let quoted = serde_json::Value::from(text).to_string();
     quoted[1..quoted.len() - 1].to_owned()

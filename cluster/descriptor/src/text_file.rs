@@ -1,4 +1,4 @@
-//! Reads small text files that the user names. A file that is too large is refused, never cut.
+//! Reads small text files that the user names. A file that is too large is rejected, never truncated.
 
 use std::fs::File;
 use std::io::{self, Read};
@@ -21,7 +21,7 @@ pub fn read_text(path: &Path, bytes_max: u64) -> io::Result<String> {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_file_is_read_whole_or_not_at_all() {
+    fn oversized_and_non_utf8_files_are_rejected() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("file");
         let read = |bytes: &[u8]| {

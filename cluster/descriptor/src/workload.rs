@@ -1,8 +1,9 @@
-//! The `[workload]` part of a descriptor: how to execute the functions of a workload. Each has an
-//! HTTP request, a RESP command, SQL statements, a text or a command, or a client program executes all of them.
+//! The `[workload]` tables of a descriptor: how to execute the functions of a workload. Either each function
+//! has an HTTP request, a RESP command, SQL statements, a raw text request or a command, or a client program
+//! executes all functions.
 //!
 //! Read next: `http_operation`, `resp_operation`, `sql_operation`, `text_operation`, and
-//! `docs/how-to/client-programs.md` for the protocol of client programs.
+//! `docs/how-to/client-programs.md` for the client program protocol.
 
 pub(crate) mod answer;
 pub(crate) mod condition;
@@ -58,17 +59,17 @@ pub struct WorkloadRecipe {
     pub operations: BTreeMap<String, Operation>,
     /// How to subscribe to changes: the functions `watch` and `watch-all`.
     pub subscriptions: BTreeMap<String, SubscriptionRecipe>,
-    /// What its subscriptions promise. Default: everything that etcd does.
+    /// The guarantees of the subscriptions. Default: all of etcd's guarantees.
     pub event_promises: Option<Vec<EventPromise>>,
     /// The nodes that serve clients.
     pub served_by: ServedBy,
-    /// What the system promises about its queues, locks, accounts and transactions.
+    /// The system's guarantees for queues, locks, accounts and transactions.
     pub promises: WorkloadPromises,
-    /// Isolation level of its transactions, by Elle's name or that of a product.
+    /// Isolation level of the transactions, under Elle's name or a product-specific name.
     pub isolation: Option<String>,
     /// For decrees: the values that clients propose.
     pub values: Values,
-    /// For decrees: whether a read shows the view of a learner, which may be null after the decision.
+    /// For decrees: whether a read returns a learner's view, which may still be null after the decision.
     pub reads_may_lag: bool,
 }
 
@@ -97,21 +98,21 @@ pub enum Operation {
     Resp(RespOperation),
     /// With SQL statements.
     Sql(SqlOperation),
-    /// With a text or a command.
+    /// With a raw text request or a command.
     Text(TextOperation),
 }
 
-/// The command of a client program. Every client runs its own process.
+/// The command of a client program. Each client runs in a separate process.
 #[derive(Debug, Clone)]
 pub struct ClientCommand {
     words: Vec<ClientTemplate>,
-    /// Optional functions of the workload that the program has.
+    /// The optional workload functions that the program implements.
     functions: Vec<String>,
 }
 
 impl ClientCommand {
-    /// The program, then its arguments. `dir` is the directory of the descriptor, `harness` the
-    /// path of the harness's own program.
+    /// The program, then its arguments. `dir` is the descriptor's directory, and `harness` is the path of the
+    /// harness executable.
     pub fn argv(&self, dir: &str, harness: &str) -> Vec<String> {
         let fill = |template: &ClientTemplate| {
             template.fill(|variable| match variable {
@@ -122,12 +123,12 @@ impl ClientCommand {
         self.words.iter().map(fill).collect()
     }
 
-    /// Whether the program has an optional function of its workload.
+    /// Whether the program implements an optional function of its workload.
     pub fn has_optional(&self, function: &str) -> bool {
         self.functions.iter().any(|name| name == function)
     }
 
-    /// The words of the command, with variables in braces.
+    /// The words of the command, with variables unexpanded.
     pub fn words(&self) -> Vec<String> {
         self.words.iter().map(Template::to_string).collect()
     }
@@ -180,29 +181,29 @@ impl JsonSchema for WorkloadRecipe {
                 "served_by": generator.subschema_for::<ServedBy>(),
                 "values": generator.subschema_for::<Values>(),
                 "reads_may_lag": {
-                    "description": "For decrees: whether a read may return null after the decision, as a learner does that lags behind.",
+                    "description": "For decrees: whether a read may return null after the decision, as a lagging learner does.",
                     "type": "boolean",
                 },
                 "redelivery": generator.subschema_for::<Redelivery>(),
                 "order": generator.subschema_for::<DeliveryOrder>(),
                 "at_most_once": {
-                    "description": "Whether a message may be lost with the answer of the dequeue that took it. Without this key, such a loss leaves the verdict open.",
+                    "description": "Whether a message may be lost if the response to its dequeue is lost. Without this key, such a loss makes the verdict inconclusive.",
                     "type": "boolean",
                 },
                 "redelivery_ms": {
-                    "description": "The longest time until a message that no client acknowledged is delivered again.",
+                    "description": "The maximum time until an unacknowledged message is redelivered.",
                     "type": "integer",
                     "minimum": 0,
                     "maximum": Milliseconds::MAX,
                 },
                 "lease_ms": {
-                    "description": "Time after which another client may acquire a lock that was not released. 0 promises growing fencing tokens alone.",
+                    "description": "Time after which another client may acquire a lock that was not released. 0 means that the only guarantee is increasing fencing tokens.",
                     "type": "integer",
                     "minimum": 0,
                     "maximum": Milliseconds::MAX,
                 },
                 "promises": {
-                    "description": "What subscriptions promise about their events. Default: everything except ordered-by-key.",
+                    "description": "The guarantees that subscriptions give about their events. Default: everything except ordered-by-key.",
                     "type": "array",
                     "items": generator.subschema_for::<EventPromise>(),
                 },
@@ -279,7 +280,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
             )
         {
             return Err(A::Error::custom(
-                "`at_most_once` and `redelivery` contradict each other: such a queue delivers nothing again; remove one of them",
+                "`at_most_once` and `redelivery` contradict each other: an at-most-once queue never redelivers; remove one of them",
             ));
         }
         match (&mut recipe.client, functions) {
@@ -295,45 +296,44 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
     }
 }
 
-/// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command
-/// (port, command), SQL statements (sql), a text (send, port, transport), a program (command, stdin) or a
-/// line on the stdin of the node (stdin).
+/// How to execute a function: with an HTTP request (method, url, headers, body), a RESP command (port,
+/// command), SQL statements (sql), a raw text request (send, port, transport), a program (command, stdin) or
+/// a line on the node's stdin (stdin).
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Operation")]
 struct RawOperation {
     /// HTTP: GET, POST, PUT, PATCH, DELETE or HEAD.
     method: Option<Method>,
-    /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port} {key} {value} {old} {new}.
-    /// The last four also exist in
-    /// base64: {key_base64} and so on. Transfers have {from} {to} {amount}. {client} and {request} are
-    /// numbers, for servers that recognise repeated requests.
+    /// HTTP: the URL. Variables: {node} {index} {index0} {ip} {port} {key} {value} {old} {new}. The last four
+    /// also exist in base64: {key_base64} and so on. Transfers have {from} {to} {amount}. {client} and
+    /// {request} are numeric IDs, for servers that deduplicate requests.
     url: Option<UrlTemplate>,
     /// HTTP: names and values of headers.
     #[serde(default)]
     headers: BTreeMap<HeaderName, HeaderTemplate>,
     /// HTTP: the body of the request. Here {key} and {value} are JSON.
     body: Option<RequestTemplate>,
-    /// HTTP and SQL: the text of {steps}, for transactions.
+    /// HTTP and SQL: the templates for {steps}, for transactions.
     steps: Option<StepTemplates>,
-    /// RESP and texts: the port to which the request is sent. For texts, the default is the first of `ports`.
+    /// RESP and raw text: the port to send the request to. For raw text, the default is the first of `ports`.
     port: Option<Port>,
     /// RESP: the words of the command, such as ["SET", "{key}", "{value}"]. Without `port`: a program and its
     /// arguments, which runs in the directory of the descriptor.
     command: Option<Vec<RequestTemplate>>,
-    /// A text that is sent unchanged, such as "PROPOSE {value}\n".
+    /// Raw text to send unchanged, such as "PROPOSE {value}\n".
     send: Option<RequestTemplate>,
     /// How `send` reaches the node. Default: tcp.
     transport: Option<Transport>,
-    /// The input of `command`. Without a command: a text for the stdin of the node.
+    /// The standard input of `command`. Without a command: text to write to the node's stdin.
     stdin: Option<RequestTemplate>,
     /// SQL: a statement, or a list of statements that form a transaction. {key} and {value} become
     /// quoted literals.
     sql: Option<SqlText>,
-    /// SQL: the isolation level of the transaction. Default: that of the server.
+    /// SQL: the isolation level of the transaction. Default: the server's default level.
     isolation: Option<Isolation>,
-    /// Rules that turn an answer into an outcome. The first that matches applies. SQL statements need
-    /// none if success is enough.
+    /// Rules that map a response to an outcome. The first matching rule applies. Optional for SQL statements
+    /// that only need to succeed.
     answers: Option<AnswerRules>,
 }
 
@@ -344,7 +344,7 @@ impl RawOperation {
         self.method.is_some() || self.url.is_some() || !self.headers.is_empty() || self.body.is_some()
     }
 
-    /// The request, if it is a text or a program.
+    /// Takes the request if it is raw text or a program.
     fn take_text_call(&mut self) -> Result<Option<TextCall>, Invalid> {
         let has_others =
             self.has_http() || self.sql.is_some() || self.isolation.is_some() || self.steps.is_some();

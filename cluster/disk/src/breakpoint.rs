@@ -1,10 +1,8 @@
-//! Breakpoints of a disk, for faults that hit a program in the middle of its work. A breakpoint is
-//! reached when a name in a directory changes and then a number of further requests have changed
-//! the disk or made changes durable.
+//! Disk breakpoints, for faults that hit a program in the middle of its work. A breakpoint is reached when a
+//! directory entry changes and a given number of further requests have then modified or synced the disk.
 //!
-//! The disk can *freeze* at a breakpoint: it serves no further request until the breakpoint is
-//! dropped or the power is cut. The fault then finds the disk in exactly that state, however long
-//! it takes to start.
+//! The disk can *freeze* at a breakpoint: it serves no further request until the breakpoint is dropped or the
+//! power is cut. The fault then sees the disk in exactly that state, however long the fault takes to start.
 
 use super::lock;
 use super::power::PowerSupply;
@@ -15,9 +13,9 @@ use tokio::sync::watch;
 /// Progress towards a breakpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Progress {
-    /// No name has changed yet.
+    /// No directory entry has changed yet.
     Waiting,
-    /// A name has changed; requests are being counted.
+    /// A directory entry has changed, and requests are being counted.
     Begun,
     /// All requests have been counted.
     Reached,
@@ -31,7 +29,7 @@ pub struct Breakpoint {
 }
 
 impl Breakpoint {
-    /// Waits until this much progress was made.
+    /// Waits until the breakpoint has made at least this much progress.
     pub async fn wait_for(&self, progress: Progress) {
         let mut receiver = self.pending.progress.subscribe();
         // Cannot fail, because `self` keeps the sender alive.
@@ -102,7 +100,7 @@ pub struct Breakpoints {
 }
 
 impl Breakpoints {
-    /// Sets a breakpoint this many requests after the next change of a name.
+    /// Sets a breakpoint `then_requests` requests after the next change of a directory entry.
     pub fn add(self: &Arc<Self>, then_requests: u32, freeze: bool) -> Breakpoint {
         let pending = Arc::new(PendingBreakpoint {
             freeze,
@@ -121,8 +119,8 @@ impl Breakpoints {
         }
     }
 
-    /// Counts a request that changed the disk or made changes durable. `is_name` means that it
-    /// changed a name in a directory; `supply` powered the request.
+    /// Counts a request that modified or synced the disk. `is_name` is true if the request changed a
+    /// directory entry. `supply` is the power supply to freeze.
     pub fn count_request(&self, is_name: bool, supply: &Arc<PowerSupply>) {
         if self.any.load(Relaxed) {
             lock(&self.all)
@@ -137,7 +135,7 @@ mod tests {
     use super::*;
     use nix::errno::Errno;
 
-    /// Performs requests given as letters: `n` for a name, `w` for anything else.
+    /// Simulates one request per letter: `n` changes a directory entry, and `w` is any other request.
     fn progress(
         breakpoint: &Breakpoint,
         breakpoints: &Breakpoints,
@@ -151,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_breakpoint_counts_requests_after_a_change_of_a_name() {
+    fn a_breakpoint_counts_requests_after_a_directory_change() {
         let (breakpoints, supply) = (Arc::new(Breakpoints::default()), Arc::default());
         for (then_requests, steps, expected) in [
             (0, "ww", Progress::Waiting),

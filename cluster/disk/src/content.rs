@@ -1,8 +1,8 @@
-//! Tracks the unsynced content of one file, and undoes it.
+//! Tracks the unsynced content of one file, so that a power failure can undo it.
 //!
-//! Every change goes to the backing file at once. Before that, the old bytes are saved, unless they
-//! have already changed since the last sync. So the file as of its last sync is always available
-//! next to the current one, and a power failure can choose between them byte by byte:
+//! Every change goes to the backing file immediately. The old bytes are saved first, unless they have already
+//! changed since the last sync. The file as of its last sync is therefore always available alongside the
+//! current file, and a power failure can choose between the two byte by byte:
 //!
 //! ```text
 //!   synced size           current size
@@ -10,13 +10,11 @@
 //!   0   ##   ##     15   ####  25        dirty:     [2, 4) [7, 9) [18, 22)
 //! ```
 //!
-//! A sync discards the old bytes. A sync that fails may do worse (Rebello et al., "Can Applications
-//! Recover from fsync Failures?", ATC 2020): the kernel marks the pages clean although they never
-//! reached the disk, and no later sync writes them. Such bytes are *dropped* until they are written
-//! again.
+//! A sync discards the old bytes. A failed sync can lose data (Rebello et al., "Can Applications Recover from
+//! fsync Failures?", ATC 2020): the kernel marks the pages clean although they never reached the disk, and no
+//! later sync writes them. Such bytes are *dropped* until they are written again.
 //!
-//! If the [`UndoStore`] has no more room, the file counts as written back, as if the kernel had
-//! done so by itself.
+//! If the [`UndoStore`] is full, the file counts as written back, as if by the kernel's background writeback.
 
 use super::power::{Fate, FileChange, LossDraw};
 use super::undo::{OldBytes, UndoStore};
@@ -36,11 +34,11 @@ const CHUNK_BYTES: u64 = 1 << 20;
 /// Writes above this size skip holes when old bytes are saved.
 const WRITE_BYTES_MAX: u64 = 64 << 10;
 
-/// Number of recent changes kept in order. A power failure that keeps any of them also keeps all
-/// earlier ones.
+/// Number of recent changes whose order is tracked. A power failure that keeps a prefix of these changes also
+/// keeps all older changes.
 const RECENT_MAX: usize = 4096;
 
-/// Limit of ranges and chunks per file; beyond it, the file counts as written back.
+/// Maximum number of ranges and chunks per file. Beyond this limit, the file counts as written back.
 const RANGES_MAX: usize = 65_536;
 
 /// A file's current and synced state.
@@ -50,7 +48,8 @@ pub struct Content {
     synced_size: u64,
     dirty: RangeSet<u64>,
     dropped: RangeSet<u64>,
-    /// By offset, without overlaps. Dirty bytes without old bytes were zero or beyond the end.
+    /// Saved chunks by offset, without overlaps. Dirty bytes that have no saved chunk were zero or beyond the
+    /// end of the file.
     old_bytes: BTreeMap<u64, OldBytes>,
     recent: VecDeque<FileChange>,
     /// Size of the file before the first of the recent changes.
@@ -61,18 +60,17 @@ pub struct Content {
     inode: Inode,
 }
 
-/// Which parts of a file's inode changed since the last sync that wrote it. They decide whether a
-/// sync commits the journal of a file system that has one.
+/// Which parts of a file's inode have changed since a sync last wrote the inode. On a journaling file system,
+/// this determines whether a sync commits the journal.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Inode {
-    /// The size or the location of the data. fdatasync writes it too, because the data could not be
-    /// found without it.
+    /// The size or the block layout. fdatasync also writes these, because they are needed to find the data.
     has_new_layout: bool,
-    /// Times, owner or permissions, which fdatasync leaves out.
+    /// Timestamps, owner or permissions, which fdatasync skips.
     has_new_attributes: bool,
 }
 
-/// What a file lost.
+/// The data that one file lost in a power failure.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ContentLoss {
     /// Number of unsynced changes, if any of them was lost.
@@ -132,7 +130,7 @@ impl Content {
         Ok(())
     }
 
-    /// Allocates or clears a range. The kernel only passes on modes that move no bytes.
+    /// Allocates or clears a range. The kernel forwards only fallocate modes that do not move bytes.
     pub fn allocate(
         &mut self,
         file: &File,
@@ -189,14 +187,14 @@ impl Content {
         self.changes = self.dropped.iter().count() as u64;
     }
 
-    /// Handles a failed sync after which no later sync writes the current changes.
+    /// Handles a failed sync: marks the dirty bytes as dropped, so that no later sync writes them.
     pub fn drop_unsynced(&mut self) {
         self.dropped = self.dirty.clone();
         self.recent.clear();
         self.size_before_recent = self.size;
     }
 
-    /// Releases all old bytes: the file is gone for good.
+    /// Releases all old bytes, because the file is permanently deleted.
     pub fn forget(&mut self, store: &UndoStore) {
         self.dropped = RangeSet::new();
         self.sync(store);
@@ -225,7 +223,7 @@ impl Content {
         };
         lost.extend(self.dropped.iter().cloned());
         let before = self.size;
-        // Once now, so that nothing beyond the new end is written, and once at the end.
+        // Truncate now, so that nothing is written beyond the new end, and set the final size afterwards.
         file.set_len(size.min(before))?;
         for range in lost.iter() {
             self.restore(file, store, range.start..range.end.min(size))?;
@@ -271,9 +269,9 @@ impl Content {
         fill_with_zeros(file, at..range.end)
     }
 
-    /// Saves the old bytes of a range that is about to change, and marks it dirty. Returns whether
-    /// there was room. The range stays dirty even if the change fails, because saving it twice
-    /// would be wrong.
+    /// Saves the old bytes of a range that is about to change, and marks the range dirty. Returns whether the
+    /// undo store had room. The range stays dirty even if the change fails, because it must not be saved
+    /// twice.
     fn save_old_bytes(
         &mut self,
         file: &File,
@@ -314,7 +312,7 @@ impl Content {
         Ok(true)
     }
 
-    /// Records a completed change. Without room to track it, the file counts as written back.
+    /// Records a completed change. If there is no room to track it, the file counts as written back.
     fn record_change(&mut self, store: &UndoStore, range: Range<u64>, has_room: bool) {
         self.changes += 1;
         self.inode.has_new_attributes = true;
@@ -335,7 +333,7 @@ impl Content {
         }
     }
 
-    /// Releases all old bytes except those of dropped ranges.
+    /// Releases all old bytes outside the dropped ranges.
     fn keep_only_dropped(&mut self, store: &UndoStore) {
         let mut remaining = BTreeMap::new();
         for (start, old) in std::mem::take(&mut self.old_bytes) {
@@ -348,7 +346,7 @@ impl Content {
                     .and_then(|bytes| store.keep(bytes));
                 match kept {
                     Ok(Some(kept)) => release_replaced(store, remaining.insert(from, kept)),
-                    // Without old bytes the range can only count as written.
+                    // The range cannot be reverted without its old bytes, so it counts as written.
                     Ok(None) | Err(_) => {
                         self.dropped.remove(from..to);
                         self.dirty.remove(from..to);
@@ -367,14 +365,14 @@ fn release_replaced(store: &UndoStore, replaced: Option<OldBytes>) {
     }
 }
 
-/// Finds the data within a range, in chunks.
+/// Finds the data extents within a range, split into chunks.
 fn data_in(file: &File, range: Range<u64>, is_overwrite: bool) -> io::Result<Vec<Range<u64>>> {
     let mut chunks = Vec::new();
     let mut at = range.start;
     while at < range.end {
         let mut end = range.end;
-        // Small writes are not worth the extra call. In other cases holes must not be read: the
-        // kernel turns preallocated blocks into data when they are read, which would be noticeable.
+        // For small writes, the extra system calls are not worthwhile. In all other cases, skip holes:
+        // reading preallocated blocks makes the kernel report them as data, which the node could observe.
         if range.end - range.start > WRITE_BYTES_MAX || !is_overwrite {
             match seek(file, at, Whence::SeekData) {
                 Ok(data) if data < range.end => at = data,
@@ -402,8 +400,7 @@ fn is_data(file: &File, range: Range<u64>) -> io::Result<bool> {
     }
 }
 
-/// Moves the descriptor's position. Nobody else uses it, because all reads and writes give an
-/// offset.
+/// Moves the file position. That is harmless, because all reads and writes use explicit offsets.
 fn seek(file: &File, offset: u64, whence: Whence) -> Result<u64, Errno> {
     let offset = i64::try_from(offset).map_err(|_| Errno::EOVERFLOW)?;
     let position = lseek(file, offset, whence)?;

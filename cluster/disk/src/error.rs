@@ -1,4 +1,4 @@
-//! Errors of a disk.
+//! Disk errors.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -21,10 +21,10 @@ pub enum Error {
         action: &'static str,
         /// The mount point.
         dir: PathBuf,
-        /// The error of the kernel.
+        /// The kernel's error.
         source: io::Error,
     },
-    /// The fault was never installed on the disk at this mount point, or is healed.
+    /// The fault was never installed on the disk at this mount point, or has already been healed.
     #[error("the fault is not installed on the disk at {}", .0.display())]
     UnknownFault(PathBuf),
 }
@@ -43,7 +43,7 @@ impl Error {
 #[derive(Debug, thiserror::Error)]
 #[error("{reason}; {fix}")]
 pub struct Unsupported {
-    /// What this machine lacks or refuses.
+    /// The feature that this machine lacks or forbids.
     pub reason: String,
     /// The remedy, as a command where possible.
     pub fix: &'static str,

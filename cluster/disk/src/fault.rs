@@ -1,9 +1,9 @@
-//! Faults of a powered disk, and their counters. The nemesis decides which fault is installed when.
+//! Disk faults other than power failures, and their counters. The nemesis decides which fault to install, and
+//! when.
 //!
-//! Decisions about blocks (4096 bytes) are drawn once per block. ChaCha8 is seekable, and the
-//! position follows from file and block number. So a corrupt block stays corrupt until the fault is
-//! healed, however often it is read or written. Files are identified by inode number, which may
-//! differ between two runs.
+//! Random decisions about a block (4096 bytes) are deterministic: ChaCha8 is seekable, and the file and block
+//! number determine the position. A corrupt block therefore stays corrupt until the fault is healed, however
+//! often it is read or written. Files are identified by inode number, which may differ between runs.
 
 mod installed;
 
@@ -20,7 +20,8 @@ use std::time::Duration;
 /// Size of the blocks that become corrupt or stale, in bytes.
 pub const BLOCK_BYTES: u64 = 4096;
 
-/// Number of old blocks that one fault keeps (64 MiB). After that, no further block becomes stale.
+/// Maximum number of old blocks that one fault keeps (64 MiB). Once the limit is reached, no further block
+/// becomes stale.
 const STALE_BLOCKS_MAX: usize = 16_384;
 
 /// Kind of a request to a disk.
@@ -32,7 +33,7 @@ pub enum Request {
     Write,
     /// Syncs of files and directories.
     Sync,
-    /// Opens of files and directories, also to create a file.
+    /// Opening a file or directory, including creating a file.
     Open,
 }
 
@@ -40,12 +41,12 @@ pub enum Request {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize)]
 pub struct DiskFaultId(u64);
 
-/// Effects of a fault.
+/// Counters for the effects of a fault.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct DiskFaultCounters {
     /// Requests that the fault applied to.
     pub seen: u64,
-    /// Requests that it changed: failed, refused, delayed or answered with wrong bytes.
+    /// Requests that the fault failed, rejected, delayed or served with wrong bytes.
     pub affected: u64,
     /// Total delay of all requests.
     pub delayed: Duration,
@@ -54,8 +55,8 @@ pub struct DiskFaultCounters {
 /// A file's inode number.
 pub type FileId = u64;
 
-/// Whether an effect changes what reads return. No other one may empty the kernel's cache: a page that is
-/// read again while a write to it is on its way can keep its old bytes.
+/// Whether an effect changes the results of reads. Other effects must not invalidate the page cache: a page
+/// that is read again while a write to it is in flight can keep its old bytes.
 pub fn changes_reads(effect: DiskEffect) -> bool {
     use DiskEffect::{FlipBits, ReadError, StaleBlocks};
     matches!(effect, ReadError { .. } | FlipBits { .. } | StaleBlocks { .. })
@@ -81,7 +82,7 @@ impl Faults {
         }
     }
 
-    /// Installs a fault. Wrong blocks are only in files whose path matches `files`.
+    /// Installs a fault. Corrupt and stale blocks occur only in files whose path matches `files`.
     pub fn install(&self, effect: DiskEffect, files: Option<Regex>) -> DiskFaultId {
         let id = self.installed.fetch_add(1, Relaxed);
         let installed = InstalledFault::new(id, effect, files, self.seed);
@@ -100,7 +101,7 @@ impl Faults {
         Some((healed.effect, healed.counters()))
     }
 
-    /// Records a request to write, whether or not a fault is installed.
+    /// Records a write request, whether or not a fault is installed.
     pub fn note_write(&self) {
         self.has_seen_write.store(true, Relaxed);
     }
@@ -109,20 +110,20 @@ impl Faults {
         self.has_seen_write.load(Relaxed)
     }
 
-    /// What a fault has done so far.
+    /// The current counters of a fault.
     pub fn counters(&self, id: DiskFaultId) -> Option<DiskFaultCounters> {
         let installed = self.active().into_iter().find(|installed| installed.id == id.0)?;
         Some(installed.counters())
     }
 
-    /// Whether any fault affects reads, so that the kernel must not answer them from its cache.
+    /// Whether any fault affects reads. If so, the kernel must not serve reads from its cache.
     pub fn affects_reads(&self) -> bool {
         self.active()
             .iter()
             .any(|installed| changes_reads(installed.effect))
     }
 
-    /// Draws the delay of a request. If several faults apply, the longest delay counts.
+    /// Picks a random delay for a request. If several faults apply, the longest delay wins.
     pub fn delay(&self) -> Duration {
         let mut longest = Duration::ZERO;
         for installed in self.active() {
@@ -137,7 +138,7 @@ impl Faults {
         longest
     }
 
-    /// Draws whether a request fails.
+    /// Decides randomly whether a request fails.
     pub fn fails(&self, request: Request) -> bool {
         let mut any_fails = false;
         for installed in self.active() {
@@ -156,7 +157,7 @@ impl Faults {
         any_fails
     }
 
-    /// Draws whether there are too many open files for another one.
+    /// Decides randomly whether an open fails with ENFILE (too many open files).
     pub fn check_open(&self) -> Result<(), Errno> {
         match self.fails(Request::Open) {
             true => Err(Errno::ENFILE),
@@ -164,7 +165,7 @@ impl Faults {
         }
     }
 
-    /// Refuses a request that needs more space if the disk is full.
+    /// Returns ENOSPC if the disk is full and the request needs more space.
     pub fn check_space(&self, needs_more: bool) -> Result<(), Errno> {
         let mut checked = Ok(());
         for installed in self.active() {
@@ -184,8 +185,8 @@ impl Faults {
         active.any(|installed| installed.effect == DiskEffect::Full)
     }
 
-    /// Keeps the old content of stale blocks; to be called before every write. `old` reads a range
-    /// as it is, up to the end of the file. `path` is only asked for when a fault needs it.
+    /// Saves the old content of stale blocks. Must be called before every write. `old` reads the current
+    /// content of a range, up to the end of the file. `path` is called only if a fault needs the path.
     pub fn before_write(
         &self,
         file: FileId,
@@ -213,8 +214,8 @@ impl Faults {
         }
     }
 
-    /// To be called for every new file: it may reuse the inode number of a removed one, but none of
-    /// its blocks.
+    /// Must be called for every new file. The file may reuse the inode number of a removed file, but must not
+    /// inherit its stale blocks.
     pub fn file_created(&self, file: FileId) {
         for installed in self.active() {
             if matches!(installed.effect, DiskEffect::StaleBlocks { .. }) {
@@ -251,7 +252,7 @@ impl Faults {
 mod tests {
     use super::*;
 
-    /// Numbers of the blocks of a file that are wrong when read.
+    /// The numbers of a file's blocks that read back corrupt.
     fn corrupt_blocks(seed: u64, file: FileId) -> Vec<usize> {
         let faults = Faults::new(seed);
         faults.install(DiskEffect::FlipBits { per_mille: 300 }, None);
@@ -313,7 +314,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_disk_refuses_only_what_needs_more_space() {
+    fn a_full_disk_rejects_only_requests_that_need_more_space() {
         let faults = Faults::new(1);
         assert_eq!((faults.check_space(true), faults.is_full()), (Ok(()), false));
         let id = faults.install(DiskEffect::Full, None);
@@ -324,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn blocks_are_wrong_only_in_the_files_that_the_fault_names() {
+    fn blocks_are_corrupt_only_in_matching_files() {
         let faults = Faults::new(1);
         faults.install(
             DiskEffect::FlipBits { per_mille: 1000 },

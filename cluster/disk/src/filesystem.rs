@@ -1,16 +1,15 @@
-//! Serves the kernel's requests from a volume, and applies faults to them.
+//! Serves the kernel's FUSE requests from a volume, and applies faults to them.
 //!
-//! The kernel caches names and attributes for long, because only it changes them. File content is
-//! in the page cache for reads. A `write` reaches us before it returns (there is no FUSE write-back
-//! cache), so that unsynced writes are known here.
+//! The kernel may cache names and attributes for a long time, because all changes go through it. Reads use
+//! the page cache. A `write` reaches this file system before it returns (there is no FUSE write-back cache),
+//! so all unsynced writes are known here.
 //!
-//! Stores to a shared mapping stay in the page cache until the kernel writes them: on msync, fsync,
-//! munmap, close and exit. From then on they are ordinary unsynced writes. Earlier, a power failure
-//! loses them with the page cache, which disappears when the disk is mounted again.
+//! Stores to a shared mapping stay in the page cache until the kernel writes them on msync, fsync, munmap,
+//! close or exit. From then on they are ordinary unsynced writes. A power failure before that point loses
+//! them, because remounting the disk discards the page cache.
 //!
-//! `sync` and `syncfs` do not reach a FUSE file system in a user namespace (the kernel sends them
-//! only to virtiofs), and `sync_file_range` does nothing here. So none of them makes anything
-//! durable.
+//! `sync` and `syncfs` do not reach a FUSE file system in a user namespace (the kernel sends them only to
+//! virtiofs), and `sync_file_range` does nothing here. None of them makes anything durable.
 //!
 //! Read next: `requests` for the individual requests.
 
@@ -41,7 +40,7 @@ pub struct FuseVolume {
     breakpoints: Arc<Breakpoints>,
     supply: Arc<PowerSupply>,
     listings: Listings,
-    /// By the remainder of a file's number. Shared by the writes under way; see [`FuseVolume::read_into`].
+    /// Locks striped by file number. In-flight writes hold them shared; see [`FuseVolume::read_into`].
     writes: [RwLock<()>; WRITE_LOCKS],
 }
 
@@ -90,7 +89,7 @@ impl FuseVolume {
         })
     }
 
-    /// Performs an operation that changes a name in a directory.
+    /// Performs an operation that changes a directory entry.
     fn change_name<T>(&self, act: impl FnOnce(&Volume) -> Result<T, Errno>) -> Result<T, Errno> {
         self.with_power(|volume| act(volume).inspect(|_| self.breakpoints.count_request(true, &self.supply)))
     }
@@ -115,8 +114,8 @@ impl FuseVolume {
     }
 
     fn read_into(&self, file: u64, offset: u64, buffer: &mut [u8]) -> Result<usize, Errno> {
-        // The kernel changes its cache before it sends a write. If it drops that page and reads it again before
-        // the write is done, it keeps the old bytes, or zeros, for good.
+        // Wait for in-flight writes. The kernel updates its cache before it sends a write. If it evicts that
+        // page and reads it again before the write completes, it caches the old bytes, or zeros, permanently.
         drop(self.writes_of(file).write());
         let act = |volume: &Volume| {
             let count = volume.read(file, offset, buffer)?;
@@ -129,12 +128,12 @@ impl FuseVolume {
 
     fn write_from(&self, file: u64, offset: u64, data: &[u8]) -> Result<usize, Errno> {
         self.faults.note_write();
-        let _under_way = self.writes_of(file).read();
+        let _in_flight = self.writes_of(file).read();
         let act = |volume: &Volume| {
             let end = offset.saturating_add(data.len() as u64);
             let grows = end.saturating_sub(volume.size(file)?.max(offset));
             let data = match self.faults.check_space(grows > 0) {
-                // The part that overwrites old content has space.
+                // The part that overwrites existing content needs no new space.
                 Err(_) if grows < data.len() as u64 => &data[..data.len() - grows as usize],
                 checked => checked.map(|()| data)?,
             };
@@ -156,8 +155,8 @@ impl FuseVolume {
     }
 
     fn sync_file(&self, file: u64, data_only: bool) -> Result<(), Errno> {
-        // As on most file systems of Linux, no later sync saves this data. Dropping it fails only for
-        // directories, which are synced through `fsyncdir`.
+        // As on most Linux file systems, no later sync writes the data of a failed sync. Dropping the data
+        // fails only for directories, which are synced through `fsyncdir`.
         let drop_unsynced = |volume: &Volume| {
             let _ = volume.drop_unsynced_content(file);
         };

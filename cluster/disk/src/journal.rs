@@ -1,24 +1,23 @@
-//! The unsynced changes of directories, in order. Pure: it only knows inode numbers and names.
+//! The ordered log of unsynced directory changes. It does no I/O, and knows only inode numbers and names.
 //!
-//! A sync of a directory makes all its changes durable, and whatever they depend on:
+//! Syncing a directory makes all its changes durable, together with their dependencies:
 //!
-//! - every earlier change of any directory that one of them also changes, because a rename between
-//!   two directories is durable in both or in neither;
-//! - if something was moved into a directory from elsewhere, the location that this directory had
-//!   at the time, and likewise that of each parent up to the root: a rename never loses what it
-//!   moves.
+//! - If a change also touches another directory, all earlier changes of that directory. A rename between two
+//!   directories is durable in both or in neither.
+//! - If an entry was moved into a directory from elsewhere, the location of that directory at the time, and
+//!   the location of each of its ancestors. A rename never loses the entry that it moves.
 //!
-//! It does not make durable that the directory itself exists in its parent (POSIX requires a sync
-//! of the parent), nor that a directory exists in which one of them was before.
+//! The sync does not make the directory's own entry in its parent durable (POSIX requires a sync of the
+//! parent). It also does not make a former parent of any of these directories durable.
 //!
-//! The remaining changes can always be undone from last to first, whatever was made durable in
-//! between.
+//! The remaining changes can always be undone in reverse order, regardless of which changes between them
+//! became durable.
 
 use std::collections::{HashSet, VecDeque};
 use std::ffi::OsString;
 
-/// Limit of changes tracked per disk. Beyond it, the older half counts as written back, as file
-/// systems do by themselves after some seconds.
+/// Maximum number of changes tracked per disk. Beyond this limit, the older half counts as written back, just
+/// as a real file system commits changes after a few seconds.
 pub const CHANGES_MAX: usize = 16_384;
 
 /// Number of a file or directory, assigned by the volume.
@@ -31,7 +30,7 @@ pub struct Location {
     pub name: OsString,
 }
 
-/// What a name refers to.
+/// The file or directory that a name refers to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Child {
     pub id: Id,
@@ -42,7 +41,7 @@ pub struct Child {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Unlinked {
     pub child: Child,
-    /// Its number in the trash.
+    /// The entry's number in the trash.
     pub trash_number: u64,
 }
 
@@ -62,27 +61,28 @@ pub enum Change {
     Renamed {
         from: Location,
         to: Location,
-        /// What was moved.
+        /// The file or directory that moved.
         child: Child,
-        /// What the new name referred to before.
+        /// The previous target of the new name.
         replaced: Option<Unlinked>,
-        /// After a move to another directory: that directory and its parents, without the root.
+        /// For a move to another directory: that directory and its ancestors, excluding the root.
         into: Vec<Id>,
     },
     /// Two names were exchanged.
     Exchanged {
-        /// One name, and what it refers to now.
+        /// The first name and its new target.
         one: (Location, Child),
-        /// The other.
+        /// The second name and its new target.
         other: (Location, Child),
-        /// If they are in two directories: both of them and their parents, without the root.
+        /// If the names are in different directories: both directories and their ancestors, excluding the
+        /// root.
         into: Vec<Id>,
     },
 }
 
 impl Change {
-    /// The directories that it changes, and those that it removes, which depend on having been
-    /// emptied.
+    /// The directories that this change modifies or removes. A removal depends on the changes that emptied
+    /// the directory.
     fn changed_dirs(&self) -> Vec<Id> {
         let gone = |unlinked: &Unlinked| unlinked.child.is_dir.then_some(unlinked.child.id);
         match self {
@@ -100,7 +100,7 @@ impl Change {
         }
     }
 
-    /// The directories that must exist because they received something from another one.
+    /// The directories that must exist because they received an entry from another directory.
     fn receiving_dirs(&self) -> &[Id] {
         match self {
             Change::Renamed { into, .. } | Change::Exchanged { into, .. } => into,
@@ -108,9 +108,8 @@ impl Change {
         }
     }
 
-    /// The directories whose location it determines. For one that was elsewhere before, that was
-    /// also a change of the old parent, so an earlier change that put it there becomes durable
-    /// anyway.
+    /// The directories whose location this change determines. Moving a directory also changes its old parent,
+    /// so the earlier change that put it there becomes durable anyway.
     fn located_dirs(&self) -> Vec<Id> {
         let dir = |child: &Child| child.is_dir.then_some(child.id);
         match self {
@@ -122,9 +121,8 @@ impl Change {
         }
     }
 
-    /// Whether it changed the inode of this file or directory: the entries of a directory, or the
-    /// times and links of a named file. With `data_only`, only changes count without which the
-    /// file's data could not be found.
+    /// Whether this change modified the inode `id`: the entries of a directory, or the timestamps and link
+    /// count of a file. With `data_only`, only changes that are needed to find the file's data count.
     fn changes_inode(&self, id: Id, data_only: bool) -> bool {
         let names = match self {
             Change::Created { child, is_new, .. } => child.id == id && (*is_new || !data_only),
@@ -136,7 +134,7 @@ impl Change {
         names || removes || self.changed_dirs().contains(&id)
     }
 
-    /// What it moved to the trash.
+    /// The entry that this change moved to the trash.
     pub fn unlinked(&self) -> Option<Unlinked> {
         match self {
             Change::Removed { unlinked, .. } => Some(*unlinked),
@@ -153,8 +151,8 @@ pub struct Journal {
 }
 
 impl Journal {
-    /// Records a change that was just made. Returns the changes that now count as durable because
-    /// there are too many.
+    /// Records a change that was just made. If the journal overflows, returns the changes that now count as
+    /// durable.
     #[must_use]
     pub fn record(&mut self, change: Change) -> Vec<Change> {
         self.changes.push_back(change);
@@ -189,8 +187,8 @@ impl Journal {
         durable
     }
 
-    /// Whether an unsynced change affected the inode of this file or directory. Its sync then has
-    /// to write the inode, which commits a single ordered journal.
+    /// Whether an unsynced change affected the inode of this file or directory. If so, a sync has to write
+    /// the inode, which commits the whole journal on a journaling file system.
     pub fn changes_inode(&self, id: Id, data_only: bool) -> bool {
         self.changes
             .iter()
@@ -208,8 +206,7 @@ impl Journal {
         self.changes.len()
     }
 
-    /// Removes all changes except the oldest `keep`. Returns them last first, the order in which
-    /// they must be undone.
+    /// Removes all changes except the oldest `keep`. Returns them in undo order, newest first.
     pub fn take_after(&mut self, keep: usize) -> impl Iterator<Item = Change> + use<> {
         self.changes.split_off(keep).into_iter().rev()
     }

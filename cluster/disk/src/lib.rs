@@ -1,34 +1,35 @@
-//! A node's own disk: a FUSE file system over its data directory that tracks what was synced.
+//! A simulated disk for one node: a FUSE file system, mounted over the node's data directory, that tracks
+//! which changes were synced.
 //!
-//! When power fails, the disk loses the rest. On demand it also fails requests, fills up, slows
+//! In a power failure, the disk loses unsynced changes. On demand it also fails requests, fills up, slows
 //! down and corrupts blocks.
 //!
-//! `kill -9` alone never loses written data, because the kernel still has it. A power failure may
-//! take everything that POSIX does not guarantee. A file's content and size need a sync of the
-//! file. Its existence and its name need a sync of the directory. A rename never loses what it
-//! moves (`journal` has the rules). Times, permissions and owners are never lost.
+//! `kill -9` alone never loses written data, because the kernel still has it. A power failure may lose
+//! everything that POSIX does not guarantee. A file's content and size need a sync of the file. Its existence
+//! and its name need a sync of the directory. A rename never loses the file that it moves (`journal` has the
+//! rules). Timestamps, permissions and owners are never lost.
 //!
 //! ```text
 //!   a node's system calls        the kernel's FUSE        threads of the harness
-//!   nodes/n1/data  ------------------> page cache ------> filesystem (faults) --> volume --> the directory
-//!                                                                                   |          underneath
+//!   nodes/n1/data  ------------------> page cache ------> filesystem (faults) --> volume --> backing
+//!                                                                                   |        directory
 //!                                                                      journal, old bytes, trash
 //! ```
 //!
-//! The directory underneath is reached through a descriptor that was opened before the mount. It
-//! always holds what the node sees, so it is complete after the run.
+//! The backing directory is accessed through a file descriptor that was opened before the mount. It always
+//! has the contents that the node sees, so it is complete after the run.
 //!
-//! Power fails in three steps. First it is *cut*: every request fails, nothing changes any more,
-//! and nobody waits for a slow disk. Then the mount is removed, and with it the page cache, open
-//! files and locks. Then unsynced changes are undone, and a fresh disk is mounted.
+//! A power failure has three steps. First the power is *cut*: every request fails, nothing changes any more,
+//! and slow-disk delays end. Then the disk is unmounted, which discards the page cache, open files and locks.
+//! Finally unsynced changes are undone, and a fresh disk is mounted.
 //!
-//! The harness itself must not use the mounted directory. If it were killed during a request that
-//! it has to answer itself, it would hang.
+//! The harness itself must not use the mounted directory. It would hang if it were killed during a request
+//! that it has to serve itself.
 //!
-//! Read next: `volume` for what is tracked, `content` and `journal` for undoing it, `fault` for the
-//! faults, `filesystem` for the kernel's requests.
+//! Read next: `volume` for the tracked state, `content` and `journal` for undoing changes, `fault` for the
+//! faults, `filesystem` for the FUSE requests.
 
-// Elsewhere, `harness/build.rs` ends the build.
+// On other operating systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
 mod breakpoint;
@@ -71,13 +72,13 @@ use volume::Volume;
 /// Threads that serve requests. Each has a buffer of up to 1 MiB.
 const THREADS: usize = 8;
 
-/// Behaviour of a disk.
+/// Configuration of a disk.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct DiskSpec {
     /// Seed of all random decisions.
     pub seed: u64,
-    /// Whether a sync also syncs the directory underneath, and so takes as long as on the machine's
-    /// own disk. Simulated power failures do not depend on it.
+    /// Whether a sync also syncs the backing file, so that it takes as long as on the real disk. Simulated
+    /// power failures do not depend on this.
     pub sync_backing: bool,
     /// Which syncs make changes of directories durable.
     pub directories: DirectorySync,
@@ -99,15 +100,15 @@ impl DiskSpec {
 /// A mounted disk. Dropping it unmounts it.
 #[derive(Debug)]
 pub struct Disk {
-    lasting: Lasting,
+    persistent: Persistent,
     trash_dir: PathBuf,
     mounted: Mutex<Mounted>,
     failures: AtomicU64,
 }
 
-/// The parts of a disk that outlast a power failure.
+/// The parts of a disk that survive a power failure.
 #[derive(Debug)]
-struct Lasting {
+struct Persistent {
     dir: PathBuf,
     root: Arc<OwnedFd>,
     trash: Arc<OwnedFd>,
@@ -124,22 +125,22 @@ struct Mounted {
 }
 
 impl Disk {
-    /// Mounts a disk over an existing directory, whose content counts as synced. `trash` is a
-    /// directory on the same file system for removed files whose removal is not synced. It is
-    /// created if necessary, emptied, and removed with the disk.
+    /// Mounts a disk over an existing directory, whose content counts as synced. `trash` is a directory on
+    /// the same file system that holds removed files until their removal is synced. The disk creates the
+    /// trash if necessary, empties it, and removes it on drop.
     ///
-    /// The calling process must have its own mount namespace, which removes the mount if the process dies.
+    /// The calling process must be in a private mount namespace, so that the mount disappears if the process
+    /// dies.
     ///
     /// # Errors
-    /// Where FUSE is missing or refused, and when one of the directories
-    /// cannot be used.
+    /// If FUSE is missing or not permitted, or one of the directories cannot be used.
     pub fn mount(dir: &Path, trash: &Path, spec: DiskSpec) -> Result<Disk, Error> {
         std::fs::create_dir_all(trash).map_err(Error::io("create the trash directory of", dir))?;
         let open_dir = |path: &Path| {
             let flags = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
             open(path, flags, Mode::empty()).map(Arc::new)
         };
-        let lasting = Lasting {
+        let persistent = Persistent {
             dir: dir.to_owned(),
             root: open_dir(dir).map_err(Error::io("open the directory of", dir))?,
             trash: open_dir(trash).map_err(Error::io("open the trash directory of", dir))?,
@@ -148,8 +149,8 @@ impl Disk {
             breakpoints: Arc::default(),
         };
         Ok(Disk {
-            mounted: Mutex::new(lasting.mount()?),
-            lasting,
+            mounted: Mutex::new(persistent.mount()?),
+            persistent,
             trash_dir: trash.to_owned(),
             failures: AtomicU64::new(0),
         })
@@ -157,70 +158,70 @@ impl Disk {
 
     /// The mount point.
     pub fn path(&self) -> &Path {
-        &self.lasting.dir
+        &self.persistent.dir
     }
 
     /// Whether a process has tried to write to a file since the disk was first mounted.
     pub fn has_been_written(&self) -> bool {
-        self.lasting.faults.has_seen_write()
+        self.persistent.faults.has_seen_write()
     }
 
-    /// Cuts the power: from now on every request fails with EIO and nothing changes. Waits for
-    /// running requests, but not for a slow disk.
+    /// Cuts the power: from now on every request fails with EIO and nothing changes. Waits for running
+    /// requests, but not for slow-disk delays.
     ///
-    /// Call it when the node's processes are about to end, so that they neither wait for the disk
-    /// nor write anything on their way out. [`Disk::lose_power`] comes next.
+    /// Call this just before killing the node's processes, so that they neither block on the disk nor write
+    /// anything while exiting. Call [`Disk::lose_power`] next.
     pub fn cut_power(&self) {
         lock(&self.mounted).supply.cut();
     }
 
-    /// Fails and restores the power: unsynced changes are lost according to the policy, and a fresh
-    /// disk is mounted. Faults stay installed.
+    /// Simulates a power failure and restores the power: loses unsynced changes according to the policy, and
+    /// mounts a fresh disk. Faults stay installed.
     ///
-    /// The node's processes must be gone. Files that others still have open stay dead (ENOTCONN).
+    /// The node's processes must have exited. Files that other processes still have open fail with ENOTCONN.
     ///
     /// # Errors
-    /// When the disk cannot be unmounted or mounted again, or unsynced changes cannot be undone.
-    /// The disk then stays without power.
+    /// If the disk cannot be unmounted or remounted, or unsynced changes cannot be undone. The disk then
+    /// stays without power.
     pub fn lose_power(&self, policy: LossPolicy) -> Result<Lost, Error> {
         let mut mounted = lock(&self.mounted);
         mounted.supply.cut();
         mount::unmount(self.path()).map_err(Error::io("unmount", self.path()))?;
         let failure = self.failures.fetch_add(1, Ordering::Relaxed);
-        let mut draw = LossDraw::new(policy, self.lasting.spec.seed, failure);
+        let mut draw = LossDraw::new(policy, self.persistent.spec.seed, failure);
         let lost = mounted.volume.lose_unsynced(&mut draw);
         let lost = lost.map_err(Error::io("undo the unsynced changes of", self.path()))?;
-        *mounted = self.lasting.mount()?;
+        *mounted = self.persistent.mount()?;
         Ok(lost)
     }
 
-    /// Sets a breakpoint in the middle of a program's work. It is reached when a name in a
-    /// directory has been created, changed or removed, and then `then_requests` more requests have
-    /// written, synced or changed a name.
+    /// Sets a breakpoint in the middle of a program's work. The breakpoint is reached when a directory entry
+    /// has been created, renamed or removed, and `then_requests` more requests have then written, synced or
+    /// changed a directory entry.
     ///
-    /// With `freeze`, the disk freezes at that point: every request waits until the breakpoint is
-    /// dropped or the power is cut, for a second at most. The caller must not wait for a process
-    /// that may be waiting for the disk.
+    /// With `freeze`, the disk freezes at that point: every request waits until the breakpoint is dropped or
+    /// the power is cut, for at most one second. The caller must not wait for a process that may be blocked
+    /// on the disk.
     pub fn breakpoint(&self, then_requests: u32, freeze: bool) -> Breakpoint {
-        self.lasting.breakpoints.add(then_requests, freeze)
+        self.persistent.breakpoints.add(then_requests, freeze)
     }
 
-    /// Installs a fault. Wrong blocks are only in files whose path in the data directory matches
-    /// `files`. A fault of reads also affects what the kernel had cached.
+    /// Installs a fault. Corrupt and stale blocks occur only in files whose path in the data directory
+    /// matches `files`. A read fault also affects data that the kernel had cached.
     pub fn install(&self, effect: DiskEffect, files: Option<Regex>) -> DiskFaultId {
-        let id = self.lasting.faults.install(effect, files);
+        let id = self.persistent.faults.install(effect, files);
         if changes_reads(effect) {
             self.invalidate_cache();
         }
         id
     }
 
-    /// What a fault has done so far.
+    /// The current counters of a fault.
     ///
     /// # Errors
-    /// When it is not installed.
+    /// If the fault is not installed.
     pub fn counters(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
-        self.lasting
+        self.persistent
             .faults
             .counters(id)
             .ok_or_else(|| self.unknown_fault())
@@ -229,10 +230,10 @@ impl Disk {
     /// Removes a fault and returns its final counters.
     ///
     /// # Errors
-    /// When it is not installed.
+    /// If the fault is not installed.
     pub fn heal(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
-        let (effect, counters) = self.lasting.faults.heal(id).ok_or_else(|| self.unknown_fault())?;
-        // A sync that fails drops data that the cache still has.
+        let (effect, counters) = self.persistent.faults.heal(id).ok_or_else(|| self.unknown_fault())?;
+        // A failed sync drops data that the cache still holds.
         if changes_reads(effect) || matches!(effect, DiskEffect::SyncError { .. }) {
             self.invalidate_cache();
         }
@@ -241,13 +242,13 @@ impl Disk {
 
     /// Invalidates the kernel's cache of file contents.
     fn invalidate_cache(&self) {
-        // Without the lock, because the kernel waits for running reads, which may be slow.
+        // Do not hold the lock, because the kernel waits for running reads, which may be slow.
         let (volume, notifier) = {
             let mounted = lock(&self.mounted);
             (Arc::clone(&mounted.volume), Arc::clone(&mounted.notifier))
         };
         for file in volume.files() {
-            // Fails for files that the kernel does not know; those are not cached.
+            // This fails for files that the kernel does not know, which are not cached anyway.
             let _ = notifier.inval_inode(fuser::INodeNo(file), 0, 0);
         }
     }
@@ -261,8 +262,8 @@ impl Drop for Disk {
     fn drop(&mut self) {
         let mounted = lock(&self.mounted);
         mounted.supply.cut();
-        // What remains after an error disappears with the sandbox. The directory underneath is
-        // complete in any case.
+        // After an error, the mount disappears with the sandbox. The backing directory is complete in any
+        // case.
         let removed = mount::unmount(self.path())
             .and_then(|()| Ok(mounted.volume.empty_trash()?))
             .and_then(|()| std::fs::remove_dir(&self.trash_dir));
@@ -272,7 +273,7 @@ impl Drop for Disk {
     }
 }
 
-impl Lasting {
+impl Persistent {
     /// Mounts a fresh disk over the directory.
     fn mount(&self) -> Result<Mounted, Error> {
         let (dir, root, trash) = (&*self.dir, &self.root, &self.trash);
@@ -288,7 +289,7 @@ impl Lasting {
             self.spec,
         );
         let volume = Arc::new(volume.map_err(use_directory)?);
-        // Leftovers of an earlier harness that was killed.
+        // Remove files left over from an earlier harness process that was killed.
         volume.empty_trash().map_err(use_directory)?;
         let supply = Arc::new(PowerSupply::default());
         let filesystem = FuseVolume::new(
@@ -304,12 +305,11 @@ impl Lasting {
         config.n_threads = Some(THREADS);
         let notifier = Session::from_fd(filesystem, device, SessionACL::All, config).and_then(|session| {
             let notifier = Arc::new(session.notifier());
-            // Its threads end with the mount, and nobody joins them.
+            // The session's threads exit on unmount, and are never joined.
             session.spawn().map(|_| notifier)
         });
         let notifier = notifier.map_err(|error| {
-            // A mount without a server would only block its users. The first error is the one to
-            // report.
+            // A mount without a server would block its users. Report the first error, not an unmount error.
             let _ = mount::unmount(dir);
             Error::io("serve", dir)(error)
         })?;

@@ -9,11 +9,10 @@ use std::io;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::path::Path;
 
-/// The device for file systems in user space.
 const FUSE_DEVICE: &str = "/dev/fuse";
 
-/// Opens the connection of a file system that is not mounted yet. It is closed on exec, so no node
-/// inherits it. When the harness dies, it closes, and all requests fail at once.
+/// Opens the FUSE connection for a file system that is not mounted yet. The descriptor is close-on-exec, so
+/// no node inherits it. If the harness dies, the connection closes and all requests fail immediately.
 pub fn open_device() -> Result<OwnedFd, Unsupported> {
     let device = File::options().read(true).write(true).open(FUSE_DEVICE);
     device.map(OwnedFd::from).map_err(|error| diagnose_device(&error))
@@ -39,8 +38,8 @@ pub fn mount_over(device: &OwnedFd, dir: &Path) -> Result<(), Unsupported> {
     .map_err(|error| diagnose_mount(error.into()))
 }
 
-/// Detaches the mount and ends the file system. No path leads to it any more, pending requests and
-/// open files fail, and the threads that serve it end.
+/// Detaches the mount and aborts the file system. The mount becomes unreachable, pending requests and open
+/// files fail, and the server threads exit.
 pub fn unmount(dir: &Path) -> io::Result<()> {
     let flags = MntFlags::MNT_FORCE | MntFlags::MNT_DETACH | MntFlags::UMOUNT_NOFOLLOW;
     Ok(umount2(dir, flags)?)
@@ -52,8 +51,7 @@ fn diagnose_device(error: &io::Error) -> Unsupported {
             "/dev/fuse is missing",
             "`sudo modprobe fuse`; in a container, start it with `--device /dev/fuse`",
         ),
-        // 0666 is udev's default mode for the device. Mounting also requires a namespace of one's
-        // own.
+        // 0666 is udev's default mode for the device. Mounting also requires a private namespace.
         io::ErrorKind::PermissionDenied => (
             "this user may not open /dev/fuse",
             "`sudo chmod 0666 /dev/fuse` (the mode that udev gives it), or run as root; \

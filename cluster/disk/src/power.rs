@@ -1,4 +1,4 @@
-//! The power supply of a disk, and the random choice of what a power failure takes.
+//! The power supply of a disk, and the random choice of which changes a power failure loses.
 
 use super::lock;
 use nix::errno::Errno;
@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Condvar, Mutex, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
-/// One change of a file, for power failures that keep only the first changes.
+/// One change of a file, for power failures that keep only a prefix of the changes.
 #[derive(Debug, Clone)]
 pub struct FileChange {
     /// The changed bytes.
@@ -20,7 +20,7 @@ pub struct FileChange {
     pub size: u64,
 }
 
-/// Maximum time a disk stays frozen, whatever happens to the breakpoint.
+/// Maximum time that a frozen disk blocks a request, even if the breakpoint is never dropped.
 const FREEZE_MAX: Duration = Duration::from_secs(1);
 
 /// The power supply of a disk. Once cut it stays off; a new disk gets a new supply.
@@ -28,13 +28,13 @@ const FREEZE_MAX: Duration = Duration::from_secs(1);
 pub struct PowerSupply {
     /// Whether there is power. Read-locked by each request that is being served.
     on: RwLock<bool>,
-    /// Whether the disk may be frozen, to be read without a lock.
+    /// Whether the disk may be frozen. This flag can be read without taking a lock.
     frozen: AtomicBool,
     state: Mutex<SupplyState>,
     changed: Condvar,
 }
 
-/// The state that waiting requests watch.
+/// The state that blocked requests wait on.
 #[derive(Debug)]
 struct SupplyState {
     on: bool,
@@ -100,7 +100,7 @@ impl PowerSupply {
         if state.on { Ok(()) } else { Err(Errno::EIO) }
     }
 
-    /// Cuts the power. Waits for requests that are being served, but not for sleeping ones.
+    /// Cuts the power. Waits for requests that are being served, but not for sleeping requests.
     pub fn cut(&self) {
         lock(&self.state).on = false;
         self.changed.notify_all();
@@ -108,22 +108,21 @@ impl PowerSupply {
     }
 }
 
-/// Which unsynced changes a power failure takes. It never takes synced ones.
+/// Which unsynced changes a power failure loses. Synced changes are never lost.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub enum LossPolicy {
-    /// All of them: every file and directory reverts to its last sync.
+    /// All unsynced changes: every file and directory reverts to its last sync.
     Everything,
-    /// Some of them, like real disks and file systems.
+    /// A random subset, as with real disks and file systems.
     ///
-    /// Each file loses all changes, none, everything after some write (which may be torn), or
-    /// random sectors, so that later writes can survive earlier ones. A new size may survive
-    /// without the bytes it covers, which are then zero. Directories lose everything after some
-    /// change, as with journaling file systems. A rename may survive without the content of the
-    /// renamed file.
+    /// Each file loses all changes, no changes, everything after some write (which may be torn), or random
+    /// sectors, so that a later write can survive while an earlier write is lost. A new size may survive
+    /// without the bytes it covers, which are then zero. Directories lose everything after some change, as
+    /// with journaling file systems. A rename may survive without the content of the renamed file.
     Random,
 }
 
-/// What a power failure took.
+/// Counts of the changes that a power failure lost.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub struct Lost {
     /// Unsynced writes and truncations, in files that lost something.
@@ -147,12 +146,12 @@ impl Lost {
     }
 }
 
-/// What happens to the unsynced changes of a file.
+/// The effect of a power failure on the unsynced changes of one file.
 #[derive(Debug)]
 pub enum Fate {
     Lost,
     Kept,
-    /// Only the first ones are kept.
+    /// Only a prefix of the changes is kept.
     Prefix {
         /// Bytes to revert.
         lost: RangeSet<u64>,
@@ -180,7 +179,7 @@ impl LossDraw {
             };
         }
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        // Power failures use odd streams, disk faults even ones.
+        // Power failures use odd stream numbers, and disk faults use even stream numbers.
         random.set_stream(2 * failure + 1);
         let sector = if random.random() { 512 } else { 4096 };
         LossDraw {
@@ -189,7 +188,7 @@ impl LossDraw {
         }
     }
 
-    /// Draws how many of the directory changes are kept.
+    /// Picks how many of the directory changes are kept.
     pub fn kept_changes(&mut self, changes: usize) -> usize {
         match &mut self.random {
             None => 0,
@@ -197,7 +196,7 @@ impl LossDraw {
         }
     }
 
-    /// Draws the fate of a file, given its recent changes, oldest first, and its size before them.
+    /// Picks the fate of a file, given its recent changes (oldest first) and its size before them.
     pub fn fate(&mut self, changes: &VecDeque<FileChange>, size_before: u64) -> Fate {
         let sector = self.sector;
         let Some(random) = &mut self.random else {
@@ -211,7 +210,7 @@ impl LossDraw {
         }
     }
 
-    /// Draws for each sector of these ranges whether it is lost.
+    /// Picks the sectors of these ranges that are lost.
     pub fn draw_sectors(&mut self, ranges: &RangeSet<u64>) -> RangeSet<u64> {
         let sector = self.sector;
         let random = self.random.as_mut().expect("a random policy has a generator");
@@ -229,14 +228,14 @@ impl LossDraw {
         lost
     }
 
-    /// Chooses one of the values, which must not be empty.
+    /// Picks a random element of `values`, which must not be empty.
     pub fn choose(&mut self, values: &[u64]) -> u64 {
         let random = self.random.as_mut().expect("a random policy has a generator");
         values[random.random_range(0..values.len())]
     }
 }
 
-/// Keeps the first changes and possibly part of the next.
+/// Keeps a prefix of the changes, and possibly part of the next change.
 fn keep_prefix(random: &mut impl Rng, sector: u64, changes: &VecDeque<FileChange>, size_before: u64) -> Fate {
     let kept = random.random_range(0..changes.len());
     let mut size = if kept == 0 {
@@ -253,7 +252,7 @@ fn keep_prefix(random: &mut impl Rng, sector: u64, changes: &VecDeque<FileChange
         .collect();
     // A truncation cannot be torn, nor can a write within one sector.
     let is_write = torn.size >= torn.range.end;
-    // A change that only grows the file has an empty range, which may begin at a sector border.
+    // A change that only grows the file has an empty range, which may start at a sector boundary.
     let borders = (torn.range.end.saturating_sub(1) / sector).saturating_sub(torn.range.start / sector);
     if is_write && !torn.range.is_empty() && borders > 0 {
         let border = (torn.range.start / sector + random.random_range(0..=borders)) * sector;

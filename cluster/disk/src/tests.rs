@@ -1,5 +1,5 @@
-//! Effects of a power failure on a volume, one statement per test. No mount is needed. [`model`]
-//! has random operations.
+//! Effects of a power failure on a volume, one property per test. No mount is needed. [`model`] tests random
+//! operations.
 
 mod journaled;
 mod model;
@@ -19,7 +19,7 @@ use std::sync::Arc;
 
 const OWNER: Owner = Owner { uid: 0, gid: 0 };
 
-struct Scene {
+struct Fixture {
     dir: tempfile::TempDir,
     volume: Volume,
 }
@@ -29,11 +29,11 @@ fn open(path: &Path) -> Arc<OwnedFd> {
     Arc::new(File::open(path).unwrap().into())
 }
 
-impl Scene {
-    fn new(limits: UndoLimits) -> Scene {
+impl Fixture {
+    fn new(limits: UndoLimits) -> Fixture {
         let dir = tempfile::tempdir().unwrap();
         let volume = volume(dir.path(), limits, DirectorySync::Posix);
-        Scene { dir, volume }
+        Fixture { dir, volume }
     }
 
     fn data(&self) -> PathBuf {
@@ -84,39 +84,39 @@ fn name(text: &str) -> &OsStr {
 
 #[test]
 fn unsynced_writes_are_lost() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "log", b"synced");
-    scene.volume.sync(id, true).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene.volume.write(id, 3, b"over the end").unwrap();
-    let lost = scene.lose_everything();
-    assert_eq!(scene.content("log").unwrap(), "synced");
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "log", b"synced");
+    fixture.volume.sync(id, true).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture.volume.write(id, 3, b"over the end").unwrap();
+    let lost = fixture.lose_everything();
+    assert_eq!(fixture.content("log").unwrap(), "synced");
     assert_eq!((lost.writes, lost.bytes, lost.torn), (1, 12, 0));
 }
 
 #[test]
 fn a_synced_file_is_lost_if_its_directory_was_not_synced() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "log", b"synced");
-    scene.volume.sync(id, false).unwrap();
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "log", b"synced");
+    fixture.volume.sync(id, false).unwrap();
     assert_eq!(
-        scene.lose_everything(),
+        fixture.lose_everything(),
         Lost {
             files: 1,
             ..Lost::default()
         }
     );
-    assert_eq!(scene.content("log"), None);
+    assert_eq!(fixture.content("log"), None);
 }
 
 #[test]
 fn a_rename_that_survives_without_its_content_leaves_an_empty_file() {
-    let scene = Scene::new(UndoLimits::default());
-    let old = scene.file(ROOT, "state", b"old");
-    scene.volume.sync(old, false).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene.file(ROOT, "state.new", b"new");
-    scene
+    let fixture = Fixture::new(UndoLimits::default());
+    let old = fixture.file(ROOT, "state", b"old");
+    fixture.volume.sync(old, false).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture.file(ROOT, "state.new", b"new");
+    fixture
         .volume
         .rename(
             (ROOT, name("state.new")),
@@ -124,20 +124,20 @@ fn a_rename_that_survives_without_its_content_leaves_an_empty_file() {
             RenameFlags::empty(),
         )
         .unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    assert_eq!(scene.lose_everything().bytes, 3);
-    assert_eq!(scene.content("state").unwrap(), "");
+    fixture.volume.sync_dir(ROOT).unwrap();
+    assert_eq!(fixture.lose_everything().bytes, 3);
+    assert_eq!(fixture.content("state").unwrap(), "");
 }
 
 #[test]
 fn undoing_a_rename_restores_the_replaced_file() {
-    let scene = Scene::new(UndoLimits::default());
-    let old = scene.file(ROOT, "state", b"old");
-    let new = scene.file(ROOT, "state.new", b"new");
-    scene.volume.sync(old, false).unwrap();
-    scene.volume.sync(new, false).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene
+    let fixture = Fixture::new(UndoLimits::default());
+    let old = fixture.file(ROOT, "state", b"old");
+    let new = fixture.file(ROOT, "state.new", b"new");
+    fixture.volume.sync(old, false).unwrap();
+    fixture.volume.sync(new, false).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture
         .volume
         .rename(
             (ROOT, name("state.new")),
@@ -145,13 +145,13 @@ fn undoing_a_rename_restores_the_replaced_file() {
             RenameFlags::empty(),
         )
         .unwrap();
-    assert_eq!(scene.content("state").unwrap(), "new");
-    let lost = scene.lose_everything();
+    assert_eq!(fixture.content("state").unwrap(), "new");
+    let lost = fixture.lose_everything();
     assert_eq!((lost.renames, lost.removals), (1, 1));
     assert_eq!(
         (
-            scene.content("state").unwrap(),
-            scene.content("state.new").unwrap()
+            fixture.content("state").unwrap(),
+            fixture.content("state.new").unwrap()
         ),
         ("old".into(), "new".into())
     );
@@ -159,11 +159,11 @@ fn undoing_a_rename_restores_the_replaced_file() {
 
 #[test]
 fn undoing_a_removal_restores_the_synced_content() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "wal", b"synced");
-    scene.volume.sync(id, false).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "wal", b"synced");
+    fixture.volume.sync(id, false).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture
         .volume
         .set_attributes(
             id,
@@ -173,73 +173,73 @@ fn undoing_a_removal_restores_the_synced_content() {
             },
         )
         .unwrap();
-    scene.volume.remove(ROOT, name("wal"), false).unwrap();
-    assert_eq!(scene.content("wal"), None);
-    assert_eq!(scene.lose_everything().removals, 1);
-    assert_eq!(scene.content("wal").unwrap(), "synced");
+    fixture.volume.remove(ROOT, name("wal"), false).unwrap();
+    assert_eq!(fixture.content("wal"), None);
+    assert_eq!(fixture.lose_everything().removals, 1);
+    assert_eq!(fixture.content("wal").unwrap(), "synced");
 }
 
 #[test]
 fn a_synced_removal_is_final_and_frees_its_space() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "wal", b"synced");
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene.volume.remove(ROOT, name("wal"), false).unwrap();
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "wal", b"synced");
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture.volume.remove(ROOT, name("wal"), false).unwrap();
     let removed = || {
-        std::fs::read_dir(scene.dir.path().join("removed"))
+        std::fs::read_dir(fixture.dir.path().join("removed"))
             .unwrap()
             .count()
     };
-    scene.volume.sync_dir(ROOT).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
     assert_eq!(removed(), 1, "it is still open");
     let mut buffer = [0; 6];
-    assert_eq!(scene.volume.read(id, 0, &mut buffer).unwrap(), 6);
-    scene.volume.release(id);
-    scene.volume.forget(id, 1);
+    assert_eq!(fixture.volume.read(id, 0, &mut buffer).unwrap(), 6);
+    fixture.volume.release(id);
+    fixture.volume.forget(id, 1);
     assert_eq!(removed(), 0);
-    assert_eq!(scene.lose_everything(), Lost::default());
+    assert_eq!(fixture.lose_everything(), Lost::default());
 }
 
 #[test]
 fn an_unsynced_directory_is_lost_with_its_synced_entries() {
-    let scene = Scene::new(UndoLimits::default());
-    let dir = scene
+    let fixture = Fixture::new(UndoLimits::default());
+    let dir = fixture
         .volume
         .create(ROOT, name("d"), Kind::Directory(0o755), owner())
         .unwrap()
         .id;
-    let inner = scene
+    let inner = fixture
         .volume
         .create(dir, name("e"), Kind::Directory(0o755), owner())
         .unwrap()
         .id;
-    let id = scene.file(inner, "f", b"synced");
-    scene.volume.sync(id, false).unwrap();
-    scene.volume.sync_dir(inner).unwrap();
-    scene.volume.sync_dir(dir).unwrap();
-    assert_eq!(scene.lose_everything().files, 3);
-    assert_eq!(std::fs::read_dir(scene.data()).unwrap().count(), 0);
+    let id = fixture.file(inner, "f", b"synced");
+    fixture.volume.sync(id, false).unwrap();
+    fixture.volume.sync_dir(inner).unwrap();
+    fixture.volume.sync_dir(dir).unwrap();
+    assert_eq!(fixture.lose_everything().files, 3);
+    assert_eq!(std::fs::read_dir(fixture.data()).unwrap().count(), 0);
 }
 
-/// Found by the random test in `model`: the inner directory was synced in the outer one, but the
-/// outer one never was.
+/// Found by the random test in `model`: the inner directory's entry was synced, but the outer directory's
+/// entry never was.
 #[test]
 fn a_durable_file_survives_a_rename_into_unsynced_directories() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "f", b"synced");
-    let old = scene
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "f", b"synced");
+    let old = fixture
         .volume
         .create(ROOT, name("old"), Kind::Directory(0o755), owner())
         .unwrap()
         .id;
-    scene
+    fixture
         .volume
         .rename((ROOT, name("f")), (old, name("f")), RenameFlags::empty())
         .unwrap();
-    scene.volume.sync(id, false).unwrap();
-    scene.volume.sync_dir(old).unwrap();
+    fixture.volume.sync(id, false).unwrap();
+    fixture.volume.sync_dir(old).unwrap();
     let create = |dir, at: &str| {
-        scene
+        fixture
             .volume
             .create(dir, name(at), Kind::Directory(0o755), owner())
             .unwrap()
@@ -247,89 +247,89 @@ fn a_durable_file_survives_a_rename_into_unsynced_directories() {
     };
     let outer = create(ROOT, "outer");
     let inner = create(outer, "inner");
-    scene.volume.sync_dir(outer).unwrap();
-    scene
+    fixture.volume.sync_dir(outer).unwrap();
+    fixture
         .volume
         .rename((old, name("f")), (inner, name("f")), RenameFlags::empty())
         .unwrap();
-    scene.volume.sync_dir(old).unwrap();
-    scene.lose_everything();
-    assert_eq!(scene.content("outer/inner/f").unwrap(), "synced");
+    fixture.volume.sync_dir(old).unwrap();
+    fixture.lose_everything();
+    assert_eq!(fixture.content("outer/inner/f").unwrap(), "synced");
 }
 
 #[test]
 fn dropped_data_is_lost_even_if_a_later_sync_succeeds() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "log", b"old old");
-    scene.volume.sync(id, false).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene.volume.write(id, 0, b"new").unwrap();
-    scene.volume.drop_unsynced_content(id).unwrap();
-    scene.volume.write(id, 4, b"now").unwrap();
-    scene.volume.sync(id, false).unwrap();
-    assert_eq!(scene.content("log").unwrap(), "new now");
-    scene.lose_everything();
-    assert_eq!(scene.content("log").unwrap(), "old now");
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "log", b"old old");
+    fixture.volume.sync(id, false).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture.volume.write(id, 0, b"new").unwrap();
+    fixture.volume.drop_unsynced_content(id).unwrap();
+    fixture.volume.write(id, 4, b"now").unwrap();
+    fixture.volume.sync(id, false).unwrap();
+    assert_eq!(fixture.content("log").unwrap(), "new now");
+    fixture.lose_everything();
+    assert_eq!(fixture.content("log").unwrap(), "old now");
 }
 
 #[test]
 fn dropped_data_that_is_written_again_is_covered_by_the_next_sync() {
-    let scene = Scene::new(UndoLimits::default());
-    let id = scene.file(ROOT, "log", b"old old");
-    scene.volume.sync(id, false).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
-    scene.volume.write(id, 0, b"new").unwrap();
-    scene.volume.drop_unsynced_content(id).unwrap();
-    scene.volume.write(id, 0, b"now").unwrap();
-    scene.volume.sync(id, false).unwrap();
-    assert!(!scene.lose_everything().anything());
-    assert_eq!(scene.content("log").unwrap(), "now old");
+    let fixture = Fixture::new(UndoLimits::default());
+    let id = fixture.file(ROOT, "log", b"old old");
+    fixture.volume.sync(id, false).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
+    fixture.volume.write(id, 0, b"new").unwrap();
+    fixture.volume.drop_unsynced_content(id).unwrap();
+    fixture.volume.write(id, 0, b"now").unwrap();
+    fixture.volume.sync(id, false).unwrap();
+    assert!(!fixture.lose_everything().anything());
+    assert_eq!(fixture.content("log").unwrap(), "now old");
 }
 
 #[test]
 fn a_file_counts_as_written_back_if_its_old_bytes_do_not_fit() {
-    let scene = Scene::new(UndoLimits {
+    let fixture = Fixture::new(UndoLimits {
         memory: 4096,
         file: 8192,
     });
-    let id = scene.file(ROOT, "big", &[1; 20_000]);
-    scene.volume.sync(id, false).unwrap();
-    scene.volume.sync_dir(ROOT).unwrap();
+    let id = fixture.file(ROOT, "big", &[1; 20_000]);
+    fixture.volume.sync(id, false).unwrap();
+    fixture.volume.sync_dir(ROOT).unwrap();
     for offset in [0, 4_000, 8_000] {
-        scene.volume.write(id, offset, &[2; 4_000]).unwrap();
+        fixture.volume.write(id, offset, &[2; 4_000]).unwrap();
     }
-    scene.volume.write(id, 12_000, &[2; 4_000]).unwrap();
-    assert!(!scene.lose_everything().anything());
+    fixture.volume.write(id, 12_000, &[2; 4_000]).unwrap();
+    assert!(!fixture.lose_everything().anything());
     assert_eq!(
-        std::fs::read(scene.data().join("big")).unwrap()[..16_000],
+        std::fs::read(fixture.data().join("big")).unwrap()[..16_000],
         [2; 16_000]
     );
 }
 
 #[test]
-fn names_that_lead_out_of_a_directory_are_refused() {
-    let scene = Scene::new(UndoLimits::default());
-    std::fs::write(scene.dir.path().join("secret"), "").unwrap();
+fn names_that_escape_a_directory_are_rejected() {
+    let fixture = Fixture::new(UndoLimits::default());
+    std::fs::write(fixture.dir.path().join("secret"), "").unwrap();
     for out in ["..", ".", "../secret", "a/b", ""] {
         assert_eq!(
-            scene.volume.lookup(ROOT, name(out)).unwrap_err(),
+            fixture.volume.lookup(ROOT, name(out)).unwrap_err(),
             Errno::EINVAL,
             "{out:?}"
         );
         assert_eq!(
-            scene.volume.remove(ROOT, name(out), false).unwrap_err(),
+            fixture.volume.remove(ROOT, name(out), false).unwrap_err(),
             Errno::EINVAL,
             "{out:?}"
         );
         assert!(
-            scene
+            fixture
                 .volume
                 .create(ROOT, name(out), Kind::File(0o644), OWNER)
                 .is_err(),
             "{out:?}"
         );
         assert!(
-            scene
+            fixture
                 .volume
                 .rename((ROOT, name(out)), (ROOT, name("x")), RenameFlags::empty())
                 .is_err()
@@ -339,17 +339,17 @@ fn names_that_lead_out_of_a_directory_are_refused() {
 
 #[test]
 fn a_symbolic_link_is_not_followed() {
-    let scene = Scene::new(UndoLimits::default());
-    std::fs::write(scene.dir.path().join("secret"), "out of reach").unwrap();
-    let link = scene
+    let fixture = Fixture::new(UndoLimits::default());
+    std::fs::write(fixture.dir.path().join("secret"), "out of reach").unwrap();
+    let link = fixture
         .volume
         .create(ROOT, name("link"), Kind::Symlink("../secret".as_ref()), owner())
         .unwrap()
         .id;
-    assert_eq!(scene.volume.read_link(link).unwrap(), "../secret");
-    assert_eq!(scene.volume.open(link).unwrap_err(), Errno::EINVAL);
+    assert_eq!(fixture.volume.read_link(link).unwrap(), "../secret");
+    assert_eq!(fixture.volume.open(link).unwrap_err(), Errno::EINVAL);
     assert_eq!(
-        scene.volume.read(link, 0, &mut [0; 8]).unwrap_err(),
+        fixture.volume.read(link, 0, &mut [0; 8]).unwrap_err(),
         Errno::EINVAL
     );
 }

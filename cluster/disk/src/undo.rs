@@ -1,7 +1,7 @@
-//! Stores the old bytes of overwritten ranges until the new ones are synced: in memory up to a
-//! limit, then in a file, then not at all.
+//! Stores the old bytes of overwritten ranges until the new bytes are synced. They go to memory up to a
+//! limit, then to an overflow file; when that is full too, they are not stored.
 //!
-//! The file is unlinked right after its creation, so that it never outlives the harness.
+//! The overflow file is unlinked right after its creation, so that it never outlives the harness.
 
 use crate::lock;
 use nix::errno::Errno;
@@ -40,7 +40,7 @@ impl Default for UndoLimits {
 #[derive(Debug)]
 pub enum OldBytes {
     Memory(Box<[u8]>),
-    /// In the file.
+    /// In the overflow file.
     File {
         at: u64,
         len: u64,
@@ -68,14 +68,14 @@ pub struct UndoStore {
 struct Overflow {
     dir: Arc<OwnedFd>,
     file: Option<File>,
-    /// Where the next bytes go.
+    /// The offset for the next write.
     end: u64,
     /// How many of the bytes before `end` are still needed.
     live: u64,
 }
 
 impl UndoStore {
-    /// Creates a store. It creates its file in `dir` when it needs one.
+    /// Creates a store. The overflow file is created in `dir` on demand.
     pub fn new(dir: Arc<OwnedFd>, limits: UndoLimits) -> UndoStore {
         UndoStore {
             limits,

@@ -1,9 +1,9 @@
-//! The files and directories of a disk by number, and everything about them that is not synced.
+//! The files and directories of a disk, indexed by number, with all their unsynced state.
 //!
-//! All changes apply at once to the *backing* directory. They go through descriptors (openat and
-//! the like), never through paths or symbolic links, so that nothing outside can be reached.
-//! Removed and replaced files move to a second directory on the same file system, the *trash*,
-//! until their removal is synced.
+//! All changes apply immediately to the *backing* directory. They go through file descriptors (openat and
+//! similar calls), never through paths or symbolic links, so that nothing outside the directory is reachable.
+//! Removed and replaced files move to a second directory on the same file system, the *trash*, until their
+//! removal is synced.
 //!
 //! ```text
 //!   numbers and names -> the backing directory     the current state that the node sees
@@ -11,10 +11,9 @@
 //!   journal           -> trash                     each directory as of its last sync
 //! ```
 //!
-//! There is one descriptor per directory that was ever accessed, and one per open file.
+//! There is one file descriptor per directory that was ever accessed, and one per open file.
 //!
-//! Read next: `nodes` for the known files, `names` for changes of directories, `loss` for power
-//! failures.
+//! Read next: `nodes` for the known files, `names` for directory changes, `loss` for power failures.
 
 mod loss;
 mod names;
@@ -46,17 +45,17 @@ use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGua
 /// Number of the root directory, required by FUSE.
 pub const ROOT: Id = 1;
 
-/// Number of the trash directory. No inode has it.
+/// Number of the trash directory. No real inode has this number.
 const TRASH: Id = u64::MAX;
 
-/// Number for a file whose inode number is that of [`ROOT`].
+/// Substitute number for a file whose backing inode number equals [`ROOT`].
 const ROOT_INODE_ALIAS: Id = u64::MAX - 1;
 
 /// A file or directory that was reported to the kernel.
 #[derive(Debug, Clone, Copy)]
 pub struct Entry {
     pub id: Id,
-    /// Its attributes; `st_ino` is its number.
+    /// The attributes, with `st_ino` set to `id`.
     pub stat: FileStat,
 }
 
@@ -68,7 +67,7 @@ pub struct DirEntry {
     pub name: OsString,
 }
 
-/// Changes to a file's attributes. `None` leaves one as it is.
+/// Changes to a file's attributes. `None` leaves an attribute unchanged.
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Attributes {
     pub mode: Option<u32>,
@@ -120,12 +119,12 @@ impl Volume {
         })
     }
 
-    /// Looks up a name. The kernel knows the file from then on, until it forgets it.
+    /// Looks up a name and increments the file's lookup count. The kernel knows the file until it forgets it.
     pub fn lookup(&self, parent: Id, name: &OsStr) -> Result<Entry, Errno> {
         self.write_state().lookup(parent, name)
     }
 
-    /// The kernel forgets this many lookups of a file.
+    /// Decrements a file's lookup count by `lookups`.
     pub fn forget(&self, id: Id, lookups: u64) {
         let mut state = self.write_state();
         if let Some(node) = state.nodes.get_mut(&id)
@@ -145,7 +144,7 @@ impl Volume {
         self.read_state().stat(id)
     }
 
-    /// Changes attributes and returns the new ones. A power failure can revert only the size.
+    /// Changes attributes and returns the new attributes. A power failure can revert only the size.
     pub fn set_attributes(&self, id: Id, change: &Attributes) -> Result<FileStat, Errno> {
         if let Some(size) = change.size {
             let (file, body) = self.backing_file(id)?;
@@ -164,7 +163,7 @@ impl Volume {
             fchownat(&dir, name, uid, gid, AtFlags::AT_SYMLINK_NOFOLLOW)?;
         }
         if let Some(mode) = change.mode {
-            // Linux has neither permissions of symbolic links nor a call to change them.
+            // Linux has no permissions on symbolic links, and no call to change them.
             if SFlag::from_bits_truncate(state.stat(id)?.st_mode) & SFlag::S_IFMT == SFlag::S_IFLNK {
                 return Err(Errno::EOPNOTSUPP);
             }
@@ -243,7 +242,7 @@ impl Volume {
         Ok(())
     }
 
-    /// Ends one use of an open file. The last one closes it.
+    /// Releases one use of an open file. The last release closes the backing file.
     pub fn release(&self, id: Id) {
         let Ok(body) = self.read_state().file(id) else {
             return;
@@ -305,7 +304,7 @@ impl Volume {
         }
     }
 
-    /// Handles a failed sync after which no later sync writes the current changes.
+    /// Handles a failed sync: marks the dirty bytes as dropped, so that no later sync writes them.
     pub fn drop_unsynced_content(&self, id: Id) -> Result<(), Errno> {
         let body = self.read_state().file(id)?;
         lock(&body).content.drop_unsynced();
@@ -356,7 +355,7 @@ impl Volume {
         fstatvfs(&*self.read_state().root)
     }
 
-    /// All files whose content the kernel may have cached.
+    /// All files that may be in the kernel's page cache.
     pub fn files(&self) -> Vec<Id> {
         let state = self.read_state();
         let files = state.nodes.iter();
@@ -392,7 +391,7 @@ fn open_dir(parent: &OwnedFd, name: &OsStr) -> Result<OwnedFd, Errno> {
     openat(parent, name, flags, Mode::empty())
 }
 
-/// Refuses names that would lead out of their directory. The kernel never sends them.
+/// Rejects names that would escape their directory. The kernel never sends such names.
 fn check_name(name: &OsStr) -> Result<&OsStr, Errno> {
     let bytes = name.as_bytes();
     if bytes.is_empty() || bytes.contains(&b'/') || bytes == b"." || bytes == b".." {

@@ -1,7 +1,7 @@
-//! Archives of `docker save` and `podman save`, and folders in OCI layout.
+//! Reads archives from `docker save` and `podman save`, and directories in OCI layout.
 //!
-//! Both formats are understood: `manifest.json` is Docker's, `index.json` that of the
-//! [OCI layout](https://github.com/opencontainers/image-spec/blob/main/image-layout.md).
+//! Both index formats are supported: Docker's `manifest.json`, and the `index.json` of the [OCI
+//! layout](https://github.com/opencontainers/image-spec/blob/main/image-layout.md).
 
 use std::collections::{HashMap, HashSet};
 use std::fs::{self, File};
@@ -27,16 +27,17 @@ pub struct Archive {
 }
 
 enum Place {
-    /// A folder with the files under their own names.
+    /// A directory that contains the files under their original names.
     Folder(PathBuf),
-    /// Copies of the files, which the archive has in any order, and their places by name.
+    /// Temporary copies of the files, by name. A tar stream can hold its files in any order, so they are
+    /// extracted first.
     Copies {
         files: HashMap<PathBuf, PathBuf>,
         _folder: TempDir,
     },
 }
 
-/// An image of an archive.
+/// An image in an archive.
 pub struct Found {
     pub id: Digest,
     pub file: ConfigFile,
@@ -55,7 +56,7 @@ struct Listed {
 }
 
 impl Archive {
-    /// Opens an archive or a folder. Files of the archive are copied to `temporary`.
+    /// Opens an archive or a directory. The files of an archive are copied to `temporary`.
     pub fn open(
         path: &Path,
         temporary: TempDir,
@@ -99,7 +100,7 @@ impl Archive {
                     progress.advance(entry.size());
                     files.insert(name, place);
                 }
-                // Layers that are equal are stored once.
+                // Identical layers are stored once, with symbolic links for the duplicates.
                 (EntryType::Symlink, Some(target)) => {
                     links.push((clean(&name.parent().unwrap_or(&name).join(target))?, name));
                 }
@@ -124,7 +125,7 @@ impl Archive {
         Ok(Archive { place })
     }
 
-    /// The image with this ID, or the one for this platform.
+    /// Finds the image with this ID or, without an ID, the image for this platform.
     pub fn image(&self, id: Option<&Digest>, wanted: &Platform) -> Result<Found, Problem> {
         let mut images = self.images()?;
         if let Some(id) = id {
@@ -164,26 +165,26 @@ impl Archive {
                 images.push(image);
             }
         };
-        if let Some(list) = self.small("manifest.json")? {
+        if let Some(list) = self.read_document("manifest.json")? {
             let list: Vec<Listed> =
                 serde_json::from_slice(&list).map_err(|error| no_image(&error.to_string()))?;
             for listed in list {
                 let config = self
-                    .small(&listed.config)?
+                    .read_document(&listed.config)?
                     .ok_or_else(|| no_image("it lacks the config"))?;
                 add(self.found(&config, listed.layers, listed.repo_tags.unwrap_or_default())?);
             }
-        } else if let Some(index) = self.small("index.json")? {
+        } else if let Some(index) = self.read_document("index.json")? {
             let mut documents = vec![Document::parse(&index)?];
             let mut listed = Vec::new();
-            // Each is read when it is its turn, and once, however often it is listed.
+            // Read each manifest lazily and only once, however often it is listed.
             let mut seen = HashSet::new();
             loop {
                 let Some(document) = documents.pop() else {
                     let Some(next): Option<Descriptor> = listed.pop() else {
                         break;
                     };
-                    // Those for other platforms may be listed without being there.
+                    // Manifests for other platforms may be listed but absent.
                     if seen.insert(next.digest.clone())
                         && let Some(content) = self.blob(&next)?
                     {
@@ -219,9 +220,9 @@ impl Archive {
         })
     }
 
-    /// A manifest or config. Verified, so that no index can contain itself.
+    /// Reads a manifest or config. The digest is verified, so an index cannot contain itself.
     fn blob(&self, wanted: &Descriptor) -> Result<Option<Vec<u8>>, Problem> {
-        let Some(content) = self.small(&blob_name(&wanted.digest))? else {
+        let Some(content) = self.read_document(&blob_name(&wanted.digest))? else {
             return Ok(None);
         };
         wanted
@@ -230,7 +231,7 @@ impl Archive {
         Ok(Some(content))
     }
 
-    fn small(&self, name: &str) -> Result<Option<Vec<u8>>, Problem> {
+    fn read_document(&self, name: &str) -> Result<Option<Vec<u8>>, Problem> {
         let Some(path) = self.path(name) else {
             return Ok(None);
         };
@@ -255,6 +256,6 @@ fn blob_name(digest: &Digest) -> String {
 
 fn no_image(reason: &str) -> Problem {
     Problem::NotAnImage {
-        reason: format!("this is no archive of an image: {}", visible(reason, 200)),
+        reason: format!("this is not an image archive: {}", visible(reason, 200)),
     }
 }

@@ -1,8 +1,8 @@
-//! How the program of an image is started, as its config says.
+//! The image config, which defines how the image's program is started.
 //!
-//! Follows the [image specification](https://github.com/opencontainers/image-spec/blob/main/config.md)
-//! and Docker's `Healthcheck`, which that leaves out. The crate `oci-spec` lacks `Healthcheck` and `Shell`, and
-//! rejects a `null` list of layers, so the few fields that are needed are declared here.
+//! Follows the [image specification](https://github.com/opencontainers/image-spec/blob/main/config.md), plus
+//! Docker's `Healthcheck` extension. The `oci-spec` crate lacks `Healthcheck` and `Shell`, and rejects a
+//! `null` list of layers, so the few fields that are needed are declared here.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -12,14 +12,14 @@ use serde::{Deserialize, Serialize};
 use crate::digest::Digest;
 use crate::{Platform, error::Problem};
 
-/// Command, environment and folders of an image.
+/// The command, environment and directories of an image.
 ///
-/// The texts are the image's own: print them only after escaping. None has a NUL byte.
+/// The strings come from the image and are untrusted: escape them before printing. They contain no NUL bytes.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Config {
-    /// Begins the command, whatever arguments the user gives.
+    /// The start of the command, regardless of the user's arguments.
     pub entrypoint: Vec<String>,
-    /// Arguments if the user gives none, or the whole command without an entrypoint.
+    /// The default arguments, or the whole command if there is no entrypoint.
     pub command: Vec<String>,
     /// Environment variables, in the order of the image.
     pub env: Vec<(String, String)>,
@@ -27,39 +27,39 @@ pub struct Config {
     pub user: String,
     /// Absolute path, `/` by default.
     pub working_dir: String,
-    /// Folders for data, which exist in the image's root.
+    /// Data directories. They exist in the image's root file system.
     pub volumes: Vec<Volume>,
-    /// Signal that asks the program to stop, such as `SIGINT`.
+    /// The signal that requests a graceful shutdown, such as `SIGINT`.
     pub stop_signal: Option<String>,
-    /// Tells whether the program is ready.
+    /// The check that reports whether the program is ready.
     pub health: Option<HealthCheck>,
     /// TCP ports on which the program listens.
     pub ports: Vec<u16>,
 }
 
-/// A folder whose content outlives a container.
+/// A directory whose content outlives a container.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Volume {
     /// Absolute path in the image.
     pub path: String,
-    /// ID of the owner that the layers recorded, 0 if none did.
+    /// The owner's user ID as recorded in the layers, or 0 if none is recorded.
     pub user: u32,
-    /// ID of the group, likewise.
+    /// The group ID as recorded in the layers, or 0 if none is recorded.
     pub group: u32,
 }
 
-/// A command that succeeds once the program works.
+/// A command that succeeds once the program is healthy.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HealthCheck {
     /// Program and arguments.
     pub test: Vec<String>,
-    /// A check that takes longer has failed.
+    /// Time limit of one check.
     pub timeout: Duration,
-    /// Failures this early do not count.
+    /// Failures during this initial period do not count.
     pub start_period: Duration,
 }
 
-/// A config together with what the other modules need of its file.
+/// A parsed config file: the config, plus the platform and the layer digests.
 pub(crate) struct ConfigFile {
     pub platform: Platform,
     /// Digests of the layers before compression.
@@ -67,7 +67,7 @@ pub(crate) struct ConfigFile {
     pub config: Config,
 }
 
-/// The file itself. Every part may be `null`.
+/// The JSON structure of the config file. Every optional part may be `null`.
 #[derive(Deserialize)]
 struct Raw {
     architecture: String,
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn no_text_has_a_nul_byte() {
+    fn a_config_with_a_nul_byte_is_rejected() {
         assert!(parse(r#"{"Cmd":["a\u0000b"]}"#).is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! SHA-256 digests, by which images name their parts.
+//! SHA-256 digests, which identify the parts of an image.
 
 use std::fmt;
 use std::io::{self, Read};
@@ -18,12 +18,12 @@ impl Digest {
         Digest::from_hash(Sha256::digest(bytes).as_slice())
     }
 
-    /// The digits alone, which serve as names of files.
+    /// The hexadecimal digits alone, for use as a file name.
     pub fn hex(&self) -> &str {
         &self.0["sha256:".len()..]
     }
 
-    /// Compares with the digest of what was received. `part` names that in the error.
+    /// Compares this digest with the digest of the received data. `part` names the data in the error.
     pub fn check(&self, actual: &Digest, part: &str) -> Result<(), Problem> {
         match self == actual {
             true => Ok(()),
@@ -104,13 +104,13 @@ mod tests {
     const EMPTY: &str = "sha256:e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
 
     #[test]
-    fn digests_are_written_as_images_write_them() {
+    fn digests_use_the_oci_format() {
         assert_eq!(Digest::of(b"").to_string(), EMPTY);
         assert_eq!(Hashing::new(io::empty()).digest().to_string(), EMPTY);
     }
 
     #[test]
-    fn a_digest_that_would_leave_its_folder_is_refused() {
+    fn malformed_and_path_traversal_digests_are_rejected() {
         for text in [
             "sha256:../../etc/passwd",
             "sha512:00",

@@ -1,4 +1,4 @@
-//! Images of Docker or Podman on this machine.
+//! Images from a local Docker or Podman engine.
 
 use std::fs::File;
 use std::io::Read;
@@ -13,36 +13,36 @@ use crate::program;
 use crate::source::Name;
 use history::text::visible;
 
-/// An engine that does not answer by then counts as missing.
-const ANSWER_TIME: Duration = Duration::from_secs(5);
+/// An engine that does not respond within this time counts as missing.
+const INSPECT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// ID, platform and digests in registries. Both engines know these fields.
+/// Prints the ID, platform and registry digests. Both engines support these fields.
 const FORMAT: &str = "{{.Id}} {{.Os}}/{{.Architecture}}{{range .RepoDigests}} {{.}}{{end}}";
 
-/// An image that a local engine has.
+/// An image in a local engine.
 #[derive(Debug)]
 pub struct Local {
     program: PathBuf,
-    /// The name that the engine knows.
+    /// The image's name in the engine.
     name: String,
-    /// The engine's ID: the digest of the config, or of the manifest if it uses containerd.
+    /// The engine's image ID: the digest of the config, or of the manifest if the engine uses containerd.
     pub id: Digest,
-    /// The digest by which the registry knows the image, or else the ID.
+    /// The image's registry digest, or the ID if it has none.
     pub digest: Digest,
 }
 
-/// Asks one engine after the other for an image. Those that are not installed or not running have none.
+/// Looks for an image in each engine in turn. Engines that are not installed or not running are skipped.
 pub fn find(engines: &[PathBuf], name: &Name, wanted: &Platform) -> Option<Local> {
     let typed = name.to_string();
-    // An image that was never in a registry has no digest but its ID.
+    // An image that was never in a registry is pinned by its ID, so also try the digest as an ID.
     let texts = [Some(typed), name.digest.as_ref().map(Digest::to_string)];
     let asked = engines
         .iter()
         .flat_map(|program| texts.iter().flatten().map(move |text| (program, text)));
     asked.into_iter().find_map(|(program, text)| {
         let arguments = ["image", "inspect", "--format", FORMAT, text];
-        let answer = program::ask(program, &arguments, "", ANSWER_TIME)?;
-        let (id, digest) = read(&answer, name, wanted)?;
+        let output = program::capture_output(program, &arguments, "", INSPECT_TIMEOUT)?;
+        let (id, digest) = read(&output, name, wanted)?;
         Some(Local {
             program: program.clone(),
             name: text.clone(),
@@ -52,11 +52,11 @@ pub fn find(engines: &[PathBuf], name: &Name, wanted: &Platform) -> Option<Local
     })
 }
 
-/// Reads the answer, unless the image is for another platform.
-fn read(answer: &str, name: &Name, wanted: &Platform) -> Option<(Digest, Digest)> {
-    let mut words = answer.split_whitespace();
+/// Parses the output of `image inspect`. Returns `None` if the image is for another platform.
+fn read(output: &str, name: &Name, wanted: &Platform) -> Option<(Digest, Digest)> {
+    let mut words = output.split_whitespace();
     let id = words.next()?;
-    // Podman leaves the algorithm out.
+    // Podman omits the `sha256:` prefix.
     let id = Digest::try_from(format!("sha256:{}", id.trim_start_matches("sha256:"))).ok()?;
     if !wanted.accepts(&words.next()?.parse().ok()?) {
         return None;
@@ -69,7 +69,7 @@ fn read(answer: &str, name: &Name, wanted: &Platform) -> Option<(Digest, Digest)
 }
 
 impl Local {
-    /// Lets the engine write an archive of the image, and `read` read it.
+    /// Runs the engine's `save` command and passes the archive stream to `read`.
     pub fn save<T>(&self, read: impl FnOnce(&mut dyn Read) -> Result<T, Problem>) -> Result<T, Problem> {
         let failed = |message: &str| {
             let program = self.program.file_name().unwrap_or_default().to_string_lossy();
@@ -89,11 +89,11 @@ impl Local {
             Some(content) => read(content),
             None => Err(failed("no output")),
         };
-        // Without a reader, the engine ends even if it has more to say.
+        // Closing the pipe makes the engine exit even if it has more output.
         drop(child.stdout.take());
         let status = child.wait().map_err(|error| failed(&error.to_string()))?;
         match result {
-            // It has no content if the engine failed.
+            // If the engine failed, the archive is empty, so report the engine's error instead.
             Ok(_) | Err(Problem::NotAnImage { .. }) if !status.success() => Err(failed(&text(errors))),
             result => result,
         }
@@ -117,7 +117,7 @@ mod tests {
     fn the_digest_of_the_same_repository_is_used() {
         let [id, other, own] = [b"a", b"b", b"c"].map(|text| Digest::of(text));
         let wanted = "linux/amd64".parse().unwrap();
-        let read = |answer: String| read(&answer, &"redis:7".parse().unwrap(), &wanted);
+        let read = |output: String| read(&output, &"redis:7".parse().unwrap(), &wanted);
         let pushed = format!("{id} linux/amd64 quay.io/x/redis@{other} redis@{own}\n");
         assert_eq!(read(pushed), Some((id.clone(), own)));
         let built = format!("{} linux/amd64\n", id.hex());

@@ -1,4 +1,4 @@
-//! Errors of this crate: which image, what is wrong with it, and the way out.
+//! Errors of this crate. Each names the image, the problem and a remedy.
 
 use history::text::{file_size, visible};
 use std::io;
@@ -8,15 +8,15 @@ use std::path::{Path, PathBuf};
 #[derive(Debug, thiserror::Error)]
 #[error("{image}: {problem}")]
 pub struct ImageError {
-    /// The image as the user typed it.
+    /// The image as given by the user.
     pub image: String,
-    /// Its problem, to match on.
+    /// The problem, for callers to match on.
     pub problem: Problem,
 }
 
-/// What can be wrong with an image. Only the problems by which a caller decides have a variant of their own.
+/// A problem with an image. Only the problems that callers need to distinguish have a separate variant.
 ///
-/// Text from servers and archives in it is printable and short.
+/// Text from servers and archives is escaped and truncated.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the messages say it")]
@@ -62,7 +62,7 @@ impl Problem {
         }
     }
 
-    /// An image that breaks a rule of its format.
+    /// An image that violates its format.
     pub(crate) fn damaged(reason: impl ToString) -> Problem {
         Problem::Damaged {
             reason: visible(&reason.to_string(), 200),
@@ -75,11 +75,11 @@ impl Problem {
 
     pub(crate) fn too_large(limit: u64, what: &str) -> Problem {
         Problem::Other(format!(
-            "the image has more than {limit} {what}, which is not unpacked"
+            "the image has more than {limit} {what}, so it is not unpacked"
         ))
     }
 
-    /// For `map_err`: an operation on `path` that failed.
+    /// For `map_err`: converts the error of an I/O operation on `path`.
     pub(crate) fn at<E: Into<io::Error>>(path: &Path) -> impl FnOnce(E) -> Problem {
         move |source| {
             let source = source.into();
@@ -117,13 +117,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn text_from_outside_is_short_and_printable() {
+    fn untrusted_text_is_escaped_and_truncated() {
         assert_eq!(visible("\u{1b}[2Jhi\n", 100), "\\u{1b}[2Jhi\\u{a}");
         assert_eq!(visible("äöüß", 3), "äöü…");
     }
 
     #[test]
-    fn messages_name_the_image_and_the_way_out() {
+    fn messages_name_the_image_and_a_remedy() {
         let registry = "quay.io".to_owned();
         assert_eq!(
             Problem::LoginNeeded { registry }.of("etcd").to_string(),

@@ -6,21 +6,21 @@ use std::sync::Arc;
 
 use crate::{Config, ImageError, Platform, User, user};
 
-/// An unpacked image. No process deletes it as long as this value exists.
+/// An unpacked image. No process deletes the image while this value exists.
 #[derive(Debug, Clone)]
 pub struct Image {
-    /// The name or path as the user typed it.
+    /// The name or path as given by the user.
     pub name: String,
     /// Digest of the config, `sha256:…`, which Docker calls the image ID.
     pub id: String,
-    /// Text that names exactly this image later on: `docker.io/library/redis@sha256:…` with the digest
-    /// of the manifest, or `./redis.tar@sha256:…` with the ID.
+    /// A reference that pins exactly this image: `docker.io/library/redis@sha256:…` with the manifest digest,
+    /// or `./redis.tar@sha256:…` with the image ID.
     pub pinned: String,
-    /// The unpacked root file system. Other runs use it too, so nothing may write to it.
+    /// The unpacked root file system. It is shared with other runs, so it must not be modified.
     pub root: PathBuf,
-    /// What the programs in it are compiled for.
+    /// The platform that the image's programs are compiled for.
     pub platform: Platform,
-    /// How its program is started.
+    /// How the image's program is started.
     pub config: Config,
     pub(crate) _in_use: Arc<File>,
 }

@@ -1,4 +1,4 @@
-//! Container images: finds, verifies and unpacks them, without Docker and without root.
+//! Finds, verifies and unpacks container images, without Docker and without root.
 //!
 //! ```no_run
 //! # fn main() -> Result<(), images::ImageError> {
@@ -13,11 +13,11 @@
 //! # }
 //! ```
 //!
-//! [`Store::fetch`] is the main path: a registry, a local engine or an archive has the config and the
-//! layers of an image, and `unpack` puts the layers into one folder. This crate runs nothing of an
-//! image.
+//! [`Store::fetch`] is the main entry point. It gets an image's config and layers from a registry, a local
+//! engine or an archive, and `unpack` merges the layers into one directory. This crate never executes
+//! anything from an image.
 
-// Elsewhere, `harness/build.rs` ends the build.
+// On other operating systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
 mod archive;

@@ -16,11 +16,11 @@ const SIZE_MAX: u64 = 4 << 20;
 pub struct Descriptor {
     pub digest: Digest,
     pub size: u64,
-    /// In an index: what the manifest is for.
+    /// In an index: the platform of the manifest.
     pub platform: Option<Platform>,
 }
 
-/// What a registry or an archive has under a name.
+/// The index or manifest that a name resolves to in a registry or an archive.
 pub enum Document {
     Index(Vec<Descriptor>),
     Manifest {
@@ -50,13 +50,13 @@ impl Document {
                 ..
             } => Ok(Document::Manifest { config, layers }),
             _ => Err(Problem::damaged(
-                "its manifest has no layers, or is of Docker's first format",
+                "its manifest has no layers, or uses Docker manifest schema 1",
             )),
         }
     }
 }
 
-/// Reads a manifest, index or config, up to the first byte that [`check_size`] refuses.
+/// Reads a manifest, index or config. Stops one byte past the limit, so that [`check_size`] can reject it.
 pub fn read(file: impl Read) -> io::Result<Vec<u8>> {
     let mut content = Vec::new();
     file.take(SIZE_MAX + 1).read_to_end(&mut content)?;
@@ -70,7 +70,8 @@ pub fn check_size(content: Vec<u8>) -> Result<Vec<u8>, Problem> {
     }
 }
 
-/// The manifest for a platform: of several, the one without a variant or else the first.
+/// Chooses the manifest for a platform. If several match, prefers an exact variant match (usually no
+/// variant), and otherwise takes the first.
 pub fn choose<'a>(manifests: &'a [Descriptor], wanted: &Platform) -> Result<&'a Descriptor, Problem> {
     let platforms = manifests
         .iter()

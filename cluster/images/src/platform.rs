@@ -1,4 +1,4 @@
-//! Operating system and processor that an image is for.
+//! The operating system and CPU architecture of an image.
 
 use std::fmt;
 use std::str::FromStr;
@@ -8,20 +8,20 @@ use serde::{Deserialize, Serialize};
 use crate::{ImageError, error::Problem};
 use history::text::visible;
 
-/// Operating system and processor, such as `linux/amd64` or `linux/arm/v7`.
+/// An operating system and CPU architecture, such as `linux/amd64` or `linux/arm/v7`.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Platform {
     /// Usually `linux`.
     pub os: String,
-    /// As images call it: `amd64`, `arm64`.
+    /// The architecture in OCI naming: `amd64`, `arm64`.
     pub architecture: String,
-    /// Version of the processor, such as `v7`.
+    /// The CPU variant, such as `v7`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
 }
 
 impl Platform {
-    /// Linux on this machine's processor.
+    /// Linux on this machine's architecture.
     pub fn of_machine() -> Platform {
         Platform {
             os: "linux".to_owned(),
@@ -30,7 +30,7 @@ impl Platform {
         }
     }
 
-    /// The problem of an image for another platform.
+    /// The error for an image that was built for another platform.
     pub(crate) fn mismatch(&self, actual: &Platform) -> Problem {
         let actual = visible(&actual.to_string(), 100);
         Problem::Other(format!(
@@ -38,7 +38,7 @@ impl Platform {
         ))
     }
 
-    /// Whether an image for `offered` suits. A missing variant suits any.
+    /// Whether an image for `offered` is suitable. A missing variant matches any variant.
     pub(crate) fn accepts(&self, offered: &Platform) -> bool {
         let variants = self.variant.as_deref().zip(offered.variant.as_deref());
         self.os == offered.os
@@ -47,7 +47,7 @@ impl Platform {
     }
 }
 
-/// The name in images, for the names that `uname` and Rust use.
+/// Maps the architecture names of `uname` and Rust to OCI names.
 fn architecture(name: &str) -> &str {
     match name {
         "x86_64" => "amd64",

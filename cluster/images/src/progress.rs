@@ -1,16 +1,16 @@
-//! What a fetch tells its caller while it works.
+//! Progress reporting for fetches.
 
 use std::time::Duration;
 
-/// Receives the steps of a fetch, to show them. Several threads call it at once.
+/// Receives progress updates from a fetch. Several threads call it concurrently.
 ///
-/// All methods do nothing by default, and `&()` shows nothing at all.
+/// All methods do nothing by default. Pass `&()` to ignore progress.
 pub trait Progress: Sync {
-    /// The next step begins. `bytes` is its size, where it is known.
+    /// Called when a step begins. `bytes` is the step's size, if known.
     fn begin(&self, _step: Step, _bytes: Option<u64>) {}
-    /// The step has processed this many further bytes.
+    /// Called when the current step has processed this many more bytes.
     fn advance(&self, _bytes: u64) {}
-    /// A server asked to wait, or a connection broke; the next try follows after this pause.
+    /// Called before a retry, because a server requested a delay or a connection broke.
     fn pause(&self, _reason: &str, _pause: Duration) {}
 }
 
@@ -19,12 +19,12 @@ impl Progress for () {}
 /// A step of a fetch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
-    /// Another process fetches the same image.
+    /// Waiting for another process that is fetching the same image.
     Waiting,
-    /// An archive, or the image of a local engine, is read.
+    /// Reading an archive, or an image from a local engine.
     Reading,
-    /// Missing layers are downloaded.
+    /// Downloading missing layers.
     Downloading,
-    /// The layers are unpacked.
+    /// Unpacking the layers.
     Unpacking,
 }

@@ -1,4 +1,4 @@
-//! Where an image comes from, as one text: a name in a registry or a path.
+//! The source of an image: a registry name or a path.
 
 mod name;
 
@@ -12,19 +12,19 @@ pub(crate) use name::is_local;
 use crate::digest::Digest;
 use crate::{ImageError, error::Problem};
 
-/// The origin of an image, as a user types it.
+/// The source of an image, as given by the user.
 ///
-/// A text that begins with `./`, `../`, `/` or `~`, or that is an existing file ending in `.tar`,
-/// `.tar.gz` or `.tgz`, is a path. Everything else is a name.
+/// A string is a path if it begins with `./`, `../`, `/` or `~`, or names an existing file that ends in
+/// `.tar`, `.tar.gz` or `.tgz`. Everything else is an image name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Source {
-    /// An image of a registry or of a local engine: `redis:7`, `quay.io/coreos/etcd@sha256:…`.
+    /// An image in a registry or a local engine: `redis:7`, `quay.io/coreos/etcd@sha256:…`.
     Name(Name),
-    /// An archive of `docker save`, or a folder in OCI layout.
+    /// A `docker save` archive, or a directory in OCI layout.
     Path(ImagePath),
 }
 
-/// The path of an archive or a folder, with the ID of the image in it if the user gave one.
+/// The path of an archive or a directory, with an image ID if the user gave one.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ImagePath {
     typed: String,
@@ -33,7 +33,7 @@ pub struct ImagePath {
 }
 
 impl Source {
-    /// Reads a text in which relative paths begin at this folder. They become absolute.
+    /// Parses a source, and makes a relative path absolute by resolving it against the given directory.
     pub fn in_folder(text: &str, folder: &Path) -> Result<Source, ImageError> {
         let typed = text.rsplit_once("@sha256:").map_or(text, |(typed, _)| typed);
         if typed.starts_with('~') || !is_path(typed, folder) {
@@ -44,7 +44,7 @@ impl Source {
         path.display().to_string().parse()
     }
 
-    /// The digest that the user asked for: of a manifest or of a config.
+    /// The manifest or config digest that the user specified.
     pub(crate) fn digest(&self) -> Option<&Digest> {
         match self {
             Source::Name(name) => name.digest.as_ref(),
@@ -52,7 +52,7 @@ impl Source {
         }
     }
 
-    /// The text that names exactly the image with this digest.
+    /// A reference that pins the image to this digest.
     pub(crate) fn pinned(&self, digest: &Digest) -> String {
         match self {
             Source::Name(name) => name.pinned(digest),
@@ -62,7 +62,7 @@ impl Source {
 }
 
 impl ImagePath {
-    /// The text that names exactly the image with this ID.
+    /// A reference that pins the image to this ID.
     pub(crate) fn pinned(&self, id: &Digest) -> String {
         format!("{}@{id}", self.typed)
     }
@@ -99,7 +99,7 @@ fn is_path(text: &str, folder: &Path) -> bool {
 }
 
 impl fmt::Display for Source {
-    /// The text that the user typed.
+    /// Writes the source as given by the user.
     fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
         match self {
             Source::Name(name) => name.fmt(f),
@@ -114,7 +114,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_beginning_tells_paths_from_names() {
+    fn the_prefix_distinguishes_paths_from_names() {
         for text in ["./redis.tar", "../redis", "/tmp/redis", "~/redis.tar"] {
             let source: Source = text.parse().unwrap();
             assert!(matches!(source, Source::Path(_)), "{text}");
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn relative_paths_begin_at_the_given_folder() {
+    fn relative_paths_resolve_against_the_given_directory() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join("redis.tar"), "").unwrap();
         let read = |text| Source::in_folder(text, folder.path()).unwrap().to_string();

@@ -1,13 +1,13 @@
-//! The folder with a user's images.
+//! The directory that caches a user's images.
 //!
 //! ```text
 //! images/HASH/root/        the unpacked image with the ID sha256:HASH
-//! images/HASH/image.json   its config; only complete images have it
-//! images/HASH.lock         held by users of the image; its time is the last use
-//! names/…                  which image a name or path stands for
-//! blobs/HASH               layers of registries, still compressed; `.partial` while incomplete
-//! unfinished/              work of running fetches, left behind if they are killed
-//! fetches.lock             held by running fetches
+//! images/HASH/image.json   the image's config; present only if the image is complete
+//! images/HASH.lock         locked while the image is in use; its mtime is the last use
+//! names/…                  maps a name or path to an image
+//! blobs/HASH               compressed layers from registries; `.partial` while incomplete
+//! unfinished/              temporary files of running fetches, left behind if they are killed
+//! fetches.lock             locked by running fetches
 //! ```
 
 mod clean_up;
@@ -39,18 +39,18 @@ pub struct Store {
 /// How a [`Store`] fetches images.
 #[derive(Debug, Clone)]
 pub struct Options {
-    /// How much an image may unpack to.
+    /// Limits on the unpacked size of an image.
     pub limits: Limits,
-    /// Pause before the second try of a request. Each further pause is three times as long.
+    /// Delay before the first retry of a request. Each further delay is three times as long.
     pub first_pause: Duration,
-    /// Programs that are asked for an image before its registry is.
+    /// Container engines to search for an image before trying its registry.
     pub engines: Vec<PathBuf>,
-    /// Files with logins to registries, in the format of Docker's `config.json`.
+    /// Files with registry credentials, in the format of Docker's `config.json`.
     pub logins: Vec<PathBuf>,
 }
 
 impl Default for Options {
-    /// Docker and Podman, with their logins.
+    /// Uses Docker and Podman, with their stored credentials.
     fn default() -> Options {
         Options {
             limits: Limits::default(),
@@ -62,7 +62,7 @@ impl Default for Options {
 }
 
 impl Store {
-    /// The store in a folder, which is created when needed.
+    /// The store in this directory, which is created on demand.
     pub fn at(folder: &Path) -> Store {
         Store {
             folder: folder.to_owned(),
@@ -76,7 +76,7 @@ impl Store {
         let cache = cache.filter(|folder| folder.is_absolute());
         let cache = cache.or_else(|| Some(std::env::home_dir()?.join(".cache")));
         let cache = cache.ok_or_else(|| {
-            Problem::other("no home folder is known; set HOME or XDG_CACHE_HOME").of("the cache of images")
+            Problem::other("no home folder is known; set HOME or XDG_CACHE_HOME").of("the image cache")
         })?;
         Ok(Store::at(&cache.join("harness/images")))
     }
@@ -86,8 +86,8 @@ impl Store {
         Store { options, ..self }
     }
 
-    /// The image, if it is stored. Asks neither the network nor an engine. An archive that changed
-    /// since it was fetched counts as not stored.
+    /// Returns the image if it is stored, without contacting the network or an engine. An archive that has
+    /// changed since it was fetched counts as not stored.
     pub fn find(&self, source: &Source) -> Result<Option<Image>, ImageError> {
         self.stored(source).map_err(|problem| problem.of(source))
     }
@@ -99,7 +99,7 @@ impl Store {
         {
             return Ok(Some(image));
         }
-        // The digest may be that of the config, which is the ID.
+        // The digest may be the config digest, which is the image ID.
         match source.digest() {
             Some(id) => self.open(id, source, source.pinned(id)),
             None => Ok(None),
@@ -115,7 +115,7 @@ impl Store {
         }
         let lock_file = folder.with_extension("lock");
         let lock = lock::shared(&lock_file).map_err(Problem::at(&lock_file))?;
-        // A `remove` may have been faster.
+        // A concurrent `remove` may have deleted the image in the meantime.
         let Some(record): Option<ImageRecord> = records::read(&file)? else {
             return Ok(None);
         };
@@ -140,8 +140,8 @@ impl Store {
         self.folder.join("names").join(Digest::of(key.as_bytes()).hex())
     }
 
-    /// Prepares the folders and deletes what killed processes left behind. The result is held until
-    /// the fetch ends.
+    /// Creates the directories and deletes the leftovers of killed processes. Returns a lock that the caller
+    /// must hold until the fetch ends.
     fn begin_fetch(&self) -> Result<File, Problem> {
         let unfinished = self.folder.join("unfinished");
         let lock_file = self.folder.join("fetches.lock");

@@ -1,4 +1,4 @@
-//! Small images for tests, also of other crates.
+//! Builds small images for tests, including the tests of other crates.
 //!
 //! ```
 //! use images::testing::{Layer, TestImage};
@@ -24,7 +24,7 @@ use tar::{Builder, EntryType, Header};
 use crate::Platform;
 use crate::digest::Digest;
 
-/// A layer, to which files are added in order. `.wh.NAME` hides a file of earlier layers.
+/// A layer builder. Files are added in order. A whiteout `.wh.NAME` hides a file from earlier layers.
 pub struct Layer {
     archive: Builder<Vec<u8>>,
 }
@@ -48,7 +48,7 @@ impl Layer {
         self.add(EntryType::Regular, path, "", (mode, 0), content)
     }
 
-    /// Adds a folder with the ID of its user and group.
+    /// Adds a directory. `owner` is both its user ID and its group ID.
     pub fn folder(self, path: &str, mode: u32, owner: u32) -> Layer {
         self.add(EntryType::Directory, path, "", (mode, owner), "")
     }
@@ -58,7 +58,7 @@ impl Layer {
         self.add(EntryType::Symlink, path, target, (0o777, 0), "")
     }
 
-    /// Adds a further name for a file.
+    /// Adds a hard link.
     pub fn hard_link(self, path: &str, target: &str) -> Layer {
         self.add(EntryType::Link, path, target, (0o644, 0), "")
     }
@@ -68,7 +68,7 @@ impl Layer {
         self.add(EntryType::Char, path, "", (0o666, 0), "")
     }
 
-    /// The names are written as they are, even if they are wrong.
+    /// Writes the names verbatim, even if they are invalid.
     fn add(
         mut self,
         kind: EntryType,
@@ -90,26 +90,26 @@ impl Layer {
         header.set_cksum();
         self.archive
             .append(&header, content.as_bytes())
-            .expect("a buffer takes every file");
+            .expect("writing to a buffer cannot fail");
         self
     }
 
     /// The layer as an uncompressed archive.
     pub fn content(self) -> Vec<u8> {
-        self.archive.into_inner().expect("a buffer takes every file")
+        self.archive.into_inner().expect("writing to a buffer cannot fail")
     }
 }
 
 /// An image to write into an archive.
 pub struct TestImage {
-    /// What the image is for, by default this machine.
+    /// The image's platform. Default: this machine's platform.
     pub platform: Platform,
     config: Value,
     layers: Vec<Vec<u8>>,
 }
 
 impl TestImage {
-    /// An image without layers. `config` has the fields of Docker, such as `Cmd` and `Env`.
+    /// An image without layers. `config` has Docker's config fields, such as `Cmd` and `Env`.
     pub fn new(config: Value) -> TestImage {
         TestImage {
             platform: Platform::of_machine(),
@@ -135,7 +135,7 @@ impl TestImage {
         &self.layers
     }
 
-    /// The file with the config. Its digest is the ID.
+    /// The config file. Its digest is the image ID.
     pub fn config_file(&self) -> Vec<u8> {
         let digests: Vec<String> = self
             .layers
@@ -177,7 +177,7 @@ impl TestImage {
         archive.into_inner()?.flush()
     }
 
-    /// Writes the image as a folder in OCI layout.
+    /// Writes the image as a directory in OCI layout.
     pub fn save_oci(&self, folder: &Path) -> io::Result<()> {
         let blobs = folder.join("blobs/sha256");
         fs::create_dir_all(&blobs)?;
@@ -194,7 +194,7 @@ impl TestImage {
         fs::write(folder.join("index.json"), index.to_string())
     }
 
-    /// The manifest for a registry that has the layers in this form, compressed or not.
+    /// The manifest for a registry that serves these layers, which may be compressed.
     pub fn manifest(&self, layers: &[Vec<u8>]) -> Vec<u8> {
         let with_type = |content: &[u8], kind: &str| {
             let mut part = descriptor(content);
@@ -234,6 +234,6 @@ pub fn gzip(content: &[u8]) -> Vec<u8> {
     let mut encoder = flate2::read::GzEncoder::new(content, flate2::Compression::fast());
     encoder
         .read_to_end(&mut compressed)
-        .expect("a buffer takes every byte");
+        .expect("writing to a buffer cannot fail");
     compressed
 }

@@ -1,7 +1,7 @@
-//! Unpacks the layers of an image into one folder.
+//! Unpacks the layers of an image into one directory.
 //!
-//! The layers are not trusted: [`tree`] keeps every path inside the folder, and [`Limits`] bound
-//! what a small download can expand to.
+//! The layers are untrusted: [`tree`] keeps every path inside the directory, and [`Limits`] protect against
+//! decompression bombs.
 
 mod compression;
 mod entries;
@@ -28,17 +28,17 @@ use crate::digest::{Digest, Hashing};
 use crate::error::Problem;
 use crate::progress::Progress;
 
-/// How much an image may unpack to.
+/// Limits on the unpacked size of an image.
 #[derive(Debug, Clone, Copy)]
 pub struct Limits {
     /// Sum of the sizes of all files.
     pub bytes: u64,
-    /// Number of files and folders.
+    /// Number of files and directories.
     pub files: u64,
 }
 
 impl Limits {
-    /// Counts one more file, if these limits allow it.
+    /// Adds one file to these running totals. Fails if the totals exceed `limits`.
     pub(crate) fn add_file(&mut self, bytes: u64, limits: Limits) -> Result<(), Problem> {
         self.files += 1;
         self.bytes = self.bytes.saturating_add(bytes);
@@ -52,7 +52,7 @@ impl Limits {
 }
 
 impl Default for Limits {
-    /// 100 GB in five million files, several times what the largest common images have.
+    /// 100 GB and five million files, several times the size of the largest common images.
     fn default() -> Limits {
         Limits {
             bytes: 100_000_000_000,
@@ -61,18 +61,18 @@ impl Default for Limits {
     }
 }
 
-/// Unpacks one layer after the other.
+/// Unpacks layers in sequence.
 pub struct Unpacker<'a> {
     folder: &'a Path,
     tree: Tree,
     limits: Limits,
     progress: &'a dyn Progress,
-    /// What was unpacked so far.
+    /// The totals unpacked so far.
     pub unpacked: Limits,
 }
 
 impl<'a> Unpacker<'a> {
-    /// `folder` exists and is empty.
+    /// The target directory must exist and be empty.
     pub fn new(
         folder: &'a Path,
         limits: Limits,
@@ -87,11 +87,11 @@ impl<'a> Unpacker<'a> {
         })
     }
 
-    /// Unpacks a layer, compressed or not, over the earlier ones. `expected` is the digest of its
-    /// uncompressed content.
+    /// Unpacks a layer, which may be compressed, on top of the earlier layers. `expected` is the digest of
+    /// its uncompressed content.
     pub fn layer(&mut self, layer: File, expected: &Digest) -> Result<(), Problem> {
         self.tree.begin_layer();
-        let compressed = Counted {
+        let compressed = ProgressReader {
             inner: layer,
             progress: self.progress,
         };
@@ -133,7 +133,7 @@ impl<'a> Unpacker<'a> {
                 return self.content(&mut entry, file, mode);
             }
             (EntryType::XGlobalHeader, _) => Ok(()),
-            // Devices, pipes and sockets: whoever runs the image brings its own /dev.
+            // Skip devices, pipes and sockets. The sandbox provides /dev.
             _ => self.tree.remove(&path),
         };
         done.map_err(|error| self.failed(&path, error))
@@ -143,7 +143,7 @@ impl<'a> Unpacker<'a> {
         let folder = path.parent().unwrap_or(Path::new(""));
         match hidden {
             b".wh..opq" => self.tree.hide_content(folder),
-            // Notes of the file system that wrote the layer.
+            // Metadata of the file system that wrote the layer.
             name if name.starts_with(b".wh.") => Ok(()),
             b"" | b"." | b".." => Ok(()),
             name => self.tree.hide(&folder.join(OsStr::from_bytes(name))),
@@ -152,16 +152,16 @@ impl<'a> Unpacker<'a> {
 
     fn content(&mut self, entry: &mut Entry<impl Read>, mut file: File, mode: u32) -> Result<(), Problem> {
         copy(entry, &mut file, self.folder)?;
-        // Python compares the time of a module with that in its compiled form.
+        // Keep the mtime, because Python compares it with the timestamp in a module's `.pyc` file.
         let modified = entry.header().mtime().unwrap_or(0);
         let modified = SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(modified));
-        // No set-uid bits, and the owner can always read.
+        // Drop the setuid and setgid bits, and keep the file readable by its owner.
         let done = file.set_permissions(Permissions::from_mode(mode & 0o777 | 0o400));
         let done = done.and_then(|()| file.set_modified(modified.unwrap_or(SystemTime::UNIX_EPOCH)));
         done.map_err(Problem::at(self.folder))
     }
 
-    /// Fills in the owners of the volumes, and creates those that no layer has.
+    /// Fills in the owners of the volumes, and creates the volume directories that no layer contains.
     pub fn volumes(&mut self, volumes: &mut [Volume]) -> Result<(), Problem> {
         for volume in volumes {
             let path = clean(Path::new(&volume.path))?;
@@ -175,7 +175,7 @@ impl<'a> Unpacker<'a> {
         Ok(())
     }
 
-    /// Tells a failure of this machine from a layer that contradicts itself.
+    /// Classifies an I/O error as an inconsistent layer or a failure of this machine.
     fn failed(&self, path: &Path, error: io::Error) -> Problem {
         let is_of_layer = match error.raw_os_error().map(Errno::from_raw) {
             None => true,
@@ -197,7 +197,7 @@ impl<'a> Unpacker<'a> {
     }
 }
 
-/// The path relative to the image's root. One that leaves the root is an error.
+/// Normalizes a path relative to the image's root. A path that escapes the root is an error.
 pub fn clean(path: &Path) -> Result<PathBuf, Problem> {
     let mut result = PathBuf::new();
     for component in path.components() {
@@ -216,12 +216,12 @@ pub fn clean(path: &Path) -> Result<PathBuf, Problem> {
 }
 
 /// Reports the bytes that are read through it.
-struct Counted<'a, R> {
+struct ProgressReader<'a, R> {
     inner: R,
     progress: &'a dyn Progress,
 }
 
-impl<R: Read> Read for Counted<'_, R> {
+impl<R: Read> Read for ProgressReader<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
         self.progress.advance(read as u64);

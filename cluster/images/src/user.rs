@@ -15,12 +15,12 @@ pub struct User {
     pub uid: u32,
     /// ID of the group.
     pub gid: u32,
-    /// Home folder, `/` if none is known.
+    /// Home directory, or `/` if it is unknown.
     pub home: String,
 }
 
-/// Finds `redis`, `999`, `999:999` or `redis:redis`, by the rules of Docker: a number needs no entry
-/// in the files, and an empty name is root.
+/// Resolves `redis`, `999`, `999:999` or `redis:redis` by Docker's rules: a numeric ID needs no entry in the
+/// files, and an empty name is root.
 pub fn find(root: &Path, name: &str) -> Result<User, Problem> {
     let missing = || {
         let user = visible(name, 100);

@@ -1,13 +1,13 @@
-//! How rare are the orders of messages that reveal each planted bug?
+//! Measures how rare the message orders are that expose each planted bug.
 //!
-//! `cargo bench -p paxos --bench rarity [-- FILTER]` simulates single decrees on five nodes, and
-//! prints how many it takes until clients get two decisions. Links hold their messages at random,
-//! and nodes restart. The nodes are [`Instance`]s, the code that runs in production; only clock,
-//! network and disks are simulated, so that a decree takes microseconds.
+//! `cargo bench -p paxos --bench rarity [-- FILTER]` simulates single decrees on five nodes, and prints how
+//! many decrees it takes until clients get two different decisions. Links delay their messages at random, and
+//! nodes restart. The nodes are [`Instance`]s, the code that runs in production. Only the clock, network and
+//! disks are simulated, so a decree takes microseconds.
 //!
-//! A run of a minute with faults tests a few thousand real decrees. Bugs that take many more here are
-//! found there only by faults that follow a pattern: a quorum rotation, or a scenario that holds the
-//! right messages.
+//! A one-minute run with faults tests a few thousand real decrees. If a bug takes many more decrees here, a
+//! real run finds it only with structured faults: a quorum rotation, or a scenario that delays specific
+//! messages.
 
 #![expect(clippy::unwrap_used, reason = "a failed benchmark panics")]
 
@@ -33,38 +33,38 @@ const REQUESTS: u64 = 16;
 const REQUESTS_UNTIL: Time = 400_000;
 const LATENCY: Range<Time> = 1_500..2_500;
 const WRITE: Range<Time> = 300..1_000;
-/// How often a link may begin to hold its messages, each time with the probability [`HELD`].
+/// The number of chances for a link to start holding its messages, each with the probability [`HELD`].
 const HOLDS: usize = 3;
 const HELD: f64 = 0.4;
-/// The range of durations, drawn on a logarithmic scale.
+/// The range of hold durations, sampled on a logarithmic scale.
 const HELD_FOR: Range<f64> = 5_000.0..200_000.0;
 const RESTARTS: usize = 2;
 const DOWN_FOR: Range<Time> = 50_000..150_000;
-/// By then, all requests have expired.
+/// All requests have expired by this time.
 const END: Time = 1_500_000;
 
-/// The defaults of `NodeOptions`, and the pauses of the driver.
+/// The defaults of `NodeOptions`, and the driver's backoff range.
 const REQUEST_TIMEOUT: Time = 600_000;
 const RESEND_AFTER: Time = 50_000;
 const RESENDS_MAX: u32 = 20;
 const BACK_OFF: Range<Time> = 4_000..128_000;
 
 const DECREES_MAX: u64 = 200_000;
-/// The number of decrees with two decisions that is enough for an estimate.
+/// The number of violations that is enough for an estimate.
 const VIOLATIONS_MAX: u64 = 20;
 
 enum Event {
     Input(Input),
-    /// The timer with this number fires. A later one replaces it.
+    /// The timer with this number fires, unless a later timer has replaced it.
     Timer(u64),
-    /// The state is durable, and the outputs that waited for it follow.
+    /// The state has become durable, which releases the outputs that waited for it.
     Durable(DurableState, Vec<Output>),
     Restart,
 }
 
 struct Planned {
     node: usize,
-    /// The start of the node that the event belongs to; `None` for any.
+    /// The node's start count that the event belongs to, or `None` for any start.
     start: Option<u64>,
     event: Event,
 }
@@ -86,13 +86,13 @@ struct Link {
     last_arrival: Time,
 }
 
-/// One decree.
+/// The simulation of one decree.
 struct Simulation {
     random: ChaCha8Rng,
     planted: PlantedBug,
     names: Arc<[NodeId]>,
     now: Time,
-    /// Events by time. The number keeps the order of those at the same time.
+    /// Events by time. The sequence number keeps simultaneous events in order.
     events: BTreeMap<(Time, usize), Planned>,
     planned: usize,
     nodes: Vec<Node>,
@@ -156,7 +156,7 @@ impl Simulation {
         }
     }
 
-    /// Whether clients get two decisions.
+    /// Runs the simulation, and returns whether clients got two different decisions.
     fn violates(mut self) -> bool {
         while let Some(((now, _), planned)) = self.events.pop_first() {
             self.now = now;
@@ -231,7 +231,7 @@ impl Simulation {
         self.plan(at, node, Some(start), Event::Durable(state, then));
     }
 
-    /// Messages on their way to a node that restarts are lost, and so are those to one that is down.
+    /// A message is lost if its receiver is down, or restarts while the message is in flight.
     fn send(&mut self, from: usize, to: usize, message: Message) {
         let mut arrival = self.now;
         if from != to {
@@ -260,7 +260,8 @@ impl Simulation {
     }
 }
 
-/// Simulates decrees until there are enough with two decisions. Returns their number, and that of all.
+/// Simulates decrees until there are enough violations. Returns the number of violations and the number of
+/// decrees.
 fn measure(planted: PlantedBug) -> (u64, u64) {
     let (next, violations) = (AtomicU64::new(0), AtomicU64::new(0));
     let work = || {
@@ -288,7 +289,7 @@ fn can_decide_twice(bug: Bug) -> bool {
 }
 
 fn main() {
-    // Like Criterion's, so that one filter suits all benchmarks.
+    // Take the filter argument as Criterion does, so that one filter works for all benchmarks.
     let filter = std::env::args()
         .skip(1)
         .find(|argument| !argument.starts_with("--"));

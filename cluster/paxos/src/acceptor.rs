@@ -18,7 +18,7 @@ pub struct Acceptor {
     pub accepted: Option<Proposal>,
 }
 
-/// The refusal of a ballot below the promised one.
+/// The refusal of a ballot below the promised ballot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Refusal {
     /// The promised ballot.
@@ -26,11 +26,10 @@ pub struct Refusal {
 }
 
 impl Acceptor {
-    /// Rule 1b: promises a ballot unless a higher one is promised, and returns the accepted
-    /// proposal.
+    /// Rule 1b: promises a ballot unless a higher ballot is promised, and returns the accepted proposal.
     ///
-    /// A ballot *equal* to the promised one is a retransmission by the same proposer, which missed
-    /// the response: no two proposers, and no two starts of one proposer, share a ballot (rule 1a).
+    /// A ballot *equal* to the promised ballot is a retransmission by the same proposer, which missed the
+    /// response: no two proposers, and no two starts of one proposer, share a ballot (rule 1a).
     ///
     /// # Errors
     /// [`Refusal`] if a higher ballot is promised.

@@ -26,17 +26,17 @@ impl fmt::Display for NodeId {
     }
 }
 
-/// The number of a proposal, ordered by round, node and start.
+/// The number of a proposal, ordered by round, node and start count.
 ///
-/// No two proposals share a ballot: it names its proposer and that proposer's start, and a proposer
-/// raises the round with every attempt.
+/// No two proposals share a ballot: the ballot includes the proposer and the proposer's start count, and a
+/// proposer raises the round with every attempt.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Ballot {
     /// Compared first.
     pub round: u64,
     /// The proposer. Breaks ties between equal rounds.
     pub node: NodeId,
-    /// How often the proposer had been started. Durable before the node proposes anything.
+    /// How many times the proposer had been started. Durable before the node proposes anything.
     pub start: u64,
 }
 

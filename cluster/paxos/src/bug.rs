@@ -1,7 +1,7 @@
 //! Planted bugs: each breaks one rule, in the code that enforces the rule.
 //!
-//! They measure how well a test harness finds violations. `--bug NAME` plants one bug when a node
-//! starts; there is no other way. Without it, each check costs one comparison.
+//! They measure how well a test harness finds violations. A bug is enabled only by `--bug NAME` when a node
+//! starts. Without a planted bug, each check costs one comparison.
 //!
 //! `docs/internals/paxos.md` lists the questions Q1 to Q11, L (learning), R (reads) and C (responses to
 //! clients), and the rules.
@@ -14,7 +14,7 @@ impl PlantedBug {
     /// No bug: a correct node.
     pub const NONE: PlantedBug = PlantedBug(None);
 
-    /// Whether `bug` is the planted one.
+    /// Whether `bug` is the planted bug.
     pub fn is(self, bug: Bug) -> bool {
         self.0 == Some(bug)
     }
@@ -60,8 +60,8 @@ macro_rules! define_bugs {
                 match self { $(Bug::$bug => $sentence,)* }
             }
 
-            /// The fault that makes the bug visible to clients, if partitions, kills and pauses do
-            /// not.
+            /// The fault that is needed to make the bug visible to clients, if partitions, kills and pauses
+            /// are not enough.
             pub fn needs(self) -> Option<&'static str> {
                 match self { $(Bug::$bug => define_bugs!(@needs $($needs)?),)* }
             }

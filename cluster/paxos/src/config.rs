@@ -11,10 +11,9 @@ pub struct Config {
     pub id: NodeId,
     /// Every acceptor, including this node.
     pub acceptors: Arc<[NodeId]>,
-    /// How often this node has been started. Durable before it proposes anything.
+    /// How many times this node has been started. Durable before the node proposes anything.
     pub start: u64,
-    /// How often an attempt resends its requests before a new attempt with a higher ballot replaces
-    /// it.
+    /// How many times an attempt resends its requests before a new attempt with a higher ballot replaces it.
     pub resends_max: u32,
     /// The rule that this node breaks, if any.
     pub planted: PlantedBug,

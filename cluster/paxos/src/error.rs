@@ -1,9 +1,9 @@
-//! The error of a node. Callers only report it.
+//! The error type of a node. Callers only print it.
 
 use std::fmt::Display;
 use std::path::Path;
 
-/// Why a node cannot start or go on, as a whole phrase: what, where, and the way out.
+/// Why a node cannot start or continue. The message says what failed, where, and how to fix it.
 #[derive(Clone, Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Error(pub(crate) String);
@@ -22,7 +22,7 @@ impl Error {
         ))
     }
 
-    /// A record could not be made durable. That is permanent: the node has to stop as an acceptor.
+    /// A record could not be made durable. The failure is permanent, so the node has to stop as an acceptor.
     pub(crate) fn of_log(cause: impl Display) -> Error {
         Error(format!("cannot write the log: {cause}"))
     }

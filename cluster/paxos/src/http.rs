@@ -26,8 +26,8 @@ use tokio::sync::{Semaphore, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio_io_timeout::TimeoutStream;
 
-/// The maximum number of client connections, if there are enough file descriptors. Further ones are
-/// closed at once.
+/// The maximum number of client connections, if there are enough file descriptors. Additional connections are
+/// closed immediately.
 const CONNECTIONS_MAX: u64 = 1024;
 /// File descriptors reserved for the log, the table and the connections of other nodes.
 const RESERVED_DESCRIPTORS: u64 = 128;
@@ -36,7 +36,7 @@ const HEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// The maximum time without progress while a client reads its response. Without it, stalled clients
 /// would use up all connections.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(5);
-/// The maximum time for each step of a stop, such as the completion of open requests.
+/// The maximum time for each step of a shutdown, such as completing open requests.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Runs a node on its own runtime until SIGTERM or SIGINT. Blocks the thread.
@@ -116,7 +116,7 @@ async fn listen(address: SocketAddr) -> Result<TcpListener, Error> {
         .map_err(|cause| Error(format!("cannot listen on {address}: {cause}")))
 }
 
-/// Waits until a task of the node has ended. In normal operation none does.
+/// Waits until one of the node's tasks exits, which never happens in normal operation.
 async fn ended_task(tasks: &mut [JoinHandle<()>]) -> Error {
     let (result, _, _) = futures_util::future::select_all(tasks).await;
     let reason = match result {
@@ -126,8 +126,8 @@ async fn ended_task(tasks: &mut [JoinHandle<()>]) -> Error {
     Error(format!("a task of the node has ended: {reason}"))
 }
 
-/// The maximum number of client connections that leaves [`RESERVED_DESCRIPTORS`]. Raises the soft
-/// limit of file descriptors if necessary.
+/// The maximum number of client connections that leaves [`RESERVED_DESCRIPTORS`] free. Raises the soft limit
+/// on file descriptors if necessary.
 fn connections_max() -> usize {
     let wanted = CONNECTIONS_MAX + RESERVED_DESCRIPTORS;
     let available = match getrlimit(Resource::RLIMIT_NOFILE) {
@@ -157,7 +157,7 @@ async fn accept(
             Some(_) = connections.join_next() => continue,
         };
         let Ok((stream, _)) = accepted else {
-            // Perhaps out of file descriptors: wait until others are closed.
+            // Probably out of file descriptors, so wait for connections to close.
             tokio::time::sleep(Duration::from_millis(20)).await;
             continue;
         };
@@ -190,7 +190,7 @@ async fn serve_connection(
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
     let mut connection = std::pin::pin!(connection);
     tokio::select! {
-        // Errors of a connection concern only its client.
+        // A connection error affects only that client.
         _ = connection.as_mut() => return,
         _ = stopping.wait_for(|stop| *stop) => {}
     }
@@ -231,7 +231,7 @@ mod tests {
         assert!(received.len() < RESPONSE_BYTES);
     }
 
-    /// The whole response takes longer than the timeout, each part of it much less.
+    /// The whole response takes longer than the timeout, but each write takes much less.
     #[tokio::test]
     async fn a_slow_client_gets_its_whole_response() {
         let timeout = Duration::from_secs(2);

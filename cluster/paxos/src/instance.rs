@@ -17,13 +17,13 @@ use crate::proposer::{Attempt, Phase1Result};
 use crate::value::Value;
 use serde::{Deserialize, Serialize};
 
-/// The number that a node gives to a client request.
+/// The ID that a node assigns to a client request.
 pub type RequestId = u64;
 
 /// A client request.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub enum Request {
-    /// Get this value chosen. The outcome is the chosen value, which may be another one.
+    /// Propose this value. The outcome is the chosen value, which may be a different value.
     Propose(Value),
     /// Return the chosen value, if any.
     Read,
@@ -68,16 +68,16 @@ pub enum Output {
     Broadcast(Message),
     /// Respond to a client.
     Reply(RequestId, Outcome),
-    /// Set the timer of this instance. Replaces an earlier one.
+    /// Set the timer of this instance, replacing any earlier timer.
     SetTimer(Delay),
 }
 
 /// The duration of a timer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Delay {
-    /// Until missing responses count as lost.
+    /// The resend timeout: after this time, missing responses count as lost.
     Resend,
-    /// A random pause that grows with the number of retries, so that contending proposers separate.
+    /// A random backoff that grows with the number of retries, so that competing proposers stop colliding.
     BackOff {
         /// The number of attempts that have not succeeded so far.
         retries: u32,
@@ -113,8 +113,8 @@ pub struct Instance {
 struct Client {
     id: RequestId,
     request: Request,
-    /// An `accept` with its value has been sent: the value may be chosen, whatever happens to the
-    /// attempt.
+    /// An `accept` with this client's value has been sent, so the value may be chosen regardless of how the
+    /// attempt ends.
     is_sent: bool,
     /// The request arrived before the current attempt began.
     precedes_attempt: bool,
@@ -146,7 +146,7 @@ impl Instance {
         self.learner.chosen()
     }
 
-    /// Whether the durable state is all that matters: no client waits, and no attempt is in
+    /// Whether the instance can be rebuilt from its durable state: no client is waiting, and no attempt is in
     /// progress.
     pub fn is_idle(&self) -> bool {
         self.clients.is_empty() && self.attempt.is_none()
@@ -197,8 +197,8 @@ impl Instance {
         }
     }
 
-    /// Rule *outcome*: a proposal has failed only if its value was never sent. It never will be,
-    /// because the client is removed.
+    /// Rule *outcome*: a proposal has failed only if its value was never sent. The value cannot be sent
+    /// later, because the client is removed.
     fn on_expire(&mut self, config: &Config, id: RequestId, out: &mut Vec<Output>) {
         let Some(index) = self.clients.iter().position(|client| client.id == id) else {
             return;
@@ -214,10 +214,10 @@ impl Instance {
 
     // Proposer ------------------------------------------------------------------------------------
 
-    /// Rule 1a: starts an attempt with a ballot above all that this node has used or seen.
+    /// Rule 1a: starts an attempt with a ballot above every ballot that this node has used or seen.
     ///
-    /// The ballots of this start are covered by `highest_round` and by the node's own acceptor,
-    /// which gets every `prepare`. Ballots of earlier starts differ in [`Ballot::start`].
+    /// `highest_round` and the node's own acceptor, which receives every `prepare`, cover the ballots since
+    /// the last restart. Ballots from before the restart differ in [`Ballot::start`].
     fn start_attempt(&mut self, config: &Config, out: &mut Vec<Output>) {
         let promised_round = self.acceptor.promised.as_ref().map_or(0, |ballot| ballot.round);
         let mut ballot = Ballot {
@@ -266,7 +266,7 @@ impl Instance {
                 self.attempt = None;
                 self.reply_to_all(config, &Outcome::Decided(value), out);
             }
-            // Rule *read*: a read, too, completes the proposal before any client gets the value.
+            // Rule *read*: even a read must complete the proposal before any client gets the value.
             Some(result @ Phase1Result::Accepted { .. }) => self.start_phase_2(config, result, out),
             Some(Phase1Result::Empty) => {
                 self.reply_undecided(out);
@@ -274,7 +274,7 @@ impl Instance {
                     return self.start_phase_2(config, Phase1Result::Empty, out);
                 }
                 self.attempt = None;
-                // Reads that arrived after this attempt began need another one.
+                // Reads that arrived after this attempt began need a new attempt.
                 if !self.clients.is_empty() {
                     self.start_attempt(config, out);
                 }
@@ -282,11 +282,11 @@ impl Instance {
         }
     }
 
-    /// Rule *read*: no acceptor of a majority had accepted a proposal, so no value had been chosen
-    /// when this attempt began.
+    /// Rule *read*: no acceptor in a majority had accepted a proposal, so no value had been chosen when this
+    /// attempt began.
     ///
-    /// This answers the reads that had arrived by then. Later reads have to wait, because a higher
-    /// ballot may have succeeded in between.
+    /// Responds to the reads that had arrived by then. Later reads have to wait, because a higher ballot may
+    /// have succeeded in between.
     fn reply_undecided(&mut self, out: &mut Vec<Output>) {
         self.clients.retain(|client| {
             let is_answered = client.precedes_attempt && client.request == Request::Read;
@@ -324,7 +324,7 @@ impl Instance {
         out.push(Output::SetTimer(Delay::Resend));
     }
 
-    /// The value of the first waiting client that proposes one.
+    /// The value of the first waiting client that made a proposal.
     fn client_value(&self, config: &Config) -> Option<Value> {
         let value = self.clients.iter().find_map(|client| match &client.request {
             Request::Propose(value) => Some(value.clone()),
@@ -336,8 +336,8 @@ impl Instance {
         Some(value)
     }
 
-    /// Rule *chosen*: counts an acceptance. Once a majority has accepted, clients and all other
-    /// nodes get the value; nodes that know it serve reads alone.
+    /// Rule *chosen*: counts an acceptance. Once a majority has accepted, sends the value to the clients and
+    /// all other nodes. A node that knows the value serves reads locally.
     fn on_accepted(&mut self, config: &Config, from: &NodeId, ballot: &Ballot, out: &mut Vec<Output>) {
         let resends = self.attempt.as_ref().map_or(0, |attempt| attempt.resends);
         let quorum = |responses| config.quorum(responses, resends);
@@ -351,8 +351,8 @@ impl Instance {
         self.learn(config, &value, out);
     }
 
-    /// Counts a refusal. If too many acceptors have promised higher ballots, the attempt cannot
-    /// succeed any more, and another one begins after a pause.
+    /// Counts a refusal. If too many acceptors have promised higher ballots, the attempt cannot succeed, and
+    /// a new attempt starts after a backoff.
     fn on_refused(
         &mut self,
         config: &Config,
@@ -391,7 +391,7 @@ impl Instance {
         out.push(Output::SetTimer(Delay::BackOff { retries }));
     }
 
-    /// Resends the requests of the current attempt, or starts the next one.
+    /// Resends the requests of the current attempt, or starts the next attempt.
     fn on_timer(&mut self, config: &Config, out: &mut Vec<Output>) {
         if self.learner.chosen().is_some() || self.clients.is_empty() {
             // No client waits for a result. A proposal that was sent may still be chosen by a later
@@ -473,8 +473,8 @@ impl Instance {
         }
     }
 
-    /// Rule *learn*: records the chosen value, counted by this node or learned from another, and
-    /// responds to all waiting clients.
+    /// Rule *learn*: records the chosen value, whether this node counted the acceptances or another node
+    /// reported it, and responds to all waiting clients.
     fn learn(&mut self, config: &Config, value: &Value, out: &mut Vec<Output>) {
         if self.learner.learn(value) {
             self.attempt = None;

@@ -1,6 +1,7 @@
 //! The learner: whether this node knows the chosen value of one decree.
 //!
-//! Pure. A learned value is final, so a node can return it without asking others, and tell others.
+//! Pure. A learned value is final, so a node can return it without a quorum and can pass it on to other
+//! nodes.
 
 use crate::ballot::{Ballot, NodeId};
 use crate::bug::{Bug, PlantedBug};
@@ -28,10 +29,10 @@ impl Learner {
         self.chosen.as_ref()
     }
 
-    /// Starts to count acceptances of a proposal of this node.
+    /// Starts counting acceptances for one of this node's proposals.
     ///
-    /// They count even after a later attempt has begun: a proposal that a majority accepts is
-    /// chosen.
+    /// Acceptances count even after a later attempt has begun, because any proposal that a majority accepts
+    /// is chosen.
     pub fn track(&mut self, proposal: Proposal) {
         self.tallies.push(Tally {
             proposal,
@@ -119,8 +120,8 @@ mod tests {
         }
     }
 
-    /// Delivers acceptances, each an acceptor and a round, to a learner of a cluster of five.
-    /// Returns the result of the last.
+    /// Delivers acceptances, each an acceptor and a round, to a learner in a five-node cluster. Returns the
+    /// result of the last acceptance.
     fn deliver(acceptances: &[(&str, u64)], planted: PlantedBug) -> Option<Value> {
         let mut learner = Learner::default();
         learner.track(proposal(1, 10));

@@ -9,7 +9,7 @@
 //! enforces it. A node can be started with one rule broken ([`Bug`]), to test a test harness. This
 //! crate does not depend on the harness.
 
-// Elsewhere, `harness/build.rs` ends the build.
+// On other operating systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
 
 pub mod acceptor;

@@ -22,7 +22,7 @@ pub enum Message {
         /// The proposer's ballot.
         ballot: Ballot,
     },
-    /// Rule 1b: an acceptor promises the ballot and reports what it has accepted.
+    /// Rule 1b: an acceptor promises the ballot and reports its accepted proposal.
     Promised {
         /// The promised ballot.
         ballot: Ballot,
@@ -40,7 +40,7 @@ pub enum Message {
         /// The ballot of the proposal.
         ballot: Ballot,
     },
-    /// Rules 1b and 2b: an acceptor refuses the ballot because it has promised a higher one.
+    /// Rules 1b and 2b: an acceptor refuses the ballot because it has promised a higher ballot.
     Refused {
         /// The refused ballot.
         ballot: Ballot,

@@ -98,8 +98,8 @@ impl Metrics {
         self.failure.get().map(String::as_str)
     }
 
-    /// Stops this node as an acceptor: it can no longer store its promises, or read those it has
-    /// given. Only the first error is kept and logged.
+    /// Stops this node as an acceptor, because it can no longer store new promises or read its earlier
+    /// promises. Only the first error is kept and logged.
     pub fn stop_as_acceptor(&self, error: &impl std::fmt::Display) {
         if self.failure.set(error.to_string()).is_ok() {
             tracing::error!("stopped as an acceptor: {error}");

@@ -1,9 +1,8 @@
 //! A node: one [`crate::instance`] per decree, driven by clients, peers and timers.
 //!
-//! The protocol is in the pure core. This module gives it durability, timers and deadlines: state
-//! is durable before anything that depends on it leaves the node, and every client gets a response
-//! in time. A single task drives all decrees, so there are no locks; it never waits for a disk, a
-//! peer or a client.
+//! The protocol is in the pure core. This module adds durability, timers and deadlines: state is durable
+//! before anything that depends on it leaves the node, and every client gets a response in time. A single
+//! task drives all decrees, so there are no locks. That task never blocks on a disk, a peer or a client.
 //!
 //! Read next: `driver` for that task, `catch_up` for how a node learns decisions that it missed.
 
@@ -38,7 +37,7 @@ pub struct NodeOptions {
     pub id: String,
     /// Address for clients.
     pub listen: SocketAddr,
-    /// ID and address for peers of every node, including this one.
+    /// The ID and peer address of every node, including this node.
     pub peers: Vec<(String, SocketAddr)>,
     /// Directory of the log and the table.
     pub data: PathBuf,
@@ -48,11 +47,11 @@ pub struct NodeOptions {
     pub request_timeout: Duration,
     /// Time until an attempt resends its requests. Default: 50 ms.
     pub resend_after: Duration,
-    /// How often an attempt resends before a new one with a higher ballot replaces it. Default: 20.
+    /// How many times an attempt resends before a new attempt with a higher ballot replaces it. Default: 20.
     pub resends_max: u32,
-    /// Format of the records that it writes. Default: the first one.
+    /// Format of the log records that the node writes. Default: the first format.
     pub format: Format,
-    /// Size of the log at which a checkpoint moves it to the table. Default: 8 MiB.
+    /// The log size that triggers a checkpoint, which moves the log's states to the table. Default: 8 MiB.
     pub checkpoint_bytes: usize,
     /// Size of the table's cache. Default: 16 MiB.
     pub cache_bytes: usize,
@@ -82,7 +81,7 @@ impl NodeOptions {
     }
 }
 
-/// The maximum number of requests in progress. Further ones are rejected at once.
+/// The maximum number of requests in progress. Additional requests are rejected immediately.
 const REQUESTS_MAX: usize = 4096;
 /// The capacity of the driver's event queue. Senders wait when it is full.
 const EVENTS_MAX: usize = 4096;
@@ -146,8 +145,8 @@ impl NodeHandle {
         };
         self.events.send(event).await.map_err(|_| Rejected::Stopping)?;
         let waiting = WaitingGuard::new(&self.metrics);
-        // The driver responds to every request, even when it stops. If it has panicked, anything
-        // may have happened.
+        // The driver responds to every request, even during shutdown. If the driver has panicked, the outcome
+        // is unknown.
         let outcome = response.await.unwrap_or(Outcome::Unknown);
         drop(waiting);
         let answer = match outcome {
@@ -167,7 +166,7 @@ impl NodeHandle {
     pub async fn stop(&self) {
         let (done, stopped) = oneshot::channel();
         if self.events.send(Event::Stop(done)).await.is_ok() {
-            // An error means that the driver has ended, too.
+            // An error means that the driver has already exited.
             let _ = stopped.await;
         }
     }

@@ -1,7 +1,8 @@
-//! The proposer: one attempt, under one ballot, to get a value chosen or to find that none was.
+//! The proposer: one attempt, under one ballot, to get a value chosen or to establish that no value was
+//! chosen.
 //!
-//! Pure: responses in, their consequences out. An attempt ends when a higher ballot overtakes it;
-//! [`crate::instance`] then starts another one. [`crate::learner`] counts the acceptances.
+//! Pure: it takes responses and returns their consequences. An attempt ends when a higher ballot overtakes
+//! it; [`crate::instance`] then starts a new attempt. [`crate::learner`] counts the acceptances.
 
 use crate::ballot::{Ballot, NodeId};
 use crate::bug::Bug;
@@ -18,14 +19,14 @@ pub struct Attempt {
     /// The proposal, once phase 2 has begun.
     proposal: Option<Proposal>,
     refused_by: Vec<NodeId>,
-    /// How often the requests of the current phase have been resent.
+    /// How many times the requests of the current phase have been resent.
     pub resends: u32,
 }
 
-/// What a quorum of promises reports.
+/// The result of phase 1, from a quorum of promises.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Phase1Result {
-    /// An accepted proposal: the one with the highest ballot.
+    /// The accepted proposal with the highest ballot.
     Accepted {
         /// The value of the proposal.
         value: Value,

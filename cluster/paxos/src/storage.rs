@@ -1,18 +1,18 @@
 //! The durable state of a node: a [`log`] of recent changes, and a [`table`] of everything else.
 //!
-//! Every change is written to the log and synced before anything that depends on it leaves the
-//! node. When the log has grown, a *checkpoint* moves its contents to the table:
+//! Every change is written to the log and synced before anything that depends on it leaves the node. When the
+//! log reaches a size limit, a *checkpoint* moves its contents to the table:
 //!
 //! 1. The log continues in a new file.
 //! 2. The state of every decree that has changed is written to the table, in one transaction.
-//! 3. Once that is durable, the old log files are deleted.
+//! 3. Once that transaction is durable, the old log files are deleted.
 //!
-//! So neither the log nor the node's memory grows with the number of decrees.
+//! As a result, neither the log nor the node's memory grows with the number of decrees.
 //!
-//! At start, the log files are read over the table. An incomplete last batch was never acknowledged
-//! and is dropped. Any other damage stops the node, with the file and the offset, before anything
-//! on disk is changed. What the node reads at start may not be on disk yet, so `rewrite` writes it
-//! again. A running node locks its data directory.
+//! At startup, the log files are replayed on top of the table. An incomplete last batch was never
+//! acknowledged and is dropped. Any other damage stops the node, with the file name and the offset, before
+//! anything on disk is changed. The data that the node reads at startup may not be durable yet, so `rewrite`
+//! writes it again. A running node locks its data directory.
 
 pub mod batch;
 pub mod log;
@@ -34,11 +34,11 @@ use table::{Checkpoint, PeerProgress, Table, TableWriter};
 /// The state that a node recovers when it starts.
 #[derive(Debug, Default)]
 pub struct Recovered {
-    /// How often the node has been started, including this start.
+    /// How many times the node has been started, including this start.
     pub start: u64,
-    /// The decrees in the log. Those in the table are loaded when needed.
+    /// The decrees in the log. Decrees in the table are loaded on demand.
     pub decrees: HashMap<Arc<str>, DurableState>,
-    /// The decisions that are only in the log, in the order of learning.
+    /// The decisions that are only in the log, in learning order.
     pub learned: Vec<Arc<str>>,
     /// How far this node has caught up with each peer.
     pub peer_progress: Vec<(String, PeerProgress)>,
@@ -54,9 +54,9 @@ pub struct Recovered {
 #[derive(Debug)]
 pub struct Storage {
     directory: PathBuf,
-    /// The data directory, locked while this is open.
+    /// Holds the lock on the data directory.
     _lock: File,
-    /// The log, to which all changes go first.
+    /// The write-ahead log. All changes go there first.
     pub log: Log,
     /// The table, which checkpoints write.
     pub table: Table,
@@ -76,7 +76,7 @@ impl Storage {
     ) -> Result<(Storage, Recovered), Error> {
         std::fs::create_dir_all(directory).map_err(Error::at("create", directory))?;
         let lock = lock(directory)?;
-        // Opening the table writes to it. So first check the log, whose errors must leave the disk
+        // Opening the table writes to it. Check the log first, because a log error must leave the disk
         // unchanged.
         let mut recovered = read_log(directory)?;
         rewrite_last(directory, recovered.torn_bytes)?;
@@ -120,7 +120,7 @@ impl Storage {
     }
 }
 
-/// A checkpoint that has begun.
+/// A checkpoint in progress.
 #[derive(Debug)]
 pub struct CheckpointWriter {
     directory: PathBuf,
@@ -217,8 +217,8 @@ impl Recovered {
     }
 }
 
-/// Rewrites the last log file without its torn end, because its contents may not be on disk.
-/// Earlier files are durable: each was complete before the next one began.
+/// Rewrites the last log file without its torn tail, because its contents may not be durable. Earlier files
+/// are durable, because each was complete before the next file was created.
 fn rewrite_last(directory: &Path, torn_bytes: usize) -> Result<(), Error> {
     let Some(last) = log::files(directory)?.pop() else {
         return Ok(());
@@ -228,7 +228,7 @@ fn rewrite_last(directory: &Path, torn_bytes: usize) -> Result<(), Error> {
     rewrite::rewrite(&path, &bytes[..bytes.len() - torn_bytes])
 }
 
-/// Makes created, renamed and deleted files durable: a sync of a file does not cover its name.
+/// Makes file creations, renames and deletions durable. Syncing a file does not sync its directory entry.
 fn sync_directory(directory: &Path) -> Result<(), Error> {
     let file = File::open(directory).map_err(Error::at("open", directory))?;
     file.sync_all().map_err(Error::at("sync", directory))

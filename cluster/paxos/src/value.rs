@@ -55,7 +55,7 @@ impl std::fmt::Display for Value {
 /// Checks that a decree name is valid.
 ///
 /// # Errors
-/// A description of valid names.
+/// If the name is invalid. The error describes valid names.
 pub fn check_decree_name(name: &str) -> Result<(), String> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     match name.len() {

@@ -20,9 +20,9 @@ struct RunningNode {
 struct Cluster {
     directory: tempfile::TempDir,
     peers: Vec<(String, SocketAddr)>,
-    /// The address for clients of each node.
+    /// The client address of each node.
     addresses: Vec<SocketAddr>,
-    /// The running nodes. `None` is a stopped one.
+    /// The running nodes. `None` is a stopped node.
     nodes: Vec<Option<RunningNode>>,
     http: reqwest::Client,
 }
@@ -304,7 +304,7 @@ async fn every_node_learns_a_decision_and_then_answers_alone() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_node_catches_up_with_what_was_decided_while_it_was_down() {
+async fn a_node_catches_up_on_decisions_made_while_it_was_down() {
     let mut cluster = Cluster::start().await;
     cluster.stop_node(2).await;
     // More names than fit into one frame.
@@ -418,7 +418,7 @@ async fn invalid_connections_to_the_peer_port_change_nothing() {
     ];
     for bytes in inputs {
         let mut stream = tokio::net::TcpStream::connect(cluster.peers[0].1).await.unwrap();
-        // The node may close the connection before all is written.
+        // The node may close the connection before all bytes are written.
         let _ = stream.write_all(bytes).await;
         let mut rest = Vec::new();
         let ended = tokio::time::timeout(Duration::from_secs(5), stream.read_to_end(&mut rest)).await;

@@ -3,7 +3,7 @@
 use schemars::JsonSchema;
 use serde_json::Value;
 
-/// The ways in which an operation can complete.
+/// The possible outcomes of an operation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 #[schemars(rename = "Answer")]
@@ -14,11 +14,11 @@ pub enum CompletionKind {
     Fail,
     /// Unknown: the operation may have taken effect, or may still do so.
     Info,
-    /// For a `release` that came too late: its owner held the lock no longer.
+    /// A `release` came too late: its owner no longer held the lock.
     Expired,
 }
 
-/// Completion of an operation, as its answer reports it.
+/// The completion of an operation, as reported by its response.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Completion {
     /// Whether the operation took effect.
@@ -27,7 +27,7 @@ pub struct Completion {
     pub value: Option<Value>,
     /// Why the operation did not succeed: one line without control characters.
     pub error: Option<String>,
-    /// Whether the broker announced that it had delivered this message before.
+    /// Whether the broker marked this message as redelivered.
     pub redelivered: bool,
     /// The revision that the operation created or saw, if the descriptor locates one.
     pub revision: Option<u64>,

@@ -1,9 +1,9 @@
-//! JSON from a system under test, which must not lose anything on its way into a history.
+//! Lossless parsing of JSON from a system under test.
 //!
-//! `serde_json` rounds whole numbers beyond 64 bits, so that two ids could become equal. Here they
-//! remain exact, as strings. It also takes the last of several members with the same name, while others
-//! take the first. Here nobody chooses by accident: [`parse`] refuses such an object, and a [`Reader`]
-//! shows whether the choice matters.
+//! `serde_json` rounds integers beyond 64 bits, so two different IDs could become equal. This module keeps
+//! them exact, as strings. `serde_json` also takes the last of several duplicate keys, while other parsers
+//! take the first. This module makes the choice explicit: [`parse`] rejects an object with conflicting
+//! duplicates, and a [`Reader`] shows whether the choice matters.
 
 use serde::Deserialize;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};
@@ -13,26 +13,26 @@ use serde_json::{Map, Value};
 use std::cell::RefCell;
 use std::fmt;
 
-/// Maximum nesting depth, the same as that of `serde_json`.
+/// Maximum nesting depth, the same as in `serde_json`.
 const DEPTH_MAX: usize = 128;
-/// Whole numbers from here on are rounded if they have no place in 64 bits.
+/// 2^53. Above this magnitude, an `f64` cannot represent every integer.
 const EXACT_MAX: f64 = 9_007_199_254_740_992.0;
 
-/// Why a text has no value.
+/// Why JSON text cannot be parsed.
 #[derive(Debug, thiserror::Error)]
 pub enum JsonError {
-    /// It is not JSON.
+    /// The text is not JSON.
     #[error("{0}")]
     Invalid(#[from] serde_json::Error),
-    /// An object in it has a member twice, with different values. This is its name.
-    #[error("the key {0:?} is there twice, with different values")]
+    /// An object has this key twice, with different values.
+    #[error("the key {0:?} occurs twice, with different values")]
     Repeated(String),
 }
 
-/// Parses a text.
+/// Parses JSON text.
 ///
 /// # Errors
-/// If it is not JSON, or can be read in two ways.
+/// If the text is not JSON, or has duplicate keys with different values.
 pub fn parse(text: &str) -> Result<Value, JsonError> {
     let reader = Reader::default();
     let value = reader.parse(text)?;
@@ -42,7 +42,8 @@ pub fn parse(text: &str) -> Result<Value, JsonError> {
     }
 }
 
-/// Reads the texts of one answer, and takes the last of several members with the same name.
+/// Parses the JSON in one response, and records conflicting duplicate keys. By default, the last duplicate
+/// wins.
 #[derive(Debug, Default)]
 pub struct Reader {
     takes_first: bool,
@@ -50,7 +51,7 @@ pub struct Reader {
 }
 
 impl Reader {
-    /// A reader that takes the first of several members with the same name.
+    /// A reader that keeps the first of several duplicate keys.
     pub fn of_first() -> Reader {
         Reader {
             takes_first: true,
@@ -58,17 +59,17 @@ impl Reader {
         }
     }
 
-    /// The value of a text; `None` if it is not JSON.
+    /// Parses `text`. Returns `None` if it is not JSON.
     pub fn read(&self, text: &str) -> Option<Value> {
         self.parse(text).ok()
     }
 
-    /// The value of a text, which is a string if it is not JSON.
+    /// Parses `text`. Returns it as a string value if it is not JSON.
     pub fn read_or_text(&self, text: &str) -> Value {
         self.read(text).unwrap_or_else(|| Value::from(text))
     }
 
-    /// Name of a member that an object had twice, with different values.
+    /// The first key that occurred twice in an object with different values, if any.
     pub fn repeated(&self) -> Option<String> {
         self.repeated.borrow().clone()
     }
@@ -118,7 +119,7 @@ impl Reader {
     }
 }
 
-/// A number, or its text if `serde_json` would round it to another whole number.
+/// Parses a number, or keeps it as a string if `serde_json` might round it to a different integer.
 fn number(text: &str) -> Value {
     match serde_json::from_str::<Value>(text) {
         Ok(number) if !number.is_f64() || number.as_f64().is_some_and(|number| number.abs() < EXACT_MAX) => {
@@ -128,7 +129,7 @@ fn number(text: &str) -> Value {
     }
 }
 
-/// The members of an object, in order and with repetitions.
+/// The members of an object, in order and including duplicates.
 struct Members<'a>(Vec<(String, &'a RawValue)>);
 
 impl<'de> Deserialize<'de> for Members<'de> {
@@ -161,7 +162,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn whole_numbers_beyond_64_bits_stay_exact() {
+    fn integers_beyond_64_bits_stay_exact() {
         for text in [
             "36893488147419103233",
             "-36893488147419103233",
@@ -186,12 +187,12 @@ mod tests {
     }
 
     #[test]
-    fn an_object_with_two_values_for_a_key_can_be_read_in_two_ways() {
+    fn conflicting_duplicate_keys_are_ambiguous() {
         let text = r#"{"a": {"b": 1, "b": 2}, "c": 3, "c": 3.0}"#;
         let error = parse(text).unwrap_err();
         assert_eq!(
             error.to_string(),
-            "the key \"b\" is there twice, with different values"
+            "the key \"b\" occurs twice, with different values"
         );
         let (last, first) = (Reader::default(), Reader::of_first());
         assert_eq!(last.read(text).unwrap()["a"], json!({"b": 2}));
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_refused() {
+    fn non_json_text_is_rejected() {
         let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
         for text in ["", "busy", "{\"a\":}", "1 2", deep.as_str()] {
             assert!(matches!(parse(text), Err(JsonError::Invalid(_))));

@@ -1,7 +1,7 @@
-//! The protocols in which clients and probes talk to a system under test. HTTP comes from libraries.
+//! The wire protocols that clients and probes use to talk to a system under test. HTTP comes from libraries.
 //!
-//! [`sql`] has PostgreSQL and MySQL, [`resp`] has Redis, and [`maelstrom`] has messages on stdin and stdout.
-//! Servers are not trusted: every parser limits the size of its input.
+//! [`sql`] implements PostgreSQL and MySQL, [`resp`] implements Redis, and [`maelstrom`] implements messages
+//! on stdin and stdout. Servers are untrusted: every parser limits the size of its input.
 
 mod completion;
 pub mod json;
@@ -17,7 +17,7 @@ pub use completion::{Completion, CompletionKind};
 #[error("{0}")]
 pub struct ParseError(String);
 
-/// A [`ParseError`] from the arguments of `format!`.
+/// Builds a [`ParseError`] from `format!` arguments.
 macro_rules! parse_error {
     ($($arguments:tt)+) => {
         $crate::ParseError(format!($($arguments)+))

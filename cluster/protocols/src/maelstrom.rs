@@ -1,12 +1,11 @@
-//! Maelstrom's protocol: nodes read and write messages on stdin and stdout, one JSON object per
-//! line.
+//! Maelstrom's protocol: nodes read and write messages on stdin and stdout, one JSON object per line.
 //!
-//! Follows Maelstrom's `doc/protocol.md`, `doc/workloads.md` and `doc/services.md`. A message has
-//! `src`, `dest` and `body`. A body has a `type`, usually a `msg_id`, and `in_reply_to` if it is an
-//! answer. The first message to a node is `init`, with its name. Output of nodes is not trusted.
+//! Follows Maelstrom's `doc/protocol.md`, `doc/workloads.md` and `doc/services.md`. A message has `src`,
+//! `dest` and `body`. A body has a `type`, usually a `msg_id`, and `in_reply_to` if it is a response. The
+//! first message to a node is `init`, which contains the node's name. Node output is untrusted.
 //!
-//! This module does no I/O: `cluster::network` delivers the messages. Read next: `workload` for
-//! requests of clients, `services` for the key-value stores that nodes may use.
+//! This module does no I/O: `cluster::network` delivers the messages. Read next: `workload` for client
+//! requests, `services` for the key-value stores that nodes may use.
 
 mod consumer;
 mod error;
@@ -47,17 +46,17 @@ impl Message {
     /// Parses a line.
     ///
     /// # Errors
-    /// Why the line is not a message.
+    /// If the line is not a message.
     pub fn read(line: &[u8]) -> Result<Message, ParseError> {
         let value = serde_json::from_slice(line).map_err(|_| parse_error!("{NOT_JSON}"))?;
         Message::from_json(value)
     }
 
-    /// Parses an answer to a client. Whole numbers beyond 64 bits become strings, so that different ids
-    /// stay different.
+    /// Parses a response to a client. Integers beyond 64 bits become strings, so that different IDs stay
+    /// different.
     ///
     /// # Errors
-    /// Why the line is not a message.
+    /// If the line is not a message.
     pub fn read_answer(line: &[u8]) -> Result<Message, ParseError> {
         let value = json::Reader::default().read(&String::from_utf8_lossy(line));
         Message::from_json(value.ok_or_else(|| parse_error!("{NOT_JSON}"))?)
@@ -79,14 +78,14 @@ impl Message {
         }
     }
 
-    /// Encodes the message as a line, without the line end.
+    /// Encodes the message as a line, without the trailing newline.
     pub fn write(&self) -> Vec<u8> {
         json!({"src": self.src, "dest": self.dest, "body": self.body})
             .to_string()
             .into_bytes()
     }
 
-    /// The `msg_id` of the request that this message answers.
+    /// The `msg_id` of the request that this message responds to.
     pub fn in_reply_to(&self) -> Option<u64> {
         self.body.get("in_reply_to").and_then(Value::as_u64)
     }
@@ -130,7 +129,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_beyond_64_bits_stay_different_in_answers() {
+    fn ids_beyond_64_bits_stay_distinct_in_responses() {
         let id = |last: u8| {
             let line = format!(
                 r#"{{"src":"n1","dest":"c3","body":{{"in_reply_to":7,"id":3689348814741910323{last}}}}}"#

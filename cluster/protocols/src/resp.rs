@@ -1,14 +1,13 @@
-//! RESP, the protocol of Redis: encodes commands and reads replies.
+//! RESP, the Redis protocol: encodes commands and reads replies.
 //!
-//! Follows version 2 of the
-//! [specification](https://redis.io/docs/latest/develop/reference/protocol-spec/), and accepts the
-//! null of version 3.
+//! Follows version 2 of the [specification](https://redis.io/docs/latest/develop/reference/protocol-spec/),
+//! and also accepts the null type of version 3.
 //!
-//! Replies come from a system under test and are not trusted: their size and nesting are limited,
-//! and an announced array reserves no memory. Existing RESP libraries reserve it, or recurse into
-//! nested arrays, which is why this module exists.
+//! Replies come from a system under test and are untrusted: their size and nesting are limited, and an
+//! array's declared length does not preallocate memory. This module exists because other RESP libraries
+//! preallocate, or recurse into nested arrays.
 //!
-//! The crate `descriptor` interprets the replies. Callers open the connections.
+//! The `descriptor` crate interprets the replies. Callers open the connections.
 
 use crate::json;
 use history::text::visible;
@@ -92,14 +91,14 @@ pub fn command<'a>(words: impl ExactSizeIterator<Item = &'a str>) -> Vec<u8> {
     bytes
 }
 
-/// Reads one reply and nothing beyond it.
+/// Reads exactly one reply.
 ///
 /// # Errors
-/// If the connection fails, or the reply is malformed, too long or nested too deeply. Close the
-/// connection then, because the start of the next reply is unknown.
+/// If the connection fails, or the reply is malformed, too long or nested too deeply. The caller must then
+/// close the connection, because the start of the next reply is unknown.
 pub async fn read_reply(stream: &mut (impl AsyncBufRead + Unpin)) -> Result<Reply, ReplyError> {
     let mut budget = REPLY_BYTES_MAX;
-    // Incomplete arrays, outermost first: their elements so far, and the number of missing ones.
+    // Incomplete arrays, outermost first: the elements so far, and the number of missing elements.
     let mut open: Vec<(Vec<Reply>, usize)> = Vec::new();
     loop {
         let mut complete = match read_part(stream, &mut budget).await? {
@@ -156,7 +155,7 @@ async fn read_part(stream: &mut (impl AsyncBufRead + Unpin), budget: &mut usize)
     })
 }
 
-/// Reads a line and removes its end.
+/// Reads a line and strips its CR LF.
 async fn read_line(
     stream: &mut (impl AsyncBufRead + Unpin),
     budget: &mut usize,
@@ -240,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn malformed_and_excessive_replies_are_refused() {
+    fn malformed_and_oversized_replies_are_rejected() {
         for (bytes, reason) in [
             ("HTTP/1.1 400\r\n", "not a RESP reply: HTTP/1.1 400"),
             ("\r\n", "not a RESP reply: "),

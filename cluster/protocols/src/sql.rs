@@ -1,12 +1,12 @@
-//! SQL over the protocols of PostgreSQL and MySQL: opens connections, executes statements and reads
-//! their results.
+//! SQL over the PostgreSQL and MySQL wire protocols: opens connections, executes statements and reads their
+//! results.
 //!
-//! In both protocols, statements and values are texts. The crate `descriptor` puts keys and values into
-//! statements with [`Dialect::quote`], and interprets the answers. The caller limits the time. After
-//! any error but a [`ServerError`], the state of the connection is unknown: drop it.
+//! Both protocols are used in text mode. The `descriptor` crate puts keys and values into statements with
+//! [`Dialect::quote`], and interprets the responses. The caller is responsible for timeouts. After any error
+//! other than a [`ServerError`], the state of the connection is unknown, so drop the connection.
 //!
-//! Read next: `dialect` for the differences between the servers, `url` for their addresses,
-//! `postgres` and `mysql` for the protocols.
+//! Read next: `dialect` for the differences between the servers, `url` for their addresses, `postgres` and
+//! `mysql` for the protocols.
 
 mod dialect;
 mod fields;
@@ -25,17 +25,17 @@ use std::io;
 use std::time::Duration;
 use url::ServerUrl;
 
-/// Size limit of a result, with the name of its column for each value.
+/// Size limit of a result. Each value also counts the length of its column name.
 pub const RESULT_BYTES_MAX: usize = 1 << 20;
 /// Length limit of an error message, in characters.
 const MESSAGE_CHARS_MAX: usize = 300;
 
-/// An open connection. Dropping it closes it at once, whatever the server is doing.
+/// An open connection. Dropping it closes the socket immediately, without waiting for the server.
 #[derive(Debug)]
 pub struct Connection {
     protocol: Protocol,
     /// Whether a transaction may still be open, because it could not be rolled back.
-    is_stuck: bool,
+    rollback_failed: bool,
 }
 
 #[derive(Debug)]
@@ -47,7 +47,7 @@ enum Protocol {
 /// Statements that a client executes together.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Request {
-    /// The statements that begin the transaction. Without any, there is a single statement.
+    /// The statements that begin the transaction. If empty, the request is a single autocommitted statement.
     pub begin: &'static [&'static str],
     /// The statements, in order.
     pub statements: Vec<String>,
@@ -63,21 +63,21 @@ pub struct StatementResult {
     pub count: u64,
 }
 
-/// The answer to a statement.
+/// The response to a statement.
 #[derive(Debug)]
-struct Answer {
+struct Response {
     result: StatementResult,
-    /// Whether it has columns. A table may have no rows.
-    is_table: bool,
-    /// What the server says it has done, such as `UPDATE 1`. Always empty in MySQL.
+    /// Whether the response is a result set, which has columns but may have no rows.
+    is_result_set: bool,
+    /// The command tag, such as `UPDATE 1`. Always empty in MySQL.
     tag: String,
 }
 
-impl Answer {
-    /// An answer with the rows of its table, if it has one.
-    fn new(rows: Option<Vec<Value>>, count: u64, tag: String) -> Answer {
-        Answer {
-            is_table: rows.is_some(),
+impl Response {
+    /// `rows` is `None` if the response is not a result set.
+    fn new(rows: Option<Vec<Value>>, count: u64, tag: String) -> Response {
+        Response {
+            is_result_set: rows.is_some(),
             result: StatementResult {
                 rows: rows.unwrap_or_default(),
                 count,
@@ -97,12 +97,11 @@ pub struct ServerError {
     pub sqlstate: String,
     /// The message, without control characters.
     pub message: String,
-    /// Whether the server closes the connection after it.
+    /// Whether the server closes the connection after this error.
     pub is_fatal: bool,
 }
 
-/// Formats the code of an error as the client programs of the servers do: `40001`, or
-/// `1213 (40001)`.
+/// Formats an error code as the servers' command-line clients do: `40001`, or `1213 (40001)`.
 fn code(number: Option<u16>, sqlstate: &str) -> String {
     match number {
         Some(number) => format!("{number} ({sqlstate})"),
@@ -111,10 +110,10 @@ fn code(number: Option<u16>, sqlstate: &str) -> String {
 }
 
 impl ServerError {
-    /// Whether the server refused a statement that another one may accept, or this one later.
+    /// Whether the statement may succeed on another server, or on this server later.
     pub fn is_refusal(&self) -> bool {
         const STATES: [&str; 4] = [
-            "25006", // the server only reads, such as a standby
+            "25006", // read-only transaction, as on a standby
             "40001", // conflict with another transaction
             "53300", // too many connections
             "57P03", // the database system is starting up, or shutting down
@@ -123,8 +122,8 @@ impl ServerError {
             1040, // too many connections
             1047, // WSREP has not yet prepared the node: it is not part of the cluster
             1205, // lock wait timeout
-            1290, // not allowed with an option of the server, such as --read-only
-            1836, // InnoDB only reads
+            1290, // prevented by a server option, such as --read-only
+            1836, // InnoDB is in read-only mode
         ];
         STATES.contains(&self.sqlstate.as_str())
             || self.number.is_some_and(|number| NUMBERS.contains(&number))
@@ -140,11 +139,10 @@ pub enum SqlError {
     /// No TCP connection could be opened.
     #[error("{0}")]
     Connect(#[from] io::Error),
-    /// The connection was lost, or the answer cannot be read.
+    /// The connection was lost, or the response cannot be parsed.
     #[error("{0}")]
     Lost(String),
-    /// The answer is complete, but cannot be one to this statement. Perhaps it is one to an earlier
-    /// statement.
+    /// The response is complete, but does not fit this statement. It may belong to an earlier statement.
     #[error("{0}")]
     Mismatch(&'static str),
 }
@@ -177,19 +175,19 @@ impl Connection {
         };
         Ok(Connection {
             protocol,
-            is_stuck: false,
+            rollback_failed: false,
         })
     }
 
-    /// What has arrived since the last answer, or arrives within this time. Only after
-    /// [`Unsolicited::Nothing`] can the connection be used again: no transaction is open then.
+    /// Polls for unsolicited data since the last response, waiting up to `wait`. The connection can be reused
+    /// only after [`Unsolicited::Nothing`], which also means that no transaction is open.
     pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
         let unasked = match &mut self.protocol {
             Protocol::Postgres(connection) => connection.unasked(wait).await,
             Protocol::MySql(connection) => connection.unasked(wait).await,
         };
         match unasked {
-            Unsolicited::Nothing if self.is_stuck => Unsolicited::End,
+            Unsolicited::Nothing if self.rollback_failed => Unsolicited::End,
             unasked => unasked,
         }
     }
@@ -197,17 +195,17 @@ impl Connection {
     /// Executes a request. Returns the result of each statement.
     ///
     /// # Errors
-    /// The first error, after which a transaction is rolled back.
+    /// The first error. Any open transaction is rolled back.
     pub async fn execute(&mut self, request: &Request) -> Result<Vec<StatementResult>, SqlError> {
         let result = self.execute_all(request).await;
-        // Without an answer, the server rolls back when the connection closes.
+        // If there was no response, the server rolls back when the connection closes.
         if let Err(SqlError::Server(error)) = &result
             && !request.begin.is_empty()
             && !error.is_fatal
         {
-            // In MySQL, a failed COMMIT may leave the transaction open, and the next one would commit
-            // it.
-            self.is_stuck = self.query("ROLLBACK").await.is_err();
+            // In MySQL, a failed COMMIT may leave the transaction open, and starting the next transaction
+            // would commit it.
+            self.rollback_failed = self.query("ROLLBACK").await.is_err();
         }
         result
     }
@@ -239,24 +237,24 @@ impl Connection {
             Protocol::Postgres(connection) => connection.query(statement).await?,
             Protocol::MySql(connection) => connection.query(statement).await?,
         };
-        match answer.is_table || !returns_table(statement) {
+        match answer.is_result_set || !returns_result_set(statement) {
             true => Ok(answer.result),
-            false => Err(SqlError::Mismatch("the answer to a SELECT has no table")),
+            false => Err(SqlError::Mismatch("the response to a SELECT has no result set")),
         }
     }
 }
 
-/// Whether a statement certainly returns a table. `SELECT ... INTO` returns none.
-fn returns_table(statement: &str) -> bool {
+/// Whether a statement definitely returns a result set. `SELECT ... INTO` does not.
+fn returns_result_set(statement: &str) -> bool {
     let is = |word: &str, name: &str| word.eq_ignore_ascii_case(name);
     let mut words = statement.split_whitespace();
     words.next().is_some_and(|word| is(word, "SELECT")) && !words.any(|word| is(word, "INTO"))
 }
 
-/// Converts the text of a value. Text that is JSON becomes that JSON value.
+/// Converts a column value. Text that is valid JSON becomes that JSON value.
 ///
 /// # Errors
-/// If that value can be read in two ways.
+/// If the JSON has duplicate keys with different values.
 fn to_json(text: &str) -> Result<Value, SqlError> {
     match json::parse(text) {
         Ok(value) => Ok(value),
@@ -268,15 +266,15 @@ fn to_json(text: &str) -> Result<Value, SqlError> {
     }
 }
 
-/// A connection that receives notifications, which only PostgreSQL has.
+/// A connection that receives notifications (PostgreSQL only).
 #[derive(Debug)]
 pub struct Listener(postgres::Connection);
 
 impl Listener {
-    /// Connects, and executes statements of which one is `LISTEN`. Returns their results.
+    /// Connects and executes the statements, which should include `LISTEN`. Returns their results.
     ///
     /// # Errors
-    /// If the server cannot be reached, or refuses one.
+    /// If the server cannot be reached, or rejects a statement.
     pub async fn open(
         url: &str,
         statements: &[String],
@@ -290,7 +288,8 @@ impl Listener {
         Ok((Listener(connection), results))
     }
 
-    /// Waits for the text of the next notification. Drop the listener if this future is dropped.
+    /// Waits for the payload of the next notification. Not cancel-safe: if this future is dropped, drop the
+    /// listener too.
     ///
     /// # Errors
     /// If the connection is lost.
@@ -299,17 +298,16 @@ impl Listener {
     }
 }
 
-/// Connects to a server, and asks it a question.
+/// Connects to a server and runs a yes-or-no query.
 ///
 /// # Errors
-/// If there is no answer.
+/// If the connection or the query fails.
 pub async fn ask(url: &str, question: &str) -> Result<bool, SqlError> {
     let result = Connection::open(url).await?.query(question).await?;
     Ok(is_yes(&result))
 }
 
-/// Whether the result of a question means yes: it has a row, in which no value is null, false or
-/// zero.
+/// Whether a query result means yes: it has a first row without null, false or zero.
 fn is_yes(result: &StatementResult) -> bool {
     // Booleans are `t` and `f` in PostgreSQL, 1 and 0 in MySQL.
     let is_no = |value: &Value| value.is_null() || *value == false || *value == 0 || *value == "f";
@@ -323,7 +321,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_question_is_answered_by_its_first_row() {
+    fn the_first_row_determines_yes_or_no() {
         let answer = |rows: Value| {
             is_yes(&StatementResult {
                 count: 1,
@@ -344,12 +342,12 @@ mod tests {
     }
 
     #[test]
-    fn only_a_select_that_stores_nothing_certainly_returns_a_table() {
+    fn only_a_select_without_into_must_return_a_result_set() {
         for statement in ["SELECT 1", " select value\nFROM t"] {
-            assert!(returns_table(statement), "{statement}");
+            assert!(returns_result_set(statement), "{statement}");
         }
         for statement in ["SELECT 1 INTO @x", "UPDATE t SET a = 1", "READ 5", ""] {
-            assert!(!returns_table(statement), "{statement}");
+            assert!(!returns_result_set(statement), "{statement}");
         }
     }
 

@@ -1,10 +1,10 @@
-"""Client program for locks with a lease: those of redis-py, of kazoo, and etcd's own.
+"""Client program for lease-based locks: redis-py's Lock, kazoo's Lock, and etcd's lock API.
 
-docs/how-to/client-programs.md describes the protocol between the harness and this program. Its argument
-names the class. For another library, copy this file, and replace the classes with one of your own.
+docs/how-to/client-programs.md describes the protocol between the harness and this program. The argument
+selects the class. To test another library, copy this file and replace the classes.
 
-A client that stands still for longer than its lease loses the lock and does not notice. Fencing
-tokens protect what it works on: they grow from one owner to the next.
+A client that pauses for longer than its lease loses the lock without noticing. Fencing tokens protect the
+locked resource, because they increase from one owner to the next.
 """
 
 from __future__ import annotations
@@ -16,12 +16,12 @@ import threading
 import urllib.request
 from typing import Any
 
-# Seconds after which a lock is free again, as `lease_ms` in the descriptors.
+# Seconds until a lock expires. Must match `lease_ms` in the descriptors.
 LEASE = 3
 
 
 class Redis:
-    """redis-py's Lock, at the master that Sentinel names."""
+    """redis-py's Lock, on the master that Sentinel reports."""
 
     def __init__(self, ip: str, seconds: float) -> None:
         import redis.sentinel  # type: ignore
@@ -31,7 +31,7 @@ class Redis:
         self.redis = sentinel.master_for("main", socket_timeout=seconds)
 
     def acquire(self, name: str, seconds: float) -> Any:
-        """Returns the lock, or None if another client keeps it."""
+        """Returns the lock, or None if another client holds it."""
         lock = self.redis.lock(name, timeout=LEASE)
         return lock if lock.acquire(blocking_timeout=seconds) else None
 
@@ -48,7 +48,7 @@ class Redis:
 
 
 class Kazoo:
-    """kazoo's Lock. ZooKeeper frees it when the session of its client ends."""
+    """kazoo's Lock. ZooKeeper releases it when the client's session ends."""
 
     def __init__(self, ip: str, seconds: float) -> None:
         import kazoo.client  # type: ignore
@@ -59,7 +59,7 @@ class Kazoo:
 
     def acquire(self, name: str, seconds: float) -> Any:
         lock = self.zookeeper.Lock(f"/{name}")
-        # kazoo's own time limit begins again whenever the client moves up in the queue.
+        # kazoo restarts its timeout whenever the client moves up in the queue.
         timer = threading.Timer(seconds, lock.cancel)
         timer.start()
         try:
@@ -74,12 +74,12 @@ class Kazoo:
         return int(status.czxid)
 
     def release(self, lock: Any) -> bool:
-        # kazoo does not tell whether the session had ended.
+        # kazoo does not report whether the session had expired.
         return bool(lock.release())
 
 
 class Etcd:
-    """The locks of etcd's API, over its JSON gateway. They end with their lease."""
+    """etcd's lock API, over its JSON gateway. A lock expires with its lease."""
 
     def __init__(self, ip: str, seconds: float) -> None:
         self.url, self.seconds = f"http://{ip}:2379/v3/", seconds
@@ -97,7 +97,7 @@ class Etcd:
             # This also gives up the place in the queue.
             self.call("lease/revoke", {"ID": lease}, self.seconds)
             return None
-        # The lease began before the wait, so it may be over. Otherwise, it begins again.
+        # The lease started before the wait, so it may have expired. Otherwise, renew it.
         renewed = self.call("lease/keepalive", {"ID": lease}, self.seconds)["result"]
         if "TTL" not in renewed:
             return None
@@ -117,7 +117,7 @@ class Etcd:
 
 
 def outcome(f: str, key: int, owner: Any) -> dict[str, Any]:
-    """Carries out an operation. `held` has the locks by key and owner."""
+    """Executes an operation. `held` maps (key, owner) to the lock."""
     if f == "acquire":
         lock = locks.acquire(f"lock-{key}", seconds / 2)
         if lock is None:

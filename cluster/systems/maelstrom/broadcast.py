@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Broadcast and g-set. A node stores each new element and sends it to its neighbours until they
-confirm it. With `--bug tell-once` it sends it only once."""
+"""Broadcast and g-set. A node stores each new element and resends it to its neighbours until they
+acknowledge it. With `--bug tell-once`, a node sends each element only once."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""G-counter and pn-counter. A node stores the sum of its own additions. Nodes send each other all
-sums they know and keep the newest of each node. With `--bug forget` a node stores nothing."""
+"""G-counter and pn-counter. A node stores the sum of its own additions. Nodes gossip all the sums that they
+know, and keep the newest sum for each node. With `--bug forget`, a node persists nothing."""
 
 import sys
 

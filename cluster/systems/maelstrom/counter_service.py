@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""A counter in the service `seq-kv`. A node that only reads may see an old state for ever. Nodes
-therefore write a new value before each read, which takes them to the newest state. With
-`--bug plain-read` they only read."""
+"""A counter in the `seq-kv` service. A node that only reads may see a stale state forever. Nodes therefore
+write a new value before each read, which moves them to the newest state. With `--bug plain-read`, they skip
+that write."""
 
 import sys
 from collections.abc import Callable

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Returns each text. With `--bug shout` it returns it in capitals."""
+"""Echoes each message. With `--bug shout`, it converts the text to upper case."""
 
 import sys
 

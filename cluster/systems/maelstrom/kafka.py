@@ -1,10 +1,9 @@
 #!/usr/bin/env python3
-"""Logs like those of Kafka. Each log belongs to one node, which numbers its messages; the other
-nodes forward requests to it.
+"""Kafka-style logs. Each log belongs to one node, which assigns the offsets; the other nodes forward
+requests to that node.
 
-Bugs: `--bug own-offsets` (every node has its own logs), `--bug late` (a message can be polled
-before the one at the offset below), `--bug lossy` (one message in fifty is acknowledged but not
-stored)."""
+Bugs: `--bug own-offsets` (every node has separate logs), `--bug late` (a message can be polled before the
+message at the previous offset), `--bug lossy` (one message in fifty is acknowledged but not stored)."""
 
 import sys
 from typing import Any
@@ -12,7 +11,7 @@ from typing import Any
 from node import Body, Message, Node
 
 BUG = sys.argv[2] if sys.argv[1:2] == ["--bug"] else ""
-BATCH = 100  # maximum number of messages of a log in one answer
+BATCH = 100  # maximum number of messages per log in one response
 node = Node()
 logs: dict[str, dict[int, Any]] = {}  # messages by log and offset
 offsets: dict[str, int] = {}  # next offset by log
@@ -54,7 +53,7 @@ def own(wanted: dict[str, int]) -> dict[str, list[list[Any]]]:
 
 
 def ask_owners(message: Message, kind: str, part: str, wanted: dict[str, int], mine: dict[str, Any]) -> None:
-    """Answers with `mine`, this node's part, and the parts of the other logs' owners."""
+    """Responds with this node's part, `mine`, merged with the parts from the owners of the other logs."""
     by_owner: dict[str, dict[str, int]] = {}
     for log, offset in wanted.items():
         if owner(log) != node.id:

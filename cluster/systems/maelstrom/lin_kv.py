@@ -1,13 +1,12 @@
 #!/usr/bin/env python3
 """A linearizable key-value store: each key is a register of CASPaxos (Rystsov, 2018).
 
-A node runs one round for each request. First a majority promises to ignore lower ballots and
-returns the values it has accepted; the one with the highest ballot is the current value. Then a
-majority accepts the new value. Reads do the same. All requests for a key go to one node while it
-seems to be alive, because concurrent rounds make each other fail. Correctness does not depend on
-that.
+A node runs one round for each request. First a majority promises to ignore lower ballots and returns the
+values it has accepted; the value with the highest ballot is the current value. Then a majority accepts the
+new value. Reads run the same round. All requests for a key go to one node while that node seems to be
+alive, because concurrent rounds make each other fail. Correctness does not depend on this routing.
 
-With `--bug local-reads` a node answers reads from the value that it has accepted itself."""
+With `--bug local-reads`, a node serves reads from its locally accepted value."""
 
 import sys
 import time
@@ -53,7 +52,8 @@ def accept(message: Message) -> None:
 
 
 def majority(body: Body, then: Callable[[list[Body]], None], otherwise: Callable[[], None]) -> None:
-    """Asks all nodes. Calls `then` once a majority agrees, or `otherwise` once none can."""
+    """Sends a request to all nodes. Calls `then` once a majority agrees, or `otherwise` once that is
+    impossible."""
     yes: list[Body] = []
     no: list[Body] = []
     everybody = [node.id, *node.peers]
@@ -69,7 +69,8 @@ def majority(body: Body, then: Callable[[list[Body]], None], otherwise: Callable
 
 
 def run(message: Message) -> None:
-    """Runs one round for a request. The next one for its key starts after it ends or times out."""
+    """Runs one round for a request. The next round for the key starts after this round ends or times
+    out."""
     body = message["body"]
     over: list[bool] = []
     key = body["key"]

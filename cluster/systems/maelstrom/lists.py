@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Transactions on lists, strictly serializable: the first node executes all of them, one after another,
-and the others forward theirs. Nodes that it does not hear from can do nothing.
+"""Strictly serializable transactions on lists. The first node executes all transactions serially, and the
+other nodes forward their transactions to it. A node that cannot reach the first node makes no progress.
 
-With `--bug interleaved` it executes one step at a time, with steps of other transactions in between."""
+With `--bug interleaved`, the first node interleaves the steps of concurrent transactions."""
 
 import sys
 from typing import Any

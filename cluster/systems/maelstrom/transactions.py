@@ -1,10 +1,10 @@
 #!/usr/bin/env python3
-"""Transactions on registers. Each node executes transactions alone, so they succeed whatever the
-network does. Then it sends all writes of a transaction to the others in one message. Of two writes
-to a register, the one with the later timestamp wins.
+"""Transactions on registers. Each node executes transactions locally, so they succeed even during a
+partition. The node then sends all writes of a transaction to the other nodes in one message. If two writes
+to a register conflict, the later timestamp wins.
 
-Bugs: `--bug dirty` (nodes also send writes that the same transaction replaces), `--bug aborted`
-(some transactions fail, but their writes stay)."""
+Bugs: `--bug dirty` (nodes also replicate writes that the same transaction overwrites), `--bug aborted`
+(some transactions fail, but their writes remain visible)."""
 
 import sys
 from typing import Any

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""Unique ids: the node's name, a random text for each start of the node, and a counter. With
-`--bug no-life` a restarted node repeats its ids; with `--bug no-node` all nodes return the same."""
+"""Unique IDs, made of the node's name, a random string for each start of the node, and a counter. With
+`--bug no-life`, a restarted node repeats its IDs; with `--bug no-node`, all nodes return the same IDs."""
 
 import os
 import sys

@@ -1,32 +1,33 @@
 #!/bin/sh
-# Starts a MariaDB server with Galera. Arguments: its folder, and options of the server. With
-# --wsrep-new-cluster, the first node begins the cluster; the others copy its data.
+# Starts a MariaDB server with Galera. Arguments: the node's directory, then the server's options. With
+# --wsrep-new-cluster, the first node bootstraps the cluster, and the other nodes copy its data.
 #
-# After all nodes have ended, none may begin a cluster alone: another one may know of later
-# transactions. Each remembers the last members instead (gvwstate.dat), and Galera begins again when
-# all of them are back, with the data of the one that has got farthest.
+# After all nodes have stopped, no node may bootstrap a cluster alone, because another node may have later
+# transactions. Instead, each node remembers the last members (gvwstate.dat). When all of them are back,
+# Galera restores the cluster from the most advanced node.
 set -eu
 cd "$1"
 shift
 
-# The script that copies data syncs all disks of the machine, which takes long while others write.
-# Nothing here needs it.
+# The state transfer script syncs all disks of the machine, which is slow while other processes write. The
+# tests do not need that sync.
 mkdir -p bin
 ln -sf /bin/true bin/sync
 PATH=$PWD/bin:$PATH
 
-# Servers before 10.6.18 lack this variable. They must not ignore it when it is needed.
+# Servers before 10.6.18 lack this variable. If it is enabled, they must fail instead of ignoring it.
 if grep -q '^loose_innodb_snapshot_isolation = ON$' my.cnf; then
     set -- "$@" --innodb-snapshot-isolation=ON
 fi
 
 options=
 if grep -qs '^uuid:.*[1-9a-f]' mysql/grastate.dat; then
-    # The data is complete. Like Debian's service, tell Galera how far it has got; otherwise the node
-    # would copy everything.
+    # The data is complete. Recover Galera's replication position, as Debian's service does; otherwise the
+    # node would copy all data again.
     options=$(galera_recovery --defaults-file=my.cnf)
     if [ ! -e mysql/gvwstate.dat ]; then
-        # The server ended gracefully. If it was the last of its cluster, Galera has noted that.
+        # The server shut down gracefully. If it was the last node of its cluster, Galera has marked it as
+        # safe to bootstrap.
         if grep -q '^safe_to_bootstrap: 1' mysql/grastate.dat; then
             options="$options --wsrep-new-cluster"
         elif [ -e members ]; then
@@ -36,7 +37,7 @@ if grep -qs '^uuid:.*[1-9a-f]' mysql/grastate.dat; then
 elif [ ! -e mysql ]; then
     case "$*" in
     *--wsrep-new-cluster*)
-        # On a disk, a thousand syncs would take most of the time. /tmp is in memory.
+        # Install in /tmp, which is in memory. On a disk, a thousand syncs would take most of the time.
         new=$(mktemp -d)
         mariadb-install-db --defaults-file=my.cnf --datadir="$new" --extra-file=users.sql \
             --auth-root-authentication-method=normal >&2
@@ -57,10 +58,11 @@ fi
 # shellcheck disable=SC2086 # There may be no option or two.
 setsid /usr/sbin/mariadbd --defaults-file=my.cnf $options "$@" &
 server=$!
-# A server that ends gracefully forgets the members. If all did so at once, no cluster could begin again.
-# The copy is synced, because the power may fail before the server writes them anew.
+# A graceful shutdown deletes the member list. If all servers shut down at once, the cluster could not be
+# restored, so keep a copy. Sync the copy, because the power may fail before the server writes the list
+# again.
 trap '{ cp mysql/gvwstate.dat members && /bin/sync members .; } || :; kill "$server" || :' TERM
-# A signal ends the first wait.
+# A signal interrupts the first wait.
 status=0
 wait "$server" || status=$?
 while kill -0 "$server" 2>/dev/null; do
@@ -68,8 +70,8 @@ while kill -0 "$server" 2>/dev/null; do
     wait "$server" || status=$?
 done
 if [ "$status" = 134 ]; then
-    # A server aborts when the one that sends it data leaves the cluster. Like Debian's service, start it
-    # again.
+    # A server aborts when its state transfer donor leaves the cluster. Restart it, as Debian's service
+    # does.
     trap exit TERM
     sleep 1
     exec sh "$0" "$PWD"

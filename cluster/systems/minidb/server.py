@@ -1,37 +1,38 @@
-"""A small database with transactions, an isolation level to choose, and bugs to choose.
+"""A small transactional database with a configurable isolation level and planted bugs.
 
-Each step of a transaction takes a moment, so transactions overlap. A written key is locked until the
-end; whoever finds it locked fails. Reads see what has been committed: at `read-committed` the latest
-state, otherwise that at the start of the transaction. Then nobody may have replaced a written key since
-the start, and at `strict-serializable` no key that was read either.
+Each step of a transaction takes a moment, so transactions overlap. A written key stays locked until the
+transaction ends, and a transaction that tries to write a locked key fails. Reads see committed data: the
+latest state at `read-committed`, and otherwise a snapshot from the start of the transaction. With a
+snapshot, a transaction fails if a key that it writes has changed since its start. At `strict-serializable`,
+a writing transaction also fails if a key that it read has changed.
 
 POST /txn with [["r", key, null], ["append", key, element], ["w", key, value], ...] returns the steps
 with the values read. POST /transfer with {"from": .., "to": .., "amount": ..} moves money between eight
 accounts, and POST /accounts returns all balances. POST /change with {key: value, ...} writes all of these, or
 deletes a key whose value is null, and returns the revision. 409 means that nothing was changed.
 
-POST /watch with {"key": .., "from": revision} returns the changes of a key, or of all keys if it is null: one
-JSON document per line, without an end.
+POST /watch with {"key": .., "from": revision} streams the changes of a key, or of all keys if the key is
+null, as one JSON document per line.
 
-The first node has the data, and the others pass requests on to it.
+The first node stores the data, and the other nodes forward requests to it.
 
-Arguments: the node's address, that of the first node, a folder for the data, the isolation level, and one of
+Arguments: the node's address, the first node's address, a data directory, the isolation level, and one of
 these bugs:
 
-lost-update   a transaction replaces what others have written since its start
-dirty-read    reads also see what has not been committed, or never will be
+lost-update   a transaction overwrites changes that other transactions committed after its start
+dirty-read    reads also see uncommitted writes, which may be rolled back
 half-commit   the writes of a transaction become visible one after the other
 
-Only subscribers see these:
+These bugs are visible only to subscribers:
 
-lost-event         one event in twenty never comes
-repeated-event     one in twenty comes twice
-late-event         one in twenty comes after its successor
-split-transaction  the changes of a transaction come one by one
-resume-gap         a subscription from a revision begins after the first change
-early-progress     a subscription begins with a progress note of what it has not sent yet
-wrong-value        one event in twenty has another value
-stuck              no more events come after the two hundredth revision"""
+lost-event         one event in twenty is never delivered
+repeated-event     one event in twenty is delivered twice
+late-event         one event in twenty is delivered after its successor
+split-transaction  the changes of a transaction are delivered separately
+resume-gap         a subscription from a revision skips the first change
+early-progress     a subscription starts with a progress notification for events that it has not sent yet
+wrong-value        one event in twenty has a wrong value
+stuck              no events are delivered after revision 200"""
 
 from __future__ import annotations
 
@@ -47,8 +48,8 @@ from typing import Any
 
 IP, FIRST, FOLDER, LEVEL, BUG = sys.argv[1:6]
 STEP_S = 0.001
-CONNECT_S, ANSWER_S = 0.5, 10.0  # how long a node waits for the first one
-NOTE_S = 0.5  # the time without changes after which subscribers get a progress note
+CONNECT_S, ANSWER_S = 0.5, 10.0  # timeouts for requests to the first node
+NOTE_S = 0.5  # idle time after which subscribers get a progress notification
 
 if LEVEL not in ("read-committed", "snapshot-isolation", "strict-serializable"):
     sys.exit(f"unknown isolation level {LEVEL}; use read-committed, snapshot-isolation or strict-serializable")
@@ -69,7 +70,7 @@ Message = dict[str, Any]
 
 lock = threading.Lock()
 committed = threading.Condition(lock)
-versions: dict[str, list[tuple[int, Any]]] = {}  # by key: numbers of commits, and values
+versions: dict[str, list[tuple[int, Any]]] = {}  # (commit number, value) pairs by key
 commits = 0
 changes: list[tuple[int, dict[str, Any]]] = []  # by commit, the old and the new value of each key
 writers: dict[str, Transaction] = {}  # the locked keys
@@ -80,7 +81,7 @@ class Conflict(Exception):
 
 
 def latest(key: str, commit: int) -> tuple[int, Any]:
-    """The last version of a key up to a commit, with the number of its own."""
+    """The last version of a key up to a commit, as (commit number, value)."""
     return next((version for version in reversed(versions.get(key, [])) if version[0] <= commit), (0, None))
 
 
@@ -130,7 +131,7 @@ class Transaction:
                     log.flush()
                     os.fsync(log.fileno())
                 except OSError as error:
-                    # The log may have the transaction or not. Only a restart finds out.
+                    # The transaction may or may not be in the log. Only a restart can tell.
                     print(f"cannot write the log: {error}", file=sys.stderr, flush=True)
                     os._exit(1)
             if BUG != "half-commit":
@@ -213,14 +214,14 @@ def execute(path: str, argument: Any) -> Any:
 
 
 def note(kind: str, revision: int) -> Message:
-    """A message that is about no change: `subscribed` or `progress`."""
+    """A message without a change: `subscribed` or `progress`."""
     return {"type": kind, "revision": revision}
 
 
 def messages(commits: list[tuple[int, dict[str, Any]]], key: str | None, bug: str) -> Iterator[Message]:
-    """The messages about these commits for who watches a key, or all keys without one.
+    """The messages about these commits for a subscriber to `key`, or to all keys if `key` is None.
 
-    A commit has its revision, and for each key the old and the new value."""
+    A commit is its revision, and the old and the new value of each key."""
     late: Message | None = None
     for revision, changes in commits:
         events = [event(revision, *change) for change in changes.items() if key in (None, change[0])]
@@ -255,7 +256,7 @@ def event(revision: int, key: str, values: tuple[Any, Any]) -> Message:
 
 class Handler(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
-    wbufsize = -1  # one packet for each answer
+    wbufsize = -1  # one packet for each response
 
     def do_GET(self) -> None:
         self.answer(200, None)
@@ -276,7 +277,7 @@ class Handler(BaseHTTPRequestHandler):
         try:
             first.connect()
         except OSError:
-            # Nothing was sent, so nothing will happen.
+            # Nothing was sent, so the request definitely failed.
             return self.answer(421, "the first node cannot be reached")
         try:
             first.sock.settimeout(ANSWER_S)
@@ -290,13 +291,13 @@ class Handler(BaseHTTPRequestHandler):
                 return None
             self.answer(response.status, json.loads(response.read()))
         except (OSError, HTTPException):
-            # The first node may have done it all the same, so the client gets no answer.
+            # The first node may still have executed the request, so send the client no response.
             self.close_connection = True
         finally:
             first.close()
 
     def begin_stream(self) -> None:
-        """The answer ends with the connection."""
+        """Starts a response that lasts until the connection closes."""
         self.close_connection = True
         self.send_response(200)
         self.send_header("Connection", "close")
@@ -323,7 +324,7 @@ class Handler(BaseHTTPRequestHandler):
                 if is_idle and BUG != "stuck":
                     self.send(note("progress", revision))
             except OSError:
-                return  # The subscriber has gone.
+                return  # The subscriber has disconnected.
 
     def send(self, message: Message) -> None:
         self.wfile.write(json.dumps(message).encode() + b"\n")
@@ -344,7 +345,7 @@ class Server(ThreadingHTTPServer):
     request_queue_size = 128
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """Subscribers close their connection when they have seen enough."""
+        """Ignores connection errors, because subscribers disconnect when they are done."""
         if not isinstance(sys.exc_info()[1], ConnectionError):
             super().handle_error(request, client_address)
 

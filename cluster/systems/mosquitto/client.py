@@ -1,12 +1,12 @@
-"""Client program for Mosquitto: queues as topics of MQTT 3.1.1.
+"""Client program for Mosquitto: implements queues as MQTT 3.1.1 topics.
 
 docs/how-to/client-programs.md describes the protocol between the harness and this program. Its argument is
 the QoS, 1 or 2.
 
-An enqueue publishes at the client's own broker and is never repeated. One persistent session at the
-central broker subscribes to all queues. A session has one connection at a time, so the clients take
-turns: a dequeue resumes the session, moves its messages to a file that all clients share, and takes
-the oldest of its queue from there. No message is acknowledged before it is in that file.
+An enqueue publishes to the client's own broker and is never retried. One persistent session on the central
+broker subscribes to all queues. A session can have only one connection at a time, so the clients take
+turns: a dequeue resumes the session, moves the session's messages to a file that all clients share, and
+takes the oldest message of its queue from that file. No message is acknowledged before it is in the file.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from typing import Any
 
 CONNECT, CONNACK, PUBLISH, PUBACK, PUBREC, PUBREL, PUBCOMP, SUBSCRIBE, SUBACK = range(1, 10)
 PINGREQ, PINGRESP, DISCONNECT = 12, 13, 14
-# In the run's folder for clients.
+# These files are in the run's client directory.
 STATE, LOCK, CENTRAL = Path("subscriber.json"), Path("subscriber.lock"), Path("central.txt")
 
 
@@ -46,7 +46,7 @@ class Connection:
         self.socket.close()
 
     def begin(self, name: str, *, clean: bool) -> bool:
-        """Begins a session without keep-alive. Returns whether the broker still had it."""
+        """Starts a session without keep-alive. Returns whether the broker still had the session."""
         self.send(CONNECT, text("MQTT") + struct.pack(">BBH", 4, 2 if clean else 0, 0) + text(name))
         is_present, code = self.expect(CONNACK)
         if code:
@@ -79,14 +79,14 @@ class Connection:
 
 
 class Subscriber:
-    """The client's side of the persistent session. Only the holder of LOCK may have one."""
+    """The client's side of the persistent session. Only the holder of LOCK may create an instance."""
 
     def __init__(self) -> None:
         state = json.loads(STATE.read_text()) if STATE.exists() else {}
         self.is_subscribed: bool = state.get("is_subscribed", False)
         # The payloads that no dequeue has returned yet, by topic.
         self.inbox: dict[str, list[str]] = state.get("inbox", {})
-        # The messages with QoS 2 that the broker may repeat until it releases them, by packet ID.
+        # The QoS 2 messages that the broker may resend until it releases them, by packet ID.
         self.unreleased: dict[str, str] = state.get("unreleased", {})
 
     def save(self) -> None:
@@ -99,7 +99,7 @@ class Subscriber:
         end = 2 + int.from_bytes(body[:2], "big")
         topic, packet, payload = body[2:end].decode(), body[end : end + 2], body[end + 2 :].decode()
         is_exactly_once = flags >> 1 & 3 == 2
-        # A broker that has lost its state may use the ID again, for another message.
+        # A broker that has lost its state may reuse the ID for another message.
         if self.unreleased.get(packet.hex()) != payload:
             self.inbox.setdefault(topic, []).append(payload)
         if is_exactly_once:
@@ -115,7 +115,7 @@ class Subscriber:
             if not self.is_subscribed:
                 connection.send(SUBSCRIBE, b"\0\1" + text("queues/#") + bytes([qos]))
             while True:
-                # The broker answers in order, so the pong follows all that it has to send by now.
+                # The broker responds in order, so the PINGRESP follows all messages that are pending now.
                 connection.send(PINGREQ)
                 replies = []
                 while (packet := connection.receive())[0] != PINGRESP:
@@ -155,7 +155,8 @@ class Queues:
         self.packet = 0
 
     def subscribe(self) -> None:
-        """Creates the session unless it exists: a broker drops messages that nobody has subscribed to."""
+        """Creates the session if it does not exist, because a broker drops messages without a
+        subscriber."""
         with LOCK.open("w") as lock:
             fcntl.flock(lock, fcntl.LOCK_EX)
             if not STATE.exists():
@@ -186,7 +187,7 @@ class Queues:
     def dequeue(self, topic: str, seconds: float) -> dict[str, Any]:
         with LOCK.open("w") as lock:
             try:
-                # The rest of the time is for the file, so that the outcome is always known.
+                # Reserve the remaining time for updating the file, so that the outcome is always known.
                 with time_limit(seconds * 0.7):
                     fcntl.flock(lock, fcntl.LOCK_EX)
                     subscriber = Subscriber()

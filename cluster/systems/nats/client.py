@@ -2,10 +2,10 @@
 
 docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
-A bucket is a stream, KV_harness, that keeps the last message of each subject $KV.harness.<key>.
-A put publishes a message, which the stream's leader acknowledges with its sequence number. A put
-that expects a certain last sequence number is a compare-and-set. A get asks the leader
-(STREAM.MSG.GET) or any replica (DIRECT.GET), which is the default of NATS's own clients.
+A bucket is a stream, KV_harness, that keeps the last message of each subject $KV.harness.<key>. A put
+publishes a message, which the stream's leader acknowledges with its sequence number. A put that expects a
+specific last sequence number is a compare-and-set. A get reads from the leader (STREAM.MSG.GET) or from any
+replica (DIRECT.GET); the official NATS clients default to the latter.
 
 For watches, the bucket keeps all messages. A subscription is a consumer of its stream.
 """
@@ -29,12 +29,12 @@ NOT_FOUND, WRONG_LAST = 10037, (10071, 10164)
 # Time limit for connecting and creating the bucket before the first operation.
 STARTUP_SECONDS = 10
 HEARTBEAT_S = 1
-SILENCE_S = 5  # without a heartbeat for so long, the consumer is gone
+SILENCE_S = 5  # the consumer counts as gone after this long without a heartbeat
 NANOSECONDS = 10**9
 
 
 class Message(NamedTuple):
-    """A message as it arrived. Its subject and the one to reply to may be those of another client."""
+    """A received message. Its subject and reply subject may belong to another client."""
 
     subject: bytes
     reply: bytes
@@ -51,13 +51,13 @@ class Connection:
 
     def __init__(self, ip: str, deadline: float) -> None:
         self.deadline, self.buffer, self.requests = deadline, b"", 0
-        self.early: list[Message] = []  # from a consumer, before the answer to its creation
+        self.early: list[Message] = []  # consumer messages that arrive before the response to its creation
         self.socket = socket.create_connection((ip, 4222), timeout=self.time_left())
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         options = {"verbose": False, "pedantic": False, "headers": True, "no_responders": True, "protocol": 1,
                    "name": "harness", "lang": "python", "version": "1"}
         self.receive_line()  # INFO, the server's description of itself
-        # The random name keeps answers to other clients out of this inbox.
+        # The random name keeps responses to other clients out of this inbox.
         self.inbox = b"_INBOX." + secrets.token_hex(12).encode()
         self.send(b"CONNECT " + json.dumps(options).encode() + b"\r\nSUB " + self.inbox + b".* 1\r\nPING\r\n")
         while self.receive_line() != b"PONG":
@@ -95,7 +95,7 @@ class Connection:
         self.buffer += received
 
     def request(self, subject: str, payload: bytes, header: str | None = None) -> tuple[str, bytes]:
-        """Publishes a message and returns the header and the payload of the answer."""
+        """Publishes a message and returns the header and the payload of the response."""
         self.requests += 1
         inbox = b"%s.%d" % (self.inbox, self.requests)
         if header is None:
@@ -106,7 +106,7 @@ class Connection:
         self.send(start + payload + b"\r\n")
         while True:
             message = self.next_message()
-            # Late answers to earlier requests are skipped.
+            # Skip late responses to earlier requests.
             if message.subject == inbox:
                 if message.header.startswith("NATS/1.0 503"):
                     raise Refused(f"503: no server handles {subject}")
@@ -127,15 +127,16 @@ class Connection:
 
 
 def changes(connection: Connection, stream: str, subject: str, start: int) -> Iterator[tuple[str, Any, int]]:
-    """Yields subject, value and sequence number of each message from a sequence number on; 0 means from now on.
+    """Yields the subject, value and sequence number of each message from `start` on; 0 means new messages
+    only.
 
-    This is an ordered consumer, as in NATS's own clients: the server numbers what it sends, so a client notices
-    that it has missed something. The harness then subscribes again.
+    This is an ordered consumer, as in the official NATS clients: the server numbers its deliveries, so the
+    client notices a gap. The harness then subscribes again.
     """
     begin: dict[str, Any] = {"deliver_policy": "new"}
     if start:
         begin = {"deliver_policy": "by_start_sequence", "opt_start_seq": start}
-    # A consumer only sends to a subject that has a subscription of its own, without wildcards.
+    # A consumer only delivers to a subject that has an exact subscription, without wildcards.
     inbox = connection.inbox.decode() + "-changes"
     connection.send(f"SUB {inbox} 2\r\n".encode())
     config = {"deliver_subject": inbox, "ack_policy": "none", "max_deliver": 1,
@@ -162,7 +163,7 @@ def changes(connection: Connection, stream: str, subject: str, start: int) -> It
         received += 1
         if int(number) != received:
             raise ConnectionError(f"missed messages: number {int(number)} came after {received - 1}")
-        # The server begins with the next message if there is none with that sequence number yet.
+        # If the requested sequence number does not exist yet, the server starts with the next new message.
         if int(sequence) >= start:
             value = json.loads(message.payload) if message.payload else None
             yield message.subject.decode(), value, int(sequence)
@@ -178,7 +179,7 @@ class Bucket:
         self.is_created, self.may_have_happened = False, False
 
     def open(self, deadline: float) -> None:
-        """Connects and creates the bucket, unless done. Creating it again changes nothing."""
+        """Connects and creates the bucket, if necessary. Creating the bucket is idempotent."""
         if self.connection is None:
             self.connection = Connection(self.ip, deadline)
         self.connection.deadline = deadline
@@ -214,7 +215,7 @@ class Bucket:
         return parse(base64.b64decode(answer["message"].get("data", ""))), answer["message"]["seq"]
 
     def delete(self, key: int) -> int:
-        """Leaves a mark that the key was deleted, and returns its sequence number."""
+        """Writes a delete marker for the key, and returns its sequence number."""
         return self.publish(key, b"", "KV-Operation: DEL")
 
     def put(self, key: int, value: Any, last: int | None = None) -> int:
@@ -271,7 +272,7 @@ class Bucket:
             return {"type": "info" if self.may_have_happened else "fail", "error": repr(error)}
 
     def subscribe(self, operation: dict[str, Any], deadline: float) -> None:
-        """Writes events until the harness ends this program."""
+        """Writes events until the harness terminates this program."""
         try:
             self.open(deadline)
             assert self.connection is not None
@@ -287,7 +288,7 @@ class Bucket:
 
 
 def parse(payload: bytes) -> Any:
-    """The value of a message. A deleted key has a message without one."""
+    """The value of a message. A deleted key has a message with an empty payload."""
     return json.loads(payload) if payload else None
 
 

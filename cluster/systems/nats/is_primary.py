@@ -1,7 +1,7 @@
 """Checks whether a NATS node believes that it leads the bucket's stream: exit status 0 if so.
 
-A leader that is cut off from the others goes on believing that it leads. The harness runs this
-program during tests, on a busy machine, so it imports nothing that is slow to load.
+A partitioned leader keeps believing that it leads. The harness runs this program during tests, on a busy
+machine, so it avoids imports that are slow to load.
 """
 
 import json

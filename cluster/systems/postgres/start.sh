@@ -1,7 +1,7 @@
 #!/bin/sh
-# Starts a PostgreSQL server of Debian's newest version. Arguments: its folder, its name, the address
-# of the primary, and "primary" for the first start of the primary. Before its first start, a server
-# gets a new database cluster, or a copy of the primary's.
+# Starts a server of the newest PostgreSQL version that Debian's packages have installed. Arguments: the
+# node's directory, its name, the primary's address, and "primary" for the first start of the primary.
+# Before its first start, a server gets a new database cluster, or a copy of the primary's cluster.
 set -eu
 for programs in /usr/lib/postgresql/*/bin; do :; done
 data=$1/data

@@ -3,8 +3,8 @@
 docs/how-to/client-programs.md describes the protocol between the harness and this program. Its argument is
 the type of the queues: quorum or classic.
 
-The broker confirms a message when the queue has it safely. A consumer that has received a message
-acknowledges it. If that gets lost, the broker delivers the message again, marked as redelivered.
+The broker confirms a message once the queue has stored it safely. A consumer acknowledges each message that
+it receives. If the acknowledgement is lost, the broker delivers the message again, marked as redelivered.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ NOT_FOUND = 404
 
 
 class Late(Exception):
-    """The time limit of an operation is over."""
+    """An operation has timed out."""
 
 
 class Refused(Exception):
@@ -47,7 +47,7 @@ class Queues:
         """Connects, unless the connection is still good."""
         if self.connection and self.connection.is_open:
             with contextlib.suppress(pika.exceptions.AMQPError):
-                # Notices that the node has closed the connection in the meantime.
+                # Detect whether the node has closed the connection in the meantime.
                 self.connection.process_data_events(0)
         if not self.connection or not self.connection.is_open:
             self.connection, self.channel = pika.BlockingConnection(self.parameters), None
@@ -57,9 +57,9 @@ class Queues:
             self.declared.clear()
 
     def abandon(self) -> None:
-        """Ends the connection on which a request is stuck, since pika cannot abort a request. The broker
-        delivers again what was not acknowledged."""
-        # Python closes the files of objects that are gone, and must not do so later for these.
+        """Abandons a connection with a stuck request, because pika cannot abort a request. The broker
+        redelivers unacknowledged messages."""
+        # Keep these objects alive. Otherwise Python would later close their file descriptors a second time.
         self.abandoned.append((self.connection, self.channel))
         self.connection, self.channel, self.is_stuck = None, None, False
         gc.collect()

@@ -1,27 +1,28 @@
 #!/bin/sh
-# Starts a RabbitMQ broker of Debian's package. Arguments: its folder, its address, the type of the
-# queues.
+# Starts a RabbitMQ broker from Debian's package. Arguments: the node's directory, its address, and the
+# queue type.
 set -eu
 data=$1 ip=$2 queue_type=$3
 for server in /usr/lib/rabbitmq/lib/rabbitmq_server-*; do :; done
-# These files are no data of the broker. A power failure removes all of them with the node's /tmp, while it
-# would leave parts of what this script wrote to the data and did not sync.
+# These files are not broker data, so they go in the node's /tmp, which a power failure clears completely.
+# In the data directory, a power failure would leave them partly written, because this script does not sync.
 own=${TMPDIR:-/tmp}/harness-rabbitmq
 if [ ! -e "$own/plugins" ]; then
-    # Erlang looks for each of a thousand modules in a hundred folders. On a busy machine that takes
-    # a minute, so the first folder has links to all of them.
+    # Erlang searches a hundred directories for each of a thousand modules. On a busy machine that takes a
+    # minute, so the first directory gets links to all modules.
     mkdir -p "$own/modules" "$own/plugins.new"
     ln -sf "$server"/plugins/*/ebin/*.beam /usr/lib/erlang/lib/*/ebin/*.beam "$own/modules"
-    # It also loads all modules of all applications, to find its boot steps. Those of Erlang have none.
+    # RabbitMQ also loads all modules of all applications to find its boot steps. Erlang's applications have
+    # none, so empty their module lists.
     cp /usr/lib/erlang/lib/*/ebin/*.app "$own/modules"
     sed -i -z 's/%[^\n]*//g; s/{modules,[[:space:]]*\[[^]]*\][[:space:]]*}/{modules,[]}/' "$own"/modules/*.app
-    # Nodes reach no name server.
+    # Nodes have no DNS server.
     echo '{lookup, [file]}.' >"$own/inetrc"
     cp "$data/rabbitmq.conf" "$own"
     if [ "$queue_type" = classic ] && [ -e "$data/definitions.json" ]; then
         echo "load_definitions = $data/definitions.json" >>"$own/rabbitmq.conf"
     fi
-    # The broker alone: otherwise it compiles the configuration schemas of all plugins.
+    # Link only the broker itself; otherwise it compiles the configuration schemas of all plugins.
     ln -sf "$server"/plugins/rabbit-* "$own/plugins.new"
     mv "$own/plugins.new" "$own/plugins"
 fi
@@ -35,7 +36,7 @@ export RABBITMQ_LOGS=-stderr
 export RABBITMQ_MNESIA_BASE="$data/mnesia"
 export RABBITMQ_NODENAME="rabbit@$ip"
 export RABBITMQ_PLUGINS_DIR="$own/plugins"
-# A broker without a name would start a second Erlang first, which takes seconds on a busy machine.
+# Without a name, the broker would first start a second Erlang VM, which takes seconds on a busy machine.
 name="-name rabbit@$ip -setcookie harness"
 kernel="-kernel inet_dist_listen_min 25672 inet_dist_listen_max 25672 net_ticktime 5"
 export RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-pa $own/modules $name $kernel"

@@ -2,9 +2,9 @@
 
 docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
-A script writes a value to the hash `state` and, at the same moment, an entry with it to the stream
-`changes`. A subscriber reads the stream with XREAD, through any node. The id of an entry, such as
-1770000000000-3, is its revision, as a single number.
+A script atomically writes a value to the hash `state` and appends an entry with that value to the stream
+`changes`. A subscriber reads the stream with XREAD, through any node. An entry's ID, such as
+1770000000000-3, is packed into a single number to form its revision.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ local id = redis.call('XADD', 'changes', '*', 'key', ARGV[1], 'value', ARGV[2])
 if ARGV[2] == '' then redis.call('HDEL', 'state', ARGV[1]) else redis.call('HSET', 'state', ARGV[1], ARGV[2]) end
 return id
 """
-# Only a master executes scripts that may write, so replicas cannot return old values.
+# Only a master executes scripts that may write, so replicas cannot return stale values.
 READ = "redis.call('PERSIST', 'state') return redis.call('HGET', 'state', ARGV[1])"
 
 
@@ -93,7 +93,7 @@ class Client:
             return {"type": "info" if is_sent else "fail", "error": repr(error)}
 
     def subscribe(self, id_: int, key: str | None, start: int) -> None:
-        """Writes events until the harness ends this program."""
+        """Writes events until the harness terminates this program."""
         try:
             connection = Connection(self.ip, self.seconds)
             newest = connection.call("XREVRANGE", "changes", "+", "-", "COUNT", "1")

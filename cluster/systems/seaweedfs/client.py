@@ -30,7 +30,7 @@ class Refused(Exception):
 
 
 class Unexpected(Exception):
-    """An answer that leaves open whether the request took effect."""
+    """A response that does not show whether the request took effect."""
 
 
 class Answer(NamedTuple):
@@ -39,7 +39,7 @@ class Answer(NamedTuple):
     body: bytes
 
     def element(self, name: str) -> str:
-        """Returns the text of an XML element, or an empty text."""
+        """Returns the text of an XML element, or an empty string."""
         found = re.search(f"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
         return found[1] if found else ""
 
@@ -62,7 +62,7 @@ class Bucket:
         seconds = self.deadline - time.monotonic()
         if seconds <= 0:
             raise TimeoutError("timed out")
-        # A connection of its own tells a node that is down from a request that was lost.
+        # A new connection for each request distinguishes a node that is down from a lost request.
         connection = http.client.HTTPConnection(self.ip, 8333, timeout=seconds)
         try:
             connection.connect()
@@ -76,7 +76,7 @@ class Bucket:
             connection.close()
 
     def prepare(self, client: int) -> None:
-        """Creates the bucket, and waits for volumes as long as time allows: a new master has none for 15 s."""
+        """Creates the bucket, and waits for volumes until the deadline. A new master has none for 15 s."""
         self.deadline = time.monotonic() + PREPARATION_SECONDS
         exists = False
         while time.monotonic() < self.deadline:
@@ -120,7 +120,7 @@ class Bucket:
             answer = self.request("PUT", path, b"", {METADATA: body.decode(), **condition})
         else:
             answer = self.request("PUT", path, body, condition)
-        # If-Match finds no object: S3 answers NoSuchKey, SeaweedFS PreconditionFailed.
+        # If If-Match finds no object, S3 responds with NoSuchKey and SeaweedFS with PreconditionFailed.
         if condition and answer.element("Code") in ("PreconditionFailed", "NoSuchKey"):
             self.may_have_happened = False
             return False

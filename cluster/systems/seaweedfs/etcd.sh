@@ -1,6 +1,6 @@
 #!/bin/sh
-# Starts the member of etcd beside a node of SeaweedFS. Arguments: the node's folder, its address, and
-# the masters of all nodes, such as 10.0.0.1:9333,10.0.0.2:9333.
+# Starts the etcd member of a SeaweedFS node. Arguments: the node's directory, its address, and the master
+# addresses of all nodes, such as 10.0.0.1:9333,10.0.0.2:9333.
 set -eu
 data=$1 ip=$2
 members=$(echo "$3" | sed -E 's|([^,:]+):9333|\1=http://\1:2380|g')

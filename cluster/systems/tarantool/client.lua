@@ -5,7 +5,7 @@ local fiber = require('fiber')
 local json = require('json')
 local net_box = require('net.box')
 
--- Errors after which a transaction has had no effect.
+-- Errors that mean that the transaction had no effect.
 local REFUSALS = {
     [box.error.READONLY] = true,
     [box.error.LOADING] = true,
@@ -25,7 +25,8 @@ local seconds = greeting.deadline_ms / 1000
 local connection
 
 local function outcome(operation)
-    -- Reading stdin blocks the event loop. This lets it notice a closed connection, and update its clock.
+    -- Reading stdin blocks the event loop. Yield, so that the loop notices a closed connection and updates
+    -- its clock.
     fiber.sleep(0.001)
     if connection == nil or not connection:is_connected() then
         connection = net_box.connect(greeting.ip .. ':3301', { connect_timeout = seconds })

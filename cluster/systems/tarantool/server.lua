@@ -1,5 +1,5 @@
 -- A Tarantool instance with synchronous spaces, and the function that client.lua calls.
--- Arguments: this node's address, all addresses with commas between them, and the node's folder.
+-- Arguments: this node's address, a comma-separated list of all addresses, and the node's directory.
 
 local fiber = require('fiber')
 local fio = require('fio')
@@ -20,7 +20,8 @@ box.cfg({
     work_dir = data,
     read_only = not is_master,
     replication = peers,
-    -- A new replica set needs all nodes. Later, a node must not wait long for one that is down.
+    -- A new replica set needs all nodes. On later starts, a node must not wait long for a peer that is
+    -- down.
     replication_connect_quorum = is_new and #ips or majority,
     replication_connect_timeout = is_new and 60 or 1,
     replication_timeout = 0.25,
@@ -29,7 +30,7 @@ box.cfg({
     replication_synchro_timeout = 0.7,
     wal_mode = os.getenv('WAL_MODE'),
     checkpoint_interval = tonumber(os.getenv('CHECKPOINT_INTERVAL')),
-    -- By default, Tarantool sends statistics to its maker.
+    -- By default, Tarantool sends usage statistics to its vendor.
     feedback_enabled = false,
 })
 
@@ -53,7 +54,8 @@ local function append(key, element)
     box.space.objects:replace({ key, list })
 end
 
--- Each returns the result of the operation. `empty` is the value of an object before its first update.
+-- Each function returns the result of the operation. `empty` is the value of an object before its first
+-- update.
 local functions = { add = append, append = append }
 
 function functions.read(key, _, empty)
@@ -91,7 +93,8 @@ function execute(workload, f, key, value)
         return get(key, empty)
     end
     return box.atomic(function()
-        -- With a write, the transaction commits after all that it may have read, or is rolled back with them.
+        -- The write makes this transaction commit after all transactions that it may have read from, or
+        -- roll back with them.
         box.space.barrier:replace({ 0 })
         return functions[f](key, value, empty)
     end)
@@ -101,7 +104,8 @@ while box.space.barrier == nil or box.space.barrier.index.key == nil do
     fiber.sleep(0.02)
 end
 
--- The harness asks for the role in the protocol of Redis, which saves it a program for each question.
+-- Serve the role over the Redis protocol, so that the harness does not have to start a program for each
+-- probe.
 socket.tcp_server(ip, 3302, function(connection)
     while (connection:read('ROLE\r\n') or '') ~= '' do
         connection:write(box.info.ro and '+replica\r\n' or '+master\r\n')

@@ -1,7 +1,7 @@
-"""The administrator of a Valkey cluster: creates it, and then migrates slots or fails over.
+"""Admin script for a Valkey cluster: creates the cluster, and then migrates slots or triggers failovers.
 
-Arguments: the task, this node's address, all addresses with commas between them, and the node's
-folder. Only the first node's administrator acts, and it requests one change at a time.
+Arguments: the task, this node's address, a comma-separated list of all addresses, and the node's directory.
+Only the script on the first node acts, and it requests one change at a time.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def is_synchronized(ip: str) -> bool:
 
 
 def create(ips: list[str]) -> None:
-    """Returns when every replica has a copy, without which it could not replace its primary."""
+    """Creates the cluster, and waits until every replica has synchronized and can replace its primary."""
     if "cluster_known_nodes:1\r" in call(ips[0], "CLUSTER", "INFO"):
         replicas = int(len(ips) >= NODES_WITH_REPLICAS)
         addresses = [f"{ip}:{PORT}" for ip in ips]
@@ -56,7 +56,7 @@ def migrate(ips: list[str], turn: int) -> None:
 
 
 def failover(ips: list[str], turn: int) -> None:
-    """Promotes the node whose turn it is, if it is a replica."""
+    """Promotes the next node in rotation, if it is a replica."""
     ip = ips[turn % len(ips)]
     if call(ip, "ROLE")[0] != "master":
         print(f"failover {turn} to {ip}", flush=True)

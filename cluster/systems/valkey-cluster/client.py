@@ -2,7 +2,7 @@
 
 docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
-Each command goes to the client's own node first. A node that answers MOVED has not executed the
+Each command goes to the client's own node first. A node that responds with MOVED has not executed the
 command, so following the redirection does not repeat an operation.
 """
 
@@ -15,7 +15,7 @@ from typing import Any
 
 PORT = 6379
 REDIRECTIONS_MAX = 3
-# Errors with which a node refuses a command before it executes it.
+# Errors with which a node rejects a command without executing it.
 REFUSALS = ("MOVED", "ASK", "CLUSTERDOWN", "TRYAGAIN", "LOADING", "READONLY", "MASTERDOWN")
 
 

@@ -1,11 +1,11 @@
 #!/bin/sh
-# Returns when every sentinel knows all replicas and all other sentinels. Until then, none could
-# fail over. Argument: the addresses of all nodes, with spaces between them.
+# Waits until every sentinel knows all replicas and all other sentinels, which a failover requires.
+# Argument: the space-separated addresses of all nodes.
 set -eu
 ips=$1
 count=$(echo "$ips" | wc -w)
 
-# Sets the milliseconds between a sentinel's questions for replicas, and between its greetings.
+# Sets the intervals, in milliseconds, of each sentinel's INFO polls and hello messages.
 set_periods() {
     for ip in $ips; do
         valkey-cli -e -h "$ip" -p 26379 SENTINEL DEBUG info-period "$1" publish-period "$2"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Asks the first node's sentinel for a failover every few seconds, as an administrator does before
-# maintenance. Arguments: the kind of failover, the address of this node, and that of the first.
+# Requests a failover from the first node's sentinel every few seconds, as an administrator does before
+# maintenance. Arguments: the kind of failover, this node's address, and the first node's address.
 set -eu
 
 case $1 in

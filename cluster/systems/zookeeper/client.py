@@ -2,13 +2,13 @@
 
 docs/how-to/client-programs.md describes the protocol between the harness and this program.
 
-Requests and answers are records of Jute: big-endian fields, with the length of the record in front.
-Every client has a session with its node. A write goes to the leader and is answered when a majority
-has it. A node answers reads from its own state; a `sync` before the read waits until the node has
-caught up with the leader.
+Requests and responses are Jute records: big-endian fields, prefixed with the length of the record. Every
+client has a session with its node. A write goes to the leader and completes when a majority has it. A node
+serves reads from its local state; a `sync` before the read waits until the node has caught up with the
+leader.
 
-A watch is a flag of a read. When the znode changes, the node notifies the client once, without the new
-value. The revision of a znode is the id of its last transaction.
+A watch is set by a flag on a read. When the znode changes, the node notifies the client once, without the
+new value. The revision of a znode is the ID of its last transaction.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from collections.abc import Callable
 from typing import Any
 
 EXISTS, GET_DATA, SET_DATA, SYNC, CREATE = 3, 4, 5, 9, 15
-# The number of an answer that is none, but tells that a watched znode has changed.
+# The xid of a watch notification, which is not a response to any request.
 NOTIFICATION = -1
 # Errors of requests that had no effect.
 NO_NODE, BAD_VERSION, NODE_EXISTS, EXPIRED, MOVED = -101, -103, -110, -112, -118
@@ -37,7 +37,7 @@ OPEN_TO_ALL = struct.pack(">ii", 1, 31) + struct.pack(">i", 5) + b"world" + stru
 SESSION_MS = 10_000
 # Time limit for the first session, before the first operation.
 STARTUP_SECONDS = 10
-# How long a subscriber waits for a notification before it looks at the znode.
+# How long a subscriber waits for a notification before it polls the znode.
 LOOK_SECONDS = 0.05
 
 
@@ -91,14 +91,14 @@ class Session:
         return self.receive(struct.unpack(">i", self.receive(4))[0])
 
     def receive_answer(self) -> tuple[int, int, bytes]:
-        """Returns the number of an answer, its error code, and its content."""
+        """Returns the xid of a response, its error code, and its content."""
         answer = self.receive_record()
         xid, _, code = struct.unpack_from(">iqi", answer)
         self.is_notified |= xid == NOTIFICATION
         return xid, code, answer[16:]
 
     def request(self, kind: int, body: bytes) -> bytes:
-        """Sends a request and returns the content of the answer."""
+        """Sends a request and returns the content of the response."""
         self.xid += 1
         self.send(struct.pack(">ii", self.xid, kind) + body)
         xid = NOTIFICATION
@@ -123,8 +123,8 @@ class Znodes:
         self.revision = 0
 
     def open(self, deadline: float) -> None:
-        """Starts a session, where necessary."""
-        # The server sends nothing unasked, so readable data means that it closed an idle session.
+        """Starts a session if necessary."""
+        # The server sends no unsolicited data, so a readable socket means that it closed an idle session.
         if self.session and select.select([self.session.socket], [], [], 0)[0]:
             self.session = None
         if self.session is None:
@@ -144,7 +144,8 @@ class Znodes:
                 raise
             return None, None, 0
         size = struct.unpack_from(">i", data)[0]
-        # After the value: the transactions that created and changed it, two times, and the version.
+        # After the value: the IDs of the creating and last modifying transactions, two timestamps, and the
+        # version.
         _, revision, _, _, version = struct.unpack_from(">qqqqi", data, 4 + size)
         return json.loads(data[4:4 + size]), version, revision
 
@@ -177,7 +178,7 @@ class Znodes:
         return answer[4:4 + size]
 
     def write(self, path: bytes, value: Any) -> None:
-        """Sets a znode, or creates it. A refused attempt had no effect, so another one is safe."""
+        """Sets a znode, or creates it. A rejected attempt had no effect, so a retry is safe."""
         attempts: list[Callable[[bytes, Any], object]] = [self.set, self.create, self.set]
         for attempt in attempts:
             try:
@@ -227,11 +228,11 @@ class Znodes:
 
 
     def subscribe(self, id_: int, path: bytes, first: int, seconds: float) -> None:
-        """Writes events until the harness ends this program, as a cache that follows a znode.
+        """Writes events until the harness terminates this program, like a cache that follows a znode.
 
-        It reads the znode again after each notification, so it may miss values in between. But ZooKeeper
-        promises that a client is notified of a change before it can read it. So it also reads without a
-        notification, and says how far it can see.
+        The subscriber reads the znode again after each notification, so it may miss intermediate values.
+        ZooKeeper guarantees that a client is notified of a change before it can read the change. To test
+        that, the subscriber also reads without a notification, and reports the revision as progress.
         """
         try:
             self.open(time.monotonic() + seconds)

@@ -1,5 +1,5 @@
-//! Replaces the addresses that do not exist in a test: fixed addresses of containers, and published ports of the
-//! machine. This is the only change to the texts of a service.
+//! Replaces addresses that do not exist in a test: static container IP addresses, and ports published on the
+//! Docker host. The conversion makes no other change to a service's configuration text.
 
 use super::file::at;
 use super::hosts::occurrences;
@@ -10,17 +10,17 @@ use regex::Regex;
 use std::net::Ipv4Addr;
 use std::sync::LazyLock;
 
-/// The name by which a container reaches the machine.
+/// The host name under which a container reaches the Docker host.
 pub const DOCKER_HOST: &str = "host.docker.internal";
 
-/// A host that may need a replacement, with an optional port.
+/// Matches a host name or IP address that may need replacing, with an optional port.
 static ADDRESS: LazyLock<Regex> = LazyLock::new(|| {
     let pattern =
         r"(?-u:\b)(localhost|host\.docker\.internal|[0-9]+\.[0-9]+\.[0-9]+\.[0-9]+)(?-u:\b)(?::([0-9]+))?";
     Regex::new(pattern).expect("the pattern is valid")
 });
 
-/// Replaces the addresses in a service. `nodes` are the unchanged nodes.
+/// Replaces the addresses in a service. `nodes` are all nodes, before any replacement.
 ///
 /// # Errors
 /// If the service uses an address or an interface that no node has.
@@ -62,7 +62,8 @@ pub fn replace(service: &mut Service, nodes: &[Service]) -> Result<()> {
     Ok(())
 }
 
-/// Refuses fixed addresses that only a self-built image can contain.
+/// Rejects static IP addresses that appear nowhere in the configuration if the image is built from source,
+/// because they may be hard-coded in the image.
 pub fn check_fixed(nodes: &[Service]) -> Result<()> {
     let is_used = |address: &String| {
         let is_linked = nodes
@@ -84,8 +85,7 @@ pub fn check_fixed(nodes: &[Service]) -> Result<()> {
     {
         Some(node) => Err(at(
             node.line_of("networks"),
-            "nodes get other addresses than ipv4_address, which the image may contain; remove it if the \
-             program uses only names",
+            "nodes do not get the address in ipv4_address, which may be hard-coded in the image; remove ipv4_address if the program uses only host names",
         )),
         None => Ok(()),
     }
@@ -98,12 +98,12 @@ struct Replacer<'a> {
 }
 
 impl Replacer<'_> {
-    /// `label` is the option or variable whose value the text is.
+    /// Replaces the addresses in `text`, which is the value of the option or variable named `label`.
     fn text(&mut self, label: &str, text: &str, line: usize) -> Result<String> {
         let mut replaced = String::new();
         for row in text.split_inclusive('\n') {
             let mut end = 0;
-            // A list of peers has to be the same in all nodes.
+            // A peer list must be identical on all nodes, so it uses node names instead of `{ip}`.
             let is_list = ADDRESS.captures_iter(row).any(|found| {
                 self.nodes
                     .iter()
@@ -132,7 +132,8 @@ impl Replacer<'_> {
         Ok(replaced)
     }
 
-    /// The replacement of an address, with a remark. `None` if it stays as it is.
+    /// Returns the replacement for an address and a remark about it, or `None` if the address needs no
+    /// replacement.
     fn address(
         &self,
         host: &str,

@@ -15,16 +15,17 @@ use history::text::visible;
 enum Part {
     Node,
     Setup,
-    /// Nodes work without it, even if they send metrics to it.
+    /// Not started. Nodes work without a monitoring service, even if they send metrics to it.
     Monitoring,
-    /// With the reason.
+    /// Not started, for the given reason.
     LeftOut(&'static str),
 }
 
-/// Returns the services that become nodes, and those that set up the cluster. `requested` is empty for a guess.
+/// Returns the services that become nodes, and the services that set up the cluster. If `requested` is empty,
+/// heuristics select them.
 ///
 /// # Errors
-/// If there is no node, or a chosen service cannot be converted or needs one that is left out.
+/// If there is no node, or a selected service cannot be converted or depends on an excluded service.
 pub fn choose(
     services: &[Service],
     requested: &[String],
@@ -40,7 +41,7 @@ pub fn choose(
         .map(|service| part(service, services, requested))
         .collect();
     if requested.is_empty() {
-        leave_out_broken_balancers(services, &mut parts);
+        exclude_broken_load_balancers(services, &mut parts);
     }
     let with = |part: Part| {
         let chosen = services.iter().zip(&parts).filter(|(_, other)| **other == part);
@@ -96,7 +97,7 @@ pub fn choose(
     Ok(chosen)
 }
 
-/// The options that choose these services.
+/// The `--service` options that select these services.
 pub fn options<'a>(services: impl Iterator<Item = &'a Service>) -> String {
     let mut options: Vec<String> = services
         .map(|service| format!("--service {}", service.name))
@@ -110,7 +111,7 @@ pub fn needs(service: &Service, other: &Service) -> bool {
 }
 
 fn part(service: &Service, all: &[Service], requested: &[String]) -> Part {
-    let is_monitoring = service.is_called(MONITORING);
+    let is_monitoring = service.name_matches(MONITORING);
     if requested.contains(&service.name) {
         return if is_job(service, all) && service.words().next().is_some() {
             Part::Setup
@@ -129,7 +130,7 @@ fn part(service: &Service, all: &[Service], requested: &[String]) -> Part {
     }
 }
 
-/// Whether a service only uses the system.
+/// Whether a service is a client of the system rather than a part of it.
 fn is_client(service: &Service, all: &[Service]) -> bool {
     let mut others = all.iter().filter(|other| other.name != service.name);
     if has_word(&service.name, JOBS) || all.len() == 1 {
@@ -137,12 +138,12 @@ fn is_client(service: &Service, all: &[Service]) -> bool {
     }
     if has_word(&service.name, CLIENTS) {
         // A client agent of Consul runs the same program as the servers, and is a member of the cluster.
-        let is_server = |other: &Service| !has_word(&other.name, CLIENTS) && !other.is_called(MONITORING);
+        let is_server = |other: &Service| !has_word(&other.name, CLIENTS) && !other.name_matches(MONITORING);
         let is_same = |other: &Service| other.image == service.image && other.program == service.program;
         return others.clone().any(is_server) && !others.any(|other| is_server(other) && is_same(other));
     }
     match &service.program {
-        Program::Client(name) => program::is_reader(name) || service.words().count() == 1,
+        Program::Client(name) => program::is_backup_or_benchmark(name) || service.words().count() == 1,
         Program::Tool => service.mounts.is_empty(),
         _ => {
             let is_single =
@@ -152,7 +153,7 @@ fn is_client(service: &Service, all: &[Service]) -> bool {
     }
 }
 
-/// Whether a service ends when it has done its work.
+/// Whether a service is a one-off job that exits when it is done.
 fn is_job(service: &Service, all: &[Service]) -> bool {
     let is_awaited = |other: &Service| other.depends_on.get(&service.name) == Some(&Condition::Completed);
     let is_peer = |other: &Service| other.name != service.name && stem(&other.name) == stem(&service.name);
@@ -160,15 +161,16 @@ fn is_job(service: &Service, all: &[Service]) -> bool {
         _ if all.iter().any(is_awaited) => true,
         Program::Client(_) | Program::Tool => true,
         Program::Server(name) if has_word(name, JOBS) && !all.iter().any(is_peer) => true,
-        // A server that also initializes the cluster has a port.
+        // A service with a port is a server, even if it also initializes the cluster.
         _ => has_word(&service.name, JOBS) && service.ports.is_empty(),
     }
 }
 
-/// Clients connect directly to the nodes, so a load balancer that cannot start is no reason to refuse the file.
-fn leave_out_broken_balancers(services: &[Service], parts: &mut [Part]) {
+/// Excludes load balancers that cannot start. Clients connect directly to the nodes, so the file is still
+/// usable.
+fn exclude_broken_load_balancers(services: &[Service], parts: &mut [Part]) {
     for (index, service) in services.iter().enumerate() {
-        if parts[index] != Part::Node || !service.is_called(BALANCERS) {
+        if parts[index] != Part::Node || !service.name_matches(BALANCERS) {
             continue;
         }
         let lacks = |(other, part): (&Service, &Part)| *part != Part::Node && needs(service, other);

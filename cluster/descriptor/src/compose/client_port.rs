@@ -1,4 +1,4 @@
-//! Completes the ports of each node, and puts the port for clients first.
+//! Collects the ports of each node, and puts the client port first.
 
 use super::hosts::{occurrences, port};
 use super::known::has_word;
@@ -6,7 +6,7 @@ use super::roles::Role;
 use super::service::Service;
 use crate::PORTS_MAX;
 
-/// `all` are the unchanged nodes.
+/// `all` are all nodes, before any address replacement.
 pub fn arrange(role: &mut Role, all: &[Service]) {
     let own: Vec<Option<u16>> = role
         .nodes
@@ -96,7 +96,7 @@ fn configured(node: &Service) -> Option<u16> {
     })
 }
 
-/// The best of the declared ports, or the default port of a well-known server.
+/// The declared port that most likely serves clients, or the default port of a well-known server.
 fn declared(node: &Service, all: &[Service]) -> Option<u16> {
     let mut ports = node.ports.iter().copied();
     match node.known() {
@@ -119,7 +119,8 @@ fn declared(node: &Service, all: &[Service]) -> Option<u16> {
     }
 }
 
-/// The ports that follow a name of the node in the configuration of any node.
+/// The ports that appear as `name:port` with a name or address of this node, in the configuration of any
+/// node.
 fn used_ports(node: &Service, all: &[Service]) -> Vec<u16> {
     let mut ports = Vec::new();
     for text in all.iter().flat_map(Service::texts) {

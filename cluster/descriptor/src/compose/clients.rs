@@ -1,4 +1,4 @@
-//! How clients may reach the nodes: the protocol that fits the image or a port, and the URL of a database.
+//! Guesses how clients connect to the nodes: the protocol (from the image or a port) and the database URL.
 
 use super::Protocol;
 use super::known::SERVERS;
@@ -9,12 +9,12 @@ use super::service::Service;
 pub struct Guess {
     /// The protocol.
     pub protocol: Protocol,
-    /// Its port: a number, or `{port}` if the nodes differ.
+    /// The client port: a number, or `{port}` if it differs between nodes.
     pub port: String,
 }
 
 impl Guess {
-    /// Finds a protocol other than HTTP.
+    /// Returns `None` if the protocol is HTTP or unknown.
     pub(super) fn new(node: &Service, port: String) -> Option<Guess> {
         // Port 4000 is too common to indicate TiDB.
         let by_port = || {
@@ -26,7 +26,7 @@ impl Guess {
         (protocol != Protocol::Http).then_some(Guess { protocol, port })
     }
 
-    /// The protocol of an SQL server.
+    /// The protocol, if it is an SQL protocol.
     pub fn database(&self) -> Option<Protocol> {
         Some(self.protocol).filter(|protocol| matches!(protocol, Protocol::Sql | Protocol::MySql))
     }
@@ -47,7 +47,7 @@ impl Guess {
                 value(&["MYSQL_ROOT_PASSWORD", "MARIADB_ROOT_PASSWORD"]),
                 value(&["MYSQL_DATABASE", "MARIADB_DATABASE"]).unwrap_or_else(|| "mysql".to_owned()),
             ),
-            _ if node.is_called("cockroach") => ("postgres", "root".to_owned(), None, "defaultdb".to_owned()),
+            _ if node.name_matches("cockroach") => ("postgres", "root".to_owned(), None, "defaultdb".to_owned()),
             _ => {
                 let user = value(&[
                     "POSTGRES_USER",
@@ -74,7 +74,7 @@ impl Guess {
     }
 }
 
-/// Encodes a part of a URL.
+/// Percent-encodes a URL component.
 fn encode(text: &str) -> String {
     let is_plain = |b: u8| b.is_ascii_alphanumeric() || b"-._~".contains(&b);
     let encoded = |b: u8| {

@@ -1,4 +1,4 @@
-//! Files with lines `NAME=value`: `.env` beside the Compose file, and `env_file` of a service.
+//! Parses files of `NAME=value` lines: `.env` next to the Compose file, and the `env_file` of a service.
 
 use super::interpolate::fill;
 use crate::text_file::read_text;
@@ -7,25 +7,27 @@ use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::path::Path;
 
-/// The maximum size of a file with variables in bytes.
+/// The maximum size of an environment file in bytes.
 const FILE_BYTES_MAX: u64 = 256 << 10;
-/// The maximum size of its values in bytes. A value may contain those above it.
+/// The maximum total size of a file's values in bytes, after expansion. A value may refer to earlier
+/// variables, so the size can grow exponentially.
 const VALUES_BYTES_MAX: usize = 1 << 20;
 
 /// The values of variables in `.env`.
 #[derive(Debug, Default)]
 pub struct Variables {
     values: BTreeMap<String, String>,
-    /// The value of `PWD`: files that use it expect Compose to run in their directory.
+    /// The value of `PWD`. Compose files that use it assume that Compose runs in their directory.
     folder: Option<String>,
 }
 
-/// A variable with its value.
+/// A variable's name and value.
 type Entry = (String, String);
 
 impl Variables {
-    /// Reads `.env` in this folder, if there is one. Some projects have a folder of this name.
-    pub fn of_folder(folder: &Path) -> Result<Variables> {
+    /// Reads the file `.env` in this directory, if it exists. Some projects have a directory named `.env`,
+    /// which is ignored.
+    pub fn from_directory(folder: &Path) -> Result<Variables> {
         let path = folder.join(".env");
         let mut variables = Variables::default();
         if path.is_file() {
@@ -58,7 +60,7 @@ impl Variables {
             if let Some((name, value)) = entry {
                 size += value.len();
                 if size > VALUES_BYTES_MAX {
-                    bail!("{shown}:{line}: the values have more than 1 MiB together");
+                    bail!("{shown}:{line}: the values total more than 1 MiB");
                 }
                 found.insert(name, value);
             }
@@ -68,7 +70,8 @@ impl Variables {
         Ok(found)
     }
 
-    /// Reads the entry at the begin of a text, and returns the text after it. `earlier` are the variables above.
+    /// Parses the entry at the start of `text`, and also returns the remaining text. `earlier` holds the
+    /// variables from previous lines.
     fn entry<'a>(
         &self,
         text: &'a str,
@@ -81,7 +84,7 @@ impl Variables {
         }
         let line = line.strip_prefix("export ").unwrap_or(line);
         let Some((name, value)) = line.split_once('=') else {
-            // Without a value, the variable is that of the environment.
+            // A name without a value takes its value from the environment.
             return Ok((self.get(line).map(|value| (line.to_owned(), value)), after));
         };
         let name = name.trim().to_owned();
@@ -94,9 +97,9 @@ impl Variables {
             let value = value.split(" #").next().unwrap_or_default().trim();
             return Ok((Some((name, filled(value)?)), after));
         };
-        // A value in quotes may have several lines.
+        // A quoted value may span several lines.
         let (_, inside) = text.split_once(quote).unwrap_or_default();
-        let end = end_of_quote(inside, quote).ok_or_else(|| anyhow!("the quotation mark has no end"))?;
+        let end = end_of_quote(inside, quote).ok_or_else(|| anyhow!("the quotation mark is not closed"))?;
         let value = &inside[..end];
         let (_, after) = inside[end + 1..].split_once('\n').unwrap_or_default();
         let value = match quote {
@@ -107,7 +110,7 @@ impl Variables {
     }
 }
 
-/// The position of the quotation mark that ends a text. One after a backslash does not.
+/// The position of the closing quotation mark. Skips quotation marks that are escaped with a backslash.
 fn end_of_quote(text: &str, quote: char) -> Option<usize> {
     let mut is_escaped = false;
     let is_end = |(_, c): &(usize, char)| {
@@ -118,7 +121,7 @@ fn end_of_quote(text: &str, quote: char) -> Option<usize> {
     text.char_indices().find(is_end).map(|(position, _)| position)
 }
 
-/// Replaces `\n` and `\"`. A dollar sign after a backslash begins no variable.
+/// Resolves escape sequences such as `\n` and `\"`. An escaped dollar sign does not start a variable.
 fn unescaped(text: &str) -> String {
     let mut plain = String::new();
     let mut chars = text.chars();
@@ -144,11 +147,11 @@ mod tests {
     fn read(text: &str) -> Result<Variables> {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(folder.path().join(".env"), text).unwrap();
-        Variables::of_folder(folder.path())
+        Variables::from_directory(folder.path())
     }
 
     #[test]
-    fn a_file_has_quotes_comments_and_earlier_variables() {
+    fn parses_quotes_comments_and_references_to_earlier_variables() {
         let text = "# all\nexport ONE=1 # one\nTWO='$ONE #2'\nTHREE=\"${ONE}3\" # x\n\nKEY=\"a\n b\\\"\\$c\"\r\nLAST=x";
         let variables = read(text).unwrap();
         let expected = [
@@ -171,13 +174,13 @@ mod tests {
     }
 
     #[test]
-    fn values_that_double_are_refused_and_a_folder_is_ignored() {
+    fn exponential_expansion_is_rejected_and_an_env_directory_is_ignored() {
         let doubled = |n: usize| format!("A{n}=$A{}$A{}\n", n - 1, n - 1);
         let text = format!("A0=ha\n{}", (1..60).map(doubled).collect::<String>());
         let error = read(&text).unwrap_err();
         assert!(format!("{error:#}").contains("more than 1 MiB"), "{error:#}");
         let folder = tempfile::tempdir().unwrap();
         std::fs::create_dir(folder.path().join(".env")).unwrap();
-        assert!(Variables::of_folder(folder.path()).unwrap().values.is_empty());
+        assert!(Variables::from_directory(folder.path()).unwrap().values.is_empty());
     }
 }

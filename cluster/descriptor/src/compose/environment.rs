@@ -12,7 +12,7 @@ impl Reader<'_> {
             if name.is_empty() {
                 return Err(at(line, "a variable without a name"));
             }
-            // Without a value, the variable is that of the environment.
+            // A name without a value takes its value from the environment.
             match value.map(str::to_owned).or_else(|| self.variables.get(name)) {
                 Some(value) => drop(service.env.insert(name.to_owned(), value)),
                 None => service.remark(
@@ -37,7 +37,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Reads `env_file`. `environment` has priority, wherever it is in the service.
+    /// Reads `env_file`. `environment` takes precedence, regardless of the order of the two keys.
     pub fn env_files(&self, service: &mut Service, yaml: &Yaml) -> Result<()> {
         let mut env = BTreeMap::new();
         for file in yaml.elements() {

@@ -1,20 +1,20 @@
-//! Reads YAML with the position of every value. Anchors and merge keys (`<<`) are resolved.
+//! Parses YAML and records the line of every value. Resolves anchors and merge keys (`<<`).
 
 use anyhow::{Result, anyhow};
 use history::text::visible;
 use saphyr_parser::{Event, Parser, ScalarStyle, ScanError};
 use std::collections::{BTreeMap, HashMap};
 
-/// Maximum number of values, those of anchors counted wherever they are used.
+/// Maximum number of values. An anchored value counts again for each alias of it.
 const VALUES_MAX: usize = 50_000;
-/// Maximum size of the texts that anchors and aliases copy, in bytes.
+/// Maximum total size of the strings that anchors and aliases copy, in bytes.
 const COPIED_BYTES_MAX: usize = 4 << 20;
-/// Maximum number of lists and mappings inside each other.
+/// Maximum nesting depth of lists and mappings.
 const DEPTH_MAX: usize = 50;
 /// Maximum length of an error in characters.
 const REASON_CHARS_MAX: usize = 2000;
 
-/// A value, and the line on which it begins, from 1.
+/// A value and the 1-based line on which it starts.
 #[derive(Clone, Debug)]
 pub struct Yaml {
     pub line: usize,
@@ -23,9 +23,9 @@ pub struct Yaml {
 
 #[derive(Clone, Debug)]
 pub enum Value {
-    /// Without a value, as in `key:`.
+    /// No value, as in `key:`.
     Null,
-    /// Text, numbers and booleans, as they are written.
+    /// A string, number or boolean, as written in the file.
     Text(String),
     List(Vec<Yaml>),
     Map(Vec<(Key, Yaml)>),
@@ -58,12 +58,12 @@ impl Yaml {
         entry.map(|(_, value)| value)
     }
 
-    /// The text of an entry.
+    /// The scalar value of a mapping entry.
     pub fn get_text(&self, name: &str) -> Option<&str> {
         self.get(name)?.text()
     }
 
-    /// The elements of a list, or a single text as a list.
+    /// The elements of a list. A scalar counts as a list of one element.
     pub fn elements(&self) -> &[Yaml] {
         match &self.value {
             Value::List(elements) => elements,
@@ -72,7 +72,7 @@ impl Yaml {
         }
     }
 
-    /// The texts in a list, or a single text.
+    /// The scalars in a list, or a single scalar.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         self.elements().iter().filter_map(Yaml::text)
     }
@@ -90,7 +90,7 @@ impl Yaml {
         }
     }
 
-    /// The size of all texts and keys in the value.
+    /// The total size of all scalars and keys in the value.
     fn bytes(&self) -> usize {
         match &self.value {
             Value::Null => 0,
@@ -109,7 +109,7 @@ pub fn at(line: usize, reason: impl std::fmt::Display) -> anyhow::Error {
     anyhow!("line {line}: {}", visible(&reason.to_string(), REASON_CHARS_MAX))
 }
 
-/// A list or mapping whose end has not been read yet.
+/// A list or mapping that is still being parsed.
 struct Open {
     line: usize,
     anchor: usize,
@@ -120,9 +120,9 @@ enum Content {
     List(Vec<Yaml>),
     Map {
         entries: Vec<(Key, Yaml)>,
-        /// Keys so far, with their lines.
+        /// The keys read so far, with their line numbers.
         seen: BTreeMap<String, usize>,
-        /// The key whose value comes next.
+        /// The key for the next value.
         key: Option<Key>,
         /// The values of `<<`.
         merged: Vec<Yaml>,
@@ -192,7 +192,7 @@ pub fn parse(text: &str) -> Result<Yaml> {
                     count += value.count();
                     (copy(value, line)?, 0)
                 }
-                None => return Err(at(line, "an alias is part of the value that it stands for")),
+                None => return Err(at(line, "an alias refers to a value that contains it")),
             },
         };
         count += 1;
@@ -213,7 +213,7 @@ pub fn parse(text: &str) -> Result<Yaml> {
 /// Begins a list or a mapping inside those that are open.
 fn begin(open: &mut Vec<Open>, line: usize, anchor: usize, content: Content) -> Result<()> {
     if open.len() == DEPTH_MAX {
-        let reason = format!("more than {DEPTH_MAX} lists and mappings inside each other");
+        let reason = format!("more than {DEPTH_MAX} levels of nested lists and mappings");
         return Err(at(line, reason));
     }
     open.push(Open {
@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn values_have_their_lines_and_merged_entries_those_of_their_anchor() {
+    fn values_keep_line_numbers_and_merged_entries_use_the_anchor_line() {
         let text = "\u{feff}x-a: &a\r\n  image: one\r\n  user: me\r\nb:\r\n  <<: *a\r\n  image: 1.10\r\n";
         let yaml = parse(text).unwrap();
         let b = yaml.get("b").unwrap();
@@ -323,7 +323,7 @@ mod tests {
         assert!(error("a: [1, 2\nb: 3\n").contains("invalid YAML"));
         assert!(error("a: 1\n---\nb: 2\n").contains("second document"));
         assert_eq!(error("# nothing\n"), "the file is empty");
-        assert!(error(&format!("a: {}", "[".repeat(100))).contains("inside each other"));
+        assert!(error(&format!("a: {}", "[".repeat(100))).contains("levels of nested"));
         assert!(error("a: &a\n  b: *a\n").contains("alias"));
         let doubled = |n: usize| format!("a{n}: &a{n} [*a{}, *a{}]\n", n - 1, n - 1);
         let laughs = format!("a0: &a0 ha\n{}", (1..40).map(doubled).collect::<String>());

@@ -1,4 +1,4 @@
-//! `healthcheck` of a service, by which a node is recognized as ready.
+//! The `healthcheck` of a service, which becomes the node's readiness check.
 
 use super::file::{Yaml, at};
 use anyhow::Result;
@@ -9,7 +9,7 @@ pub struct Health {
     pub command: Vec<String>,
     /// Time limit of one check.
     pub timeout: Option<Duration>,
-    /// Time until an unhealthy container counts as such.
+    /// How long checks may fail before the container counts as unhealthy.
     pub grace_period: Duration,
 }
 

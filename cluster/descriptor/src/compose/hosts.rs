@@ -1,4 +1,4 @@
-//! Host names. Nodes know each other by all names that the Compose file has for them.
+//! Host names. Nodes can resolve each other by every name that the Compose file defines.
 
 use super::addresses::DOCKER_HOST;
 use super::file::at;
@@ -7,7 +7,8 @@ use crate::{NODES_MAX, ROLE_NAMES, check_host_name, check_node_name};
 use anyhow::Result;
 use std::collections::BTreeMap;
 
-/// Creates a node for each container. A node's name is also its host name, so `hostname` has priority.
+/// Creates a node for each container. A node's name is also its host name, so `hostname` takes precedence
+/// over the service name.
 ///
 /// # Errors
 /// If there are too many nodes, or a service has no usable name.
@@ -66,10 +67,10 @@ pub fn name_nodes(services: &[Service]) -> Result<Vec<Service>> {
     Ok(nodes)
 }
 
-/// The nodes by their other names.
+/// Maps each additional host name to its node.
 ///
 /// # Errors
-/// If a service uses a name that does not mean exactly one node.
+/// If a service uses a name that does not resolve to exactly one node.
 pub fn aliases(nodes: &[Service], setups: &[Service]) -> Result<BTreeMap<String, String>> {
     let mut owners: BTreeMap<&String, Vec<&Service>> = BTreeMap::new();
     for node in nodes {
@@ -110,7 +111,7 @@ pub fn aliases(nodes: &[Service], setups: &[Service]) -> Result<BTreeMap<String,
     Ok(aliases)
 }
 
-/// The default names of containers that services use, such as `project-db-1`, with their nodes.
+/// Maps the default container names that services refer to, such as `project-db-1`, to their nodes.
 fn container_names(nodes: &[Service], setups: &[Service]) -> BTreeMap<String, String> {
     let texts = nodes.iter().chain(setups).flat_map(Service::texts);
     let words = texts.flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c)));
@@ -130,7 +131,7 @@ fn container_names(nodes: &[Service], setups: &[Service]) -> BTreeMap<String, St
     words.filter_map(node_of).collect()
 }
 
-/// Whether a service has a name or the fixed address of another one in its configuration.
+/// Whether the configuration of `service` contains a name or static IP address of `other`.
 pub fn refers_to(service: &Service, other: &Service) -> bool {
     other
         .names()
@@ -138,7 +139,8 @@ pub fn refers_to(service: &Service, other: &Service) -> bool {
         .any(|name| uses_host(service, name))
 }
 
-/// A name of only letters can be any word, such as a user, so it needs a port or a hint nearby.
+/// Whether a service uses `name` as a host name. A purely alphabetic name could be any word, such as a user
+/// name, so it counts only in an address or near a hint such as `host` or `peer`.
 fn uses_host(service: &Service, name: &str) -> bool {
     let has_hint = |text: &str| {
         let hints = [
@@ -186,7 +188,7 @@ pub fn occurrences<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = (&'
     parts.filter(move |(before, after)| !before.ends_with(is_part) && !after.starts_with(is_part))
 }
 
-/// The port at the start of a text such as `:80/path`.
+/// Parses the port at the start of a string such as `:80/path`.
 pub fn port(text: &str) -> Option<u16> {
     let digits = text
         .strip_prefix(':')?

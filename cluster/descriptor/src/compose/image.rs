@@ -1,4 +1,5 @@
-//! The image of a service. The user has to build an image that comes from source, and a remark says how.
+//! The image of a service. If the image is built from source, the user has to build it; a remark gives the
+//! commands.
 
 use super::file::{Yaml, at};
 use anyhow::Result;
@@ -76,7 +77,8 @@ impl Image {
 pub struct Archives(Vec<(Vec<String>, String)>);
 
 impl Archives {
-    /// Adds an image, and returns the commands that build it if it is new. `directory` is where the descriptor will be.
+    /// Adds an image. If it is new, returns the commands that build it. `directory` is where the descriptor
+    /// will be written.
     pub fn add(&mut self, build: &[String], name: &str, directory: &Path) -> Option<String> {
         if self.0.iter().any(|(known, _)| known == build) {
             return None;

@@ -1,5 +1,5 @@
-//! Replaces variables as Compose does: `$A`, `${A}`, `${A:-default}`, `${A:?message}`, and `$$` for a
-//! dollar sign. Their values come from the environment, or else from `.env` beside the file.
+//! Interpolates variables as Compose does: `$A`, `${A}`, `${A:-default}`, `${A:?message}`, and `$$` for a
+//! dollar sign. Values come from the environment, or else from `.env` next to the Compose file.
 
 use super::env_file::Variables;
 use super::file::{Value, Yaml, at};
@@ -8,11 +8,11 @@ use crate::Invalid;
 use crate::error::invalid;
 use anyhow::Result;
 
-/// Maximum number of defaults inside each other.
+/// Maximum nesting depth of default values.
 const DEPTH_MAX: usize = 10;
-/// The maximum size of a text with its variables in bytes.
+/// The maximum size of one string after interpolation, in bytes.
 const TEXT_BYTES_MAX: usize = 1 << 20;
-/// The maximum size of all such texts of a file in bytes.
+/// The maximum total size of all interpolated strings in a file, in bytes.
 const TEXTS_BYTES_MAX: usize = 4 << 20;
 
 impl Variables {
@@ -21,7 +21,7 @@ impl Variables {
         self.fill_value(yaml, remarks, &mut 0)
     }
 
-    /// `size` is that of the texts so far.
+    /// `size` accumulates the size of the interpolated strings.
     fn fill_value(&self, yaml: &mut Yaml, remarks: &mut Remarks, size: &mut usize) -> Result<()> {
         let line = yaml.line;
         match &mut yaml.value {
@@ -33,7 +33,7 @@ impl Variables {
                     fill(text, &|name| self.get(name), &mut unset, 0).map_err(|reason| at(line, reason))?;
                 *size += text.len();
                 if *size > TEXTS_BYTES_MAX {
-                    return Err(at(line, "the texts with variables have more than 4 MiB together"));
+                    return Err(at(line, "the interpolated strings total more than 4 MiB"));
                 }
                 for name in unset {
                     remarks.add(line, format!("the variable {name} is not set; it becomes empty"));
@@ -52,7 +52,7 @@ impl Variables {
 
 type Lookup<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// Replaces the variables in a text. Adds the names of those without a value to `unset`.
+/// Interpolates the variables in `text`, and adds the names of unset variables to `unset`.
 pub fn fill(
     text: &str,
     value_of: Lookup<'_>,
@@ -62,14 +62,14 @@ pub fn fill(
     const HINT: &str = "write $$ for a dollar sign";
     if depth > DEPTH_MAX {
         return Err(invalid!(
-            "more than {DEPTH_MAX} defaults of variables inside each other"
+            "more than {DEPTH_MAX} levels of nested variable defaults"
         ));
     }
     let mut filled = String::new();
     let mut rest = text;
     while let Some(dollar) = rest.find('$') {
         if filled.len() > TEXT_BYTES_MAX {
-            return Err(invalid!("a text with its variables has more than 1 MiB"));
+            return Err(invalid!("an interpolated string is larger than 1 MiB"));
         }
         filled.push_str(&rest[..dollar]);
         rest = &rest[dollar + 1..];
@@ -83,7 +83,7 @@ pub fn fill(
         } else {
             let name = name(rest);
             if name.is_empty() {
-                return Err(invalid!("a dollar sign without the name of a variable; {HINT}"));
+                return Err(invalid!("a dollar sign without a variable name; {HINT}"));
             }
             filled.push_str(&expression(name, value_of, unset, depth)?);
             rest = &rest[name.len()..];
@@ -93,7 +93,7 @@ pub fn fill(
     Ok(filled)
 }
 
-/// The value of what stands in `${...}`.
+/// Evaluates the expression inside `${...}`.
 fn expression(
     inside: &str,
     value_of: Lookup<'_>,
@@ -104,11 +104,11 @@ fn expression(
     let operator = &inside[name.len()..];
     if name.is_empty() {
         return Err(invalid!(
-            "${{{inside}}} has no name of a variable; write $$ for a dollar sign"
+            "${{{inside}}} has no variable name; write $$ for a dollar sign"
         ));
     }
     let value = value_of(name);
-    // With a colon, an empty value counts as none.
+    // With a colon, an empty value counts as unset.
     let (value, operator) = match operator.strip_prefix(':') {
         Some(operator) => (value.filter(|value| !value.is_empty()), operator),
         None => (value, operator),
@@ -134,7 +134,7 @@ fn expression(
     }
 }
 
-/// The position of the brace that closes the one before the text.
+/// The position of the matching closing brace. `text` starts after the opening brace.
 fn end_of_braces(text: &str) -> Option<usize> {
     let mut depth = 0;
     for (position, c) in text.char_indices() {
@@ -148,7 +148,7 @@ fn end_of_braces(text: &str) -> Option<usize> {
     None
 }
 
-/// The name of a variable at the begin of a text.
+/// The variable name at the start of `text`.
 fn name(text: &str) -> &str {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || c == '_';
     let end = text.find(|c| !is_allowed(c)).unwrap_or(text.len());
@@ -194,7 +194,7 @@ mod tests {
             filled(&nested)
                 .unwrap_err()
                 .to_string()
-                .contains("inside each other")
+                .contains("levels of nested")
         );
     }
 }

@@ -1,25 +1,27 @@
-//! Well-known systems and the usual names of services. They influence the roles and the client port, never a command.
+//! Well-known servers and conventional service names. They influence the roles and the client port, but never
+//! a command.
 
 use super::Protocol::{self, Http, MySql, Resp, Sql};
 use super::program::Program;
 use super::service::Service;
 
-/// Words in the names of services that only watch or administer a system.
+/// Words in the names of monitoring and administration services.
 pub const MONITORING: &str = "adminer akhq alertmanager cadvisor cerebro commander console dashboard dozzle exporter \
     express grafana jaeger kafdrop kibana kouncil loki otel pgadmin phpmyadmin portainer prometheus promtail \
     pushgateway redisinsight telegraf tispark ui vision webui zipkin zoonavigator";
-/// Services that use a system.
+/// Words in the names of client services.
 pub const CLIENTS: &str = "bench benchmark cli client consumer loadgen producer test tester tests workload";
-/// A single service with such a name uses the system; several may be the system.
+/// Names of applications. A single service with such a name is a client; several may be the system under
+/// test.
 pub const APPLICATIONS: &str = "app frontend web webapp";
-/// Services that run once.
+/// Words in the names of one-off jobs.
 pub const JOBS: &str =
     "configurator create creator init initialize initializer initiate migrate migration setup";
-/// Services that forward connections without knowing the data.
+/// Words in the names of load balancers, which forward connections without interpreting the data.
 pub const BALANCERS: &str = "balancer caddy envoy haproxy lb loadbalancer nginx traefik";
-/// Stateless services through which clients use a system.
+/// Words in the names of stateless routers, through which clients access a system.
 pub const ROUTERS: &str = "gateway maxscale mongos pgbouncer pgpool proxysql router tidb vtgate";
-/// Services that coordinate other servers, if there are any.
+/// Words in the names of coordination services. They count as coordinators only if there are other servers.
 pub const COORDINATORS: &str =
     "acceptor configsvr consul controller etcd keeper meta pd sentinel zk zoo zookeeper";
 
@@ -73,7 +75,8 @@ pub const SERVERS: [Known; 17] = [
     known("elasticsearch opensearch", Http, 9200, &[9300, 9600]),
 ];
 
-/// Whether a name has one of these words, which are separated by spaces. Digits separate words, too.
+/// Whether `name` contains one of the space-separated `words`. Any non-letter in `name`, even a digit, ends a
+/// word.
 pub fn has_word(name: &str, words: &str) -> bool {
     let mut parts = name.split(|c: char| !c.is_ascii_alphabetic());
     parts.any(|part| !part.is_empty() && words.split(' ').any(|word| word.eq_ignore_ascii_case(part)))
@@ -81,7 +84,7 @@ pub fn has_word(name: &str, words: &str) -> bool {
 
 impl Service {
     /// Whether the name of the service, its image or its program has one of these words.
-    pub fn is_called(&self, words: &str) -> bool {
+    pub fn name_matches(&self, words: &str) -> bool {
         let names = [
             &self.name,
             self.image.short_name(),
@@ -90,12 +93,13 @@ impl Service {
         names.iter().any(|name| has_word(name, words))
     }
 
-    /// The well-known server that the service runs. One image may contain several, so the program has priority.
+    /// The well-known server that the service runs. An image may contain several servers, so the program name
+    /// takes precedence over the image name.
     pub fn known(&self) -> Option<&'static Known> {
         let find = |name: &str| SERVERS.iter().find(|known| has_word(name, known.names));
         match &self.program {
-            _ if self.is_called(BALANCERS) => None,
-            _ if self.is_called(SERVERS[0].names) => SERVERS.first(),
+            _ if self.name_matches(BALANCERS) => None,
+            _ if self.name_matches(SERVERS[0].names) => SERVERS.first(),
             Program::Server(name) => find(name).or_else(|| find(self.image.short_name())),
             _ => find(self.image.short_name()),
         }

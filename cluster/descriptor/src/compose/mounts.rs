@@ -11,9 +11,9 @@ use std::path::{Path, PathBuf};
 
 /// The maximum size of a file in bytes.
 const FILE_BYTES_MAX: u64 = 64 << 10;
-/// The maximum depth of a mounted directory, which also ends loops of symbolic links.
+/// The maximum depth of a mounted directory. The limit also stops symbolic link loops.
 const DEPTH_MAX: usize = 8;
-/// The extensions of files that are configuration even in a data directory.
+/// File extensions that indicate a configuration file, even in a data directory.
 const CONFIGURATION: [&str; 9] = [
     "cfg",
     "cnf",
@@ -28,7 +28,7 @@ const CONFIGURATION: [&str; 9] = [
 
 impl Reader<'_> {
     /// # Errors
-    /// If the service would lack a file.
+    /// If a mounted file would be missing on the node.
     pub fn volumes(&self, service: &mut Service, yaml: &Yaml) -> Result<()> {
         for mount in yaml.elements() {
             self.volume(service, mount)
@@ -89,10 +89,10 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// Reads `configs` or `secrets`, which is the `kind`.
+    /// Reads `configs` or `secrets`, depending on `kind`.
     ///
     /// # Errors
-    /// If the Compose file does not have the content.
+    /// If the Compose file does not provide the content.
     pub fn configs(&self, service: &mut Service, kind: &str, yaml: &Yaml) -> Result<()> {
         for entry in yaml.elements() {
             let name = entry.text().or(entry.get_text("source")).unwrap_or_default();
@@ -147,7 +147,8 @@ fn is_configuration(target: &str) -> bool {
         && !is_data_of_mongo
 }
 
-/// Copies only the configuration from a data directory, because the rest is from earlier runs.
+/// Copies only the configuration files from a data directory, because the other files are left over from
+/// earlier runs.
 fn keep_configuration(service: &mut Service, directory: &Path, target: &str, line: usize) -> Result<()> {
     if !directory.exists() {
         return Ok(());
@@ -185,7 +186,7 @@ fn copy(service: &mut Service, path: &Path, target: &str, depth: usize) -> Resul
         return names
             .try_for_each(|name| copy(service, &path.join(&name), &format!("{target}/{name}"), depth + 1));
     }
-    // Reading a pipe would block, and a device has no end.
+    // Read only regular files: a pipe would block, and a device may never reach end of file.
     let text = path.is_file().then(|| read_text(path, FILE_BYTES_MAX).ok());
     match text.flatten().filter(|text| !text.contains('\0')) {
         Some(text) => add_file(service, target, text),
@@ -197,7 +198,7 @@ fn copy(service: &mut Service, path: &Path, target: &str, depth: usize) -> Resul
     }
 }
 
-/// The sorted names in a directory, without the files of Git.
+/// The sorted entry names of a directory, excluding Git's files.
 fn entries(directory: &Path) -> Result<Vec<String>> {
     let entries = std::fs::read_dir(directory).and_then(Iterator::collect::<Result<Vec<_>, _>>);
     let entries = entries.map_err(|error| anyhow!("cannot read {}: {error}", directory.display()))?;

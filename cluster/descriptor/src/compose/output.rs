@@ -1,4 +1,5 @@
-//! Writes the descriptor. Values that all nodes of a role share go to the role, and all others to overrides.
+//! Writes the descriptor. Values that all nodes of a role share go in the role's table, and the rest in
+//! per-node overrides.
 
 use super::quote::{PEERS, key, list, string, template, templates};
 use super::roles::Role;
@@ -7,10 +8,10 @@ use super::{ClientSections, Conversion};
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Time limit for a node to become ready. Many create their database at the first start.
+/// Time limit for a node to become ready. Many servers create their database on the first start.
 const START: Duration = Duration::from_secs(60);
 
-/// A part of a node's table, as TOML. Nodes share an entry only if they have it identically.
+/// A part of a node's table, as TOML. Nodes share an entry only if its text is identical.
 #[derive(Clone, PartialEq, Eq)]
 enum Entry {
     Key(String),
@@ -129,7 +130,7 @@ impl Conversion {
             .collect()
     }
 
-    /// The nodes that have to be healthy before a node, or any of its dependencies, starts.
+    /// The nodes that must be healthy before this node starts, including indirect dependencies.
     fn awaited(&self, node: &Service) -> Vec<String> {
         let (mut awaited, mut seen, mut open) = (BTreeSet::new(), BTreeSet::new(), vec![node]);
         while let Some(service) = open.pop() {
@@ -144,12 +145,12 @@ impl Conversion {
         awaited.into_iter().collect()
     }
 
-    /// `None` leaves readiness to the image.
+    /// The node's `ready` table. `None` leaves the readiness check to the image.
     fn ready(&self, node: &Service) -> Option<String> {
         let limit =
             |name: &str, time: Duration| pair(name, &time.as_millis().clamp(1, 3_600_000).to_string());
         let Some(health) = &node.health else {
-            // To wait for a service without `healthcheck` is to wait for the health check of its image.
+            // If another service waits for this one to be healthy, the image's own health check applies.
             let is_awaited = self
                 .nodes()
                 .any(|other| other.depends_on.get(&node.name) == Some(&Condition::Healthy));

@@ -1,17 +1,17 @@
-//! `ports` and `expose` of a service: the ports of the container, and those of the machine that lead to them.
+//! `ports` and `expose` of a service: the container ports, and the host ports that map to them.
 
 use super::file::{Yaml, at};
 use super::service::Service;
 use anyhow::Result;
 use std::ops::RangeInclusive;
 
-/// Maximum number of ports that are read from a service. A descriptor can list fewer.
+/// Maximum number of ports to read from a service. A descriptor's limit is lower.
 const PORTS_MAX: usize = 20;
 
-/// Ports of a container that are published under others of the machine.
+/// A range of container ports that is published on the Docker host.
 #[derive(Clone, Debug)]
 pub struct Published {
-    /// The port of the machine that leads to the first one.
+    /// The host port that maps to the first container port.
     machine: u16,
     container: RangeInclusive<u16>,
 }
@@ -21,7 +21,7 @@ impl Published {
         self.container.contains(&container_port)
     }
 
-    /// The port of the container to which one of the machine leads.
+    /// The container port that the host port `port` maps to.
     pub fn target(&self, port: u16) -> Option<u16> {
         let place = port.checked_sub(self.machine)?;
         let target = self.container.start().checked_add(place)?;
@@ -29,10 +29,10 @@ impl Published {
     }
 }
 
-/// Adds ports: `80`, `8080:80`, `127.0.0.1:8000-8001:80-81/tcp`.
+/// Adds ports, in forms such as `80`, `8080:80` and `127.0.0.1:8000-8001:80-81/tcp`.
 ///
 /// # Errors
-/// When a value is no port.
+/// If a value is not a port.
 pub fn read(service: &mut Service, yaml: &Yaml) -> Result<()> {
     for port in yaml.elements() {
         let text = port
@@ -75,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_of_the_machine_lead_to_those_of_the_container() {
+    fn host_ports_map_to_container_ports() {
         let text = "['1-65535', '127.0.0.1:8000-8002:80-82', { target: 90, published: 9000 }, '53:53/udp']";
         let mut service = Service::default();
         read(&mut service, &parse(text).unwrap()).unwrap();

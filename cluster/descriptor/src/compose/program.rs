@@ -1,12 +1,12 @@
-//! The program that a service runs, as far as its command and its mounted scripts show.
+//! Infers which program a service runs from its command and its mounted scripts.
 
 use super::service::Service;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub enum Program {
-    /// The image's default entrypoint, to which the service at most adds options.
+    /// The image's default entrypoint, possibly with extra options.
     #[default]
-    OfImage,
+    ImageDefault,
     /// Any program that is not known as a client or tool.
     Server(String),
     Client(String),
@@ -14,25 +14,25 @@ pub enum Program {
     Tool,
 }
 
-/// Programs that only use a server, besides those whose names end with `-cli` or `ctl`.
+/// Client programs, in addition to programs whose names end in `-cli` or `ctl`.
 #[rustfmt::skip]
 const CLIENTS: &[&str] = &[
     "clickhouse-client", "cqlsh", "createdb", "createuser", "curl", "influx", "mariadb", "mariadb-admin", "mc", "mongo",
     "mongoimport", "mongorestore", "mongosh", "mysql", "mysqladmin", "mysqlsh", "nodetool", "openssl", "pg_isready",
     "pg_restore", "psql", "redis-trib.rb", "wget",
 ];
-/// Ordinary commands, with which a script does no more than prepare or wait.
+/// Shell builtins and utilities that scripts use only to prepare or wait.
 const TOOLS: &[&str] = &[
     "[", "[[", "}", ".", ":", "apk", "apt-get", "awk", "break", "cat", "cd", "chmod", "chown", "cp", "date",
     "done", "echo", "esac", "exit", "export", "false", "fi", "find", "for", "grep", "gzip", "kill", "ln",
     "ls", "mkdir", "mv", "nc", "printf", "read", "rm", "sed", "set", "sleep", "source", "tail", "tar",
     "test", "touch", "trap", "true", "umask", "unzip", "wait", "yes", "cut", "getent", "head", "seq", "tr",
 ];
-/// Words before the program of a command.
-const BEFORE: &[&str] = &[
+/// Shell keywords and wrappers that can precede the program name in a command.
+const COMMAND_PREFIXES: &[&str] = &[
     "!", "do", "elif", "else", "env", "exec", "if", "nohup", "sudo", "then", "time", "until", "while", "{",
 ];
-/// Servers that scripts also start in the background.
+/// Servers that are recognized anywhere in a script, because scripts also start them in the background.
 const SERVERS: &[&str] = &["mariadbd", "mongod", "mongos", "mysqld", "postgres"];
 
 impl Program {
@@ -41,14 +41,14 @@ impl Program {
             return Program::Server("redis-sentinel".to_owned());
         }
         if let Some(script) = script(service) {
-            return of_script(script);
+            return from_script(script);
         }
         match command(service).next().map(|word| (word, name(word))) {
-            Some((word, _)) if word.starts_with('-') => Program::OfImage,
+            Some((word, _)) if word.starts_with('-') => Program::ImageDefault,
             Some((_, name)) if is_client(name) => Program::Client(name.to_owned()),
             Some((_, name)) if is_shell(name) || TOOLS.contains(&name) => Program::Tool,
             Some((_, name)) => Program::Server(name.to_owned()),
-            None => Program::OfImage,
+            None => Program::ImageDefault,
         }
     }
 
@@ -60,13 +60,14 @@ impl Program {
     }
 }
 
-/// The words from the program on. The entrypoint of an image ends by starting the program after it.
+/// The command, starting at the program name. Skips the image's entrypoint script, which ends by executing
+/// its arguments.
 fn command(service: &Service) -> impl Iterator<Item = &String> {
     let is_image_entrypoint =
         |word: &str| word.ends_with("entrypoint.sh") && mounted(service, word).is_none();
     service
         .words()
-        .skip_while(move |word| BEFORE.contains(&word.as_str()) || is_image_entrypoint(word))
+        .skip_while(move |word| COMMAND_PREFIXES.contains(&word.as_str()) || is_image_entrypoint(word))
 }
 
 fn mounted<'a>(service: &'a Service, path: &str) -> Option<&'a String> {
@@ -90,8 +91,8 @@ pub fn script(service: &Service) -> Option<&String> {
     mounted(service, argument).or(Some(argument))
 }
 
-/// A known server in a script, else its last unknown program, else its first client.
-fn of_script(script: &str) -> Program {
+/// Returns a known server in the script, or else the last unknown program, or else the first client.
+fn from_script(script: &str) -> Program {
     let mut quote = None;
     let is_end = |c: char| {
         match quote {
@@ -118,7 +119,8 @@ fn of_script(script: &str) -> Program {
     client.map_or(Program::Tool, |name| Program::Client((*name).to_owned()))
 }
 
-/// A script without comments, here-documents, continued lines and redirections that look like `&`.
+/// Strips comments and here-documents from a script, joins continued lines, and removes the `&` of
+/// redirections.
 fn code(script: &str) -> String {
     let (mut code, mut terminator) = (String::new(), None);
     for line in script.lines().map(str::trim) {
@@ -142,7 +144,7 @@ fn is_shell(name: &str) -> bool {
 }
 
 fn program_of_command(command: &str) -> Option<&str> {
-    let is_before = |word: &&str| BEFORE.contains(word) || word.contains('=');
+    let is_before = |word: &&str| COMMAND_PREFIXES.contains(word) || word.contains('=');
     let mut words = command.split_whitespace().skip_while(is_before);
     let first = words.next()?;
     // These run a program as another user.
@@ -154,16 +156,16 @@ fn is_client(name: &str) -> bool {
     let has_usual_end = name.ends_with("-cli") || name.ends_with("ctl") && name != "pg_ctl";
     CLIENTS.contains(&name)
         || has_usual_end
-        || is_reader(name)
+        || is_backup_or_benchmark(name)
         || name.starts_with("kafka-") && !name.contains("server")
 }
 
-/// Whether a client makes backups or load, and so does not set up a cluster.
-pub fn is_reader(name: &str) -> bool {
+/// Whether a client is a backup or benchmark tool, and therefore does not set up the cluster.
+pub fn is_backup_or_benchmark(name: &str) -> bool {
     ["dump", "backup", "bench"].iter().any(|part| name.contains(part))
 }
 
-/// A program without its directory.
+/// The base name of a program.
 fn name(word: &str) -> &str {
     let word = word.trim_matches(['"', '\'']);
     word.rsplit('/').next().unwrap_or_default()
@@ -174,7 +176,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_and_scripts_without_a_server_are_no_servers() {
+    fn commands_are_classified_as_server_client_or_tool() {
         let program = |command: &str| {
             Program::of(&Service {
                 command: shlex::split(command),
@@ -189,8 +191,8 @@ mod tests {
         let server = |name: &str| Program::Server(name.to_owned());
         let client = |name: &str| Program::Client(name.to_owned());
         for (command, expected) in [
-            ("", Program::OfImage),
-            ("--replSet rs0", Program::OfImage),
+            ("", Program::ImageDefault),
+            ("--replSet rs0", Program::ImageDefault),
             ("/usr/bin/redis-server --port 1", server("redis-server")),
             ("redis-sentinel /x.conf", server("redis-sentinel")),
             ("psql -h db", client("psql")),

@@ -1,17 +1,19 @@
-//! Quotes text of the Compose file, so that it becomes neither TOML syntax nor a variable of the descriptor.
+//! Quotes text from the Compose file, so that it is not interpreted as TOML syntax or as a template variable.
 
 use history::text::is_hidden;
 use std::fmt::Write;
 use toml::Value;
 
-/// Length of a line in characters, beyond which a list gets several.
+/// A list that is longer than this many characters is split over several lines.
 const LINE_MAX: usize = 100;
-/// Settings are replaced in the whole descriptor, even in keys.
+/// Settings are substituted throughout the descriptor, even in keys, so this prefix needs escaping
+/// everywhere.
 const SETTING: &str = "{settings.";
 
-/// Becomes `{ip}` in a template. A service with a zero byte is refused, so its text cannot contain this marker.
+/// A marker that becomes `{ip}` in a template. Services that contain a NUL byte are rejected, so the marker
+/// is unambiguous.
 pub const OWN_ADDRESS: &str = "\0ip}";
-/// Becomes `{peers}` in a template.
+/// A marker that becomes `{peers}` in a template.
 pub const PEERS: &str = "\0peers}";
 
 /// The template that expands to this text.
@@ -49,7 +51,7 @@ pub fn key(name: &str) -> String {
     }
 }
 
-/// A quoted string. One with several lines keeps them.
+/// A quoted string. Multi-line text stays multi-line if that is safe.
 pub fn string(text: &str) -> String {
     let is_unsafe = |c: char| is_hidden(c) && c != '\n' && c != '\t';
     match text.contains('\n') && !text.contains(is_unsafe) && !text.contains(SETTING) {
@@ -58,7 +60,7 @@ pub fn string(text: &str) -> String {
     }
 }
 
-/// A quoted string on one line, in which invisible characters are escaped, also those that TOML allows.
+/// A quoted single-line string. Escapes all invisible characters, even where TOML allows them.
 fn one_line(text: &str) -> String {
     if !text.contains(is_hidden) && !text.contains(SETTING) {
         return Value::from(text).to_string();
@@ -74,7 +76,7 @@ fn one_line(text: &str) -> String {
     quoted.replace(SETTING, "\\u007bsettings.") + "\""
 }
 
-/// A list of strings. A long one has a line for each option with its values.
+/// A list of strings. A long list puts each option on a separate line, together with its value.
 pub fn list(words: &[String]) -> String {
     let quoted: Vec<String> = words.iter().map(|word| string(word)).collect();
     let line = format!("[{}]", quoted.join(", "));

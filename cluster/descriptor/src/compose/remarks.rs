@@ -7,7 +7,7 @@ use std::path::Path;
 /// Maximum length of a remark in characters.
 const CHARS_MAX: usize = 400;
 
-/// Remarks about a file. Equal ones are printed once, with all of their lines.
+/// Remarks about a file. Identical remarks are printed once, with all of their line numbers.
 #[derive(Debug, Default)]
 pub struct Remarks(BTreeMap<String, BTreeSet<usize>>);
 
@@ -16,7 +16,7 @@ impl Remarks {
         self.0.entry(text.into()).or_default().insert(line);
     }
 
-    /// The remarks in the order of their lines, without control characters.
+    /// Formats the remarks in line order, without control characters.
     pub fn text(&self, file: &Path) -> String {
         let file = visible(&file.display().to_string(), CHARS_MAX);
         let mut remarks: Vec<(&BTreeSet<usize>, &String)> =

@@ -1,4 +1,4 @@
-//! Groups nodes into roles, and chooses the roles that serve clients and that vote.
+//! Groups nodes into roles, and decides which roles serve clients and which vote.
 
 use super::choice::needs;
 use super::known::{BALANCERS, CLIENTS, COORDINATORS, ROUTERS, has_word};
@@ -6,7 +6,7 @@ use super::service::Service;
 use crate::{ROLE_NAMES, check_node_name};
 use std::cmp::Reverse;
 
-/// Words for the state of a node, which changes at a failover.
+/// Words that describe a node's replication state, which can change on failover.
 const STATES: &str =
     "backup bootstrap follower leader main master primary replica secondary seed slave standby arbiter";
 
@@ -17,7 +17,8 @@ pub struct Role {
     pub votes: bool,
 }
 
-/// The name of a service without its number or letter and its state: `redis` for `redis-replica-2`.
+/// A service name without its trailing number or letter and without state words: `redis` for
+/// `redis-replica-2`.
 pub fn stem(name: &str) -> String {
     let name = name.split('.').next().unwrap_or_default();
     let without_letter = name.strip_suffix(|c: char| c.is_ascii_alphabetic());
@@ -33,7 +34,7 @@ pub fn assign(nodes: Vec<Service>) -> Vec<Role> {
     let node_names: Vec<String> = nodes.iter().map(|node| node.node.clone()).collect();
     let mut roles: Vec<Role> = Vec::new();
     for nodes in groups(nodes) {
-        let is_stateless = |node: &Service| node.is_called(BALANCERS) || node.is_called(ROUTERS);
+        let is_stateless = |node: &Service| node.name_matches(BALANCERS) || node.name_matches(ROUTERS);
         roles.push(Role {
             name: name(&nodes, &node_names, &roles),
             votes: !nodes
@@ -50,14 +51,15 @@ pub fn assign(nodes: Vec<Service>) -> Vec<Role> {
         let (one, other) = (&roles[best], &roles[index]);
         let is_peer =
             is_same_server(&one.nodes[0], &other.nodes[0]) && (uses(one, other) || uses(other, one));
-        // The last criterion differs between the first node of a cluster and the nodes that join it.
+        // Ignore the last criterion, because it differs between the first node of a cluster and the nodes
+        // that join it.
         roles[index].serves_clients = index == best || is_peer && ranks[index][..4] == ranks[best][..4];
     }
     roles
 }
 
-/// Nodes with the same image, program and name apart from its number. Names keep the shards of a database, or
-/// servers and agents, apart: a majority of all of them would not be enough for progress.
+/// Groups nodes that have the same image, program and name stem. The name separates the shards of a database,
+/// or servers from agents; a majority of all these nodes together would not be enough for progress.
 fn groups(nodes: Vec<Service>) -> Vec<Vec<Service>> {
     let is_alone = |node: &Service| {
         nodes
@@ -92,7 +94,7 @@ fn groups(nodes: Vec<Service>) -> Vec<Vec<Service>> {
 fn is_same_server(one: &Service, other: &Service) -> bool {
     let agree =
         |one: Option<&str>, other: Option<&str>| one.zip(other).is_none_or(|(one, other)| one == other);
-    // Nodes are often built from a directory each, and start with a script each.
+    // Nodes of one role often each have a separate build directory and start script.
     let are_built =
         one.image.build.is_some() && other.image.build.is_some() && stem(&one.name) == stem(&other.name);
     let [program, other_program] =
@@ -111,19 +113,20 @@ fn uses(role: &Role, other: &Role) -> bool {
             .any(|node| other.nodes.iter().any(|other| needs(node, other)))
 }
 
-/// The criteria for serving clients, the most important one first.
+/// The criteria for choosing the role that serves clients, most important first.
 fn rank(role: &Role, roles: &[Role]) -> [bool; 5] {
-    let is_called = |words: &str| role.nodes.iter().all(|node| node.is_called(words));
+    let name_matches = |words: &str| role.nodes.iter().all(|node| node.name_matches(words));
     [
-        !is_called(BALANCERS),
-        is_called(ROUTERS),
-        !is_called(COORDINATORS),
+        !name_matches(BALANCERS),
+        name_matches(ROUTERS),
+        !name_matches(COORDINATORS),
         role.nodes.iter().any(|node| !node.published.is_empty()),
         role.votes && roles.iter().any(|other| uses(role, other)),
     ]
 }
 
-/// A free name. It differs from the names of other nodes, because `after` and faults accept both.
+/// Picks an unused role name. It must also differ from the names of other nodes, because `after` and fault
+/// targets accept both kinds of name.
 fn name(nodes: &[Service], node_names: &[String], roles: &[Role]) -> String {
     let first = &nodes[0];
     let common = Some(stem(&first.name)).filter(|own| nodes.iter().all(|node| stem(&node.name) == *own));
@@ -144,13 +147,13 @@ fn name(nodes: &[Service], node_names: &[String], roles: &[Role]) -> String {
     names
         .chain((1..).map(|number| format!("role{number}")))
         .find(is_free)
-        .expect("the numbers do not end")
+        .expect("the range is infinite")
 }
 
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_stem_has_no_number_and_no_state() {
+    fn stem_strips_numbers_and_state_words() {
         let names = [
             "pd0",
             "redis-replica-2",

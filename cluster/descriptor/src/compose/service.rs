@@ -1,8 +1,9 @@
 //! Reads one service of a Compose file.
 //!
-//! Remarks and errors stay with the service, because they do not matter if it is left out.
+//! Remarks and errors are stored in the service, because they are irrelevant if the service is excluded.
 //!
-//! Read next: `environment`, `mounts`, `ports`, and `unsupported` for the keys that have no counterpart.
+//! Read next: `environment`, `mounts`, `ports`, and `unsupported` for the keys that have no descriptor
+//! equivalent.
 
 use super::env_file::Variables;
 use super::file::{Key, Value, Yaml, at};
@@ -16,7 +17,7 @@ use anyhow::Result;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The state of a dependency for which a service waits.
+/// The `condition` of a `depends_on` entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Condition {
     Started,
@@ -32,21 +33,21 @@ pub struct Mount {
     pub line: usize,
 }
 
-/// A service, with paths and texts as in the file.
+/// A service, with its paths and strings as written in the Compose file.
 #[derive(Clone, Debug, Default)]
 pub struct Service {
     pub name: String,
-    /// The name of its node, once it has become one.
+    /// The node name. Empty until the service is converted to a node.
     pub node: String,
     pub line: usize,
     pub image: Image,
     pub program: Program,
     pub hostname: Option<String>,
-    /// Further host names.
+    /// Additional host names.
     pub aliases: Vec<String>,
-    /// Host names from `links` and `extra_hosts`, with the service or address that each means, and the line.
+    /// The entries of `links` and `extra_hosts`, as (host name, target service or address, line).
     pub links: Vec<(String, String, usize)>,
-    /// Fixed addresses.
+    /// Static IP addresses.
     pub addresses: Vec<String>,
     pub entrypoint: Option<Vec<String>>,
     pub command: Option<Vec<String>>,
@@ -73,7 +74,7 @@ pub struct Service {
     pub error: Option<String>,
 }
 
-/// The context to which services refer.
+/// The context that services refer to: the Compose file, its directory and its variables.
 pub struct Reader<'a> {
     pub file: &'a Yaml,
     pub folder: &'a Path,
@@ -81,7 +82,7 @@ pub struct Reader<'a> {
 }
 
 impl Service {
-    /// The line of a key, or else of the service.
+    /// The line of a key, or the line of the service if the key is absent.
     pub fn line_of(&self, key: &str) -> usize {
         self.lines.get(key).copied().unwrap_or(self.line)
     }
@@ -95,7 +96,7 @@ impl Service {
         self.entrypoint.iter().chain(&self.command).flatten()
     }
 
-    /// The words, the environment values, and the lines of files other than comments.
+    /// All configuration text: command words, environment values, and the non-comment lines of mounted files.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         let lines = self.files.values().flat_map(|text| text.lines());
         let values = self.words().chain(self.env.values()).map(String::as_str);
@@ -149,7 +150,7 @@ impl Reader<'_> {
             .chain(health.map(String::as_str))
             .any(|text| text.contains('\0'))
         {
-            errors.push(at(name.line, "a program cannot get a zero byte; remove it"));
+            errors.push(at(name.line, "commands, variables and files cannot contain a zero byte; remove it"));
         }
         service.program = Program::of(&service);
         service.error = errors.first().map(|error| format!("{error:#}"));
@@ -255,21 +256,21 @@ fn directory(path: &str, line: usize) -> Result<String> {
     }
 }
 
-/// The words of a command: a list, or a text that is split like a shell does.
+/// The words of a command, given as a list or as a string that is split by shell rules.
 fn words(yaml: &Yaml) -> Result<Option<Vec<String>>> {
     let words = match &yaml.value {
         Value::Null => return Ok(None),
         Value::Text(text) => {
-            // Compose knows no comments in commands.
+            // Compose has no comments in commands, so hide `#` from shlex.
             const HASH: &str = "\u{f0001}";
             let words = shlex::split(&text.replace('#', HASH));
-            let words = words.ok_or_else(|| at(yaml.line, "a quotation mark of the command has no end"))?;
+            let words = words.ok_or_else(|| at(yaml.line, "the command has an unclosed quotation mark"))?;
             words.iter().map(|word| word.replace(HASH, "#")).collect()
         }
         Value::List(words) if yaml.texts().count() == words.len() => {
             yaml.texts().map(str::to_owned).collect()
         }
-        _ => return Err(at(yaml.line, "a command is a list of texts")),
+        _ => return Err(at(yaml.line, "a command must be a string or a list of strings")),
     };
     Ok(Some(words))
 }

@@ -1,4 +1,5 @@
-//! Turns the service that initializes the cluster into `setup`, which runs in a node with the same image.
+//! Converts the service that initializes the cluster to a `setup` command, which runs in a node with the same
+//! image.
 
 use super::choice::options;
 use super::file::at;
@@ -11,15 +12,15 @@ use anyhow::{Result, anyhow, bail};
 use regex::Regex;
 
 pub struct Setup {
-    /// The index of the role in whose first node the command runs.
+    /// The index of a role. The command runs in the role's first node.
     pub role: usize,
     pub command: Vec<String>,
 }
 
-/// Also adds the files of the service to the node in which it runs.
+/// Converts the setup job, if any, and adds its files to the node that runs it.
 ///
 /// # Errors
-/// If `setup` cannot do what the services do.
+/// If the jobs cannot be expressed as one `setup` command.
 pub fn convert(jobs: &[Service], roles: &mut [Role]) -> Result<Option<Setup>> {
     let Some(job) = jobs.first() else { return Ok(None) };
     let nodes = options(roles.iter().flat_map(|role| &role.nodes));
@@ -114,7 +115,7 @@ fn convert_job(job: &Service, roles: &mut [Role]) -> Result<Setup> {
     Ok(Setup { role, command })
 }
 
-/// The whole command. `setup` does not use the entrypoint of the image.
+/// The complete command of the job, because `setup` does not use the image's entrypoint.
 fn command(job: &Service) -> Result<Vec<String>> {
     let mut words: Vec<String> = job.words().cloned().collect();
     let is_complete = job.entrypoint.is_some()
@@ -138,7 +139,8 @@ fn command(job: &Service) -> Result<Vec<String>> {
     Ok(words)
 }
 
-/// Before version 7, `redis-cli --cluster create` takes no names. So `{peers}` replaces the former fixed addresses.
+/// Replaces the former static addresses with `{peers}`, because `redis-cli --cluster create` does not accept
+/// host names before Redis 7.
 fn with_peer_addresses(mut words: Vec<String>, job: &Service, role: &Role) -> Result<Vec<String>> {
     let has_addresses = role.nodes.iter().any(|node| !node.addresses.is_empty());
     let script = program::script(job).cloned().unwrap_or_else(|| words.join(" "));

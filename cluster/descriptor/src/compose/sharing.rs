@@ -1,4 +1,4 @@
-//! Checks that services do not depend on the file system in ways that nodes cannot: shared volumes and file modes.
+//! Rejects services that rely on file system features that nodes lack: shared volumes and file modes.
 
 use super::file::at;
 use super::known::has_word;
@@ -7,7 +7,7 @@ use super::service::{Mount, Service};
 use anyhow::Result;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Each node has its own volumes. That is harmless for logs, and if each service uses its own subdirectory.
+/// Nodes cannot share volumes. That is harmless for logs, or if each service uses a separate subdirectory.
 ///
 /// # Errors
 /// If services may exchange files through a volume.
@@ -47,7 +47,7 @@ pub fn check_volumes<'a>(services: impl Iterator<Item = &'a Service>, remarks: &
     Ok(())
 }
 
-/// The names below a directory that the configuration of a service contains.
+/// The entries of `directory` that the service's configuration mentions.
 fn entries_in_use(service: &Service, directory: &str) -> BTreeSet<String> {
     let is_part = |c: char| c.is_alphanumeric() || "-_./".contains(c);
     let paths = service.texts().flat_map(|text| text.split(move |c| !is_part(c)));
@@ -55,7 +55,8 @@ fn entries_in_use(service: &Service, directory: &str) -> BTreeSet<String> {
     below.map(str::to_owned).collect()
 }
 
-/// Checks that a node has the files that its configuration names, in a form that it accepts.
+/// Checks that the files named in a node's configuration will exist, with permissions that the server
+/// accepts.
 pub fn check_files(node: &Service) -> Result<()> {
     if let Some(path) = node
         .data_files
@@ -66,7 +67,7 @@ pub fn check_files(node: &Service) -> Result<()> {
             format!("{path} is in a data directory, which starts empty; mount the file itself, or delete it");
         return Err(at(node.line_of("volumes"), reason));
     }
-    // Copied files are readable by all, which MongoDB and Erlang refuse for their keys.
+    // Copied files are world-readable, and MongoDB and Erlang reject world-readable keys.
     let is_key = |path: &&String| path.ends_with(".erlang.cookie") || node.option("--keyFile") == Some(path);
     match node.files.keys().find(is_key) {
         Some(path) if !node.texts().any(|text| text.contains("chmod")) => {

@@ -1,4 +1,5 @@
-//! Compares what each node of a converted fixture runs with its service. The other tests are in `tests/compose`.
+//! Checks that each node of a converted fixture runs the same thing as its service. The other tests are in
+//! `tests/compose`.
 
 use super::{ClientSections, Conversion, Remarks, read_services};
 use crate::{NodeVariables, System};
@@ -85,7 +86,7 @@ fn compare(file: &Path) {
         for (path, text) in &service.files {
             assert_eq!(files.remove(Path::new(path)), Some(expected(text)), "{place}");
         }
-        // The node that runs `setup` also has the files of that service.
+        // The node that runs `setup` also has the files of the setup service.
         assert!(
             files.is_empty() || node.index == 1 && conversion.setup.is_some(),
             "{place}: {files:?}"

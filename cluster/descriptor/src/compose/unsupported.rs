@@ -1,4 +1,4 @@
-//! Keys that a descriptor cannot express. Harmless keys get a remark, and all others are refused.
+//! Compose keys that a descriptor cannot express. Harmless keys produce a remark, and all others are errors.
 
 use super::file::{Key, Value, Yaml, at};
 use super::remarks::Remarks;
@@ -7,7 +7,7 @@ use anyhow::Result;
 
 const RESOLVE: &str = "is not supported; convert the output of `docker compose config` instead";
 
-/// Harmless keys, separated by spaces, with the remark that follows their name.
+/// Space-separated harmless keys, each group with the remark to print after the key name.
 const HARMLESS: [(&str, &str); 5] = [
     (
         "restart deploy.restart_policy",
@@ -73,7 +73,7 @@ pub fn check(service: &mut Service, key: &str, line: usize, value: &Yaml) -> Res
     Err(at(line, format!("{key} {reason}")))
 }
 
-/// Checks a key beside `services`.
+/// Checks a top-level key other than `services`.
 ///
 /// # Errors
 /// If the key may add services.

@@ -1,4 +1,4 @@
-//! Companions: programs that run next to a node's own, `[[node.also]]` in a descriptor.
+//! Companions: sidecar programs that run alongside a node's main program, `[[node.also]]` in a descriptor.
 
 use crate::Invalid;
 use crate::error::invalid;
@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 /// Maximum number of companions of a node.
 const COMPANIONS_MAX: usize = 16;
 
-/// A program that starts and ends with a node. If it exits, so does the node.
+/// A program that starts and stops with a node. If the program exits, the node exits too.
 #[derive(Debug, Clone)]
 pub struct CompanionRecipe {
     /// Name of the program, for its logs.
@@ -20,7 +20,7 @@ pub struct CompanionRecipe {
     pub(crate) env: BTreeMap<String, CommandTemplate>,
 }
 
-/// A program that starts and ends with a node. If it exits, so does the node.
+/// A program that starts and stops with a node. If the program exits, the node exits too.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Companion")]
@@ -54,7 +54,7 @@ impl TryFrom<RawCompanion> for CompanionRecipe {
     }
 }
 
-/// Checks the number of companions, and that their names differ.
+/// Checks the number of companions, and that their names are unique.
 pub(crate) fn check(companions: &[CompanionRecipe]) -> Result<(), Invalid> {
     if companions.len() > COMPANIONS_MAX {
         return Err(invalid!(

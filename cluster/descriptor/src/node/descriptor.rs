@@ -1,4 +1,4 @@
-//! Reads and checks the `[node]` part of a descriptor.
+//! Parses and validates the `[node]` table of a descriptor.
 
 use super::variables::{CommandTemplate, PeerList};
 use super::{Database, DirectorySync, FileRecipe, MemberRecipe, NodeRecipe, PrimaryRecipe, Readiness};
@@ -22,82 +22,84 @@ pub const PORTS_MAX: usize = 16;
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Node")]
 struct RawNode {
-    /// A container image in which the programs run: a name as `docker pull` takes it, an archive of
-    /// `docker save`, or a folder in OCI layout. Docker is not needed.
+    /// A container image to run the programs in: a `docker pull` reference, a `docker save` archive, or a
+    /// directory in OCI layout. Docker is not needed.
     image: Option<String>,
-    /// With an image: the program to start, and its first arguments. Default: those of the image.
+    /// With an image: the program to start, and its first arguments. Default: the image's entrypoint.
     entrypoint: Option<Vec<CommandTemplate>>,
-    /// The program, then its arguments. Variables: {node} {index} {index0} {count} {ip} {port} {data} {dir} {first}
-    /// {peers} {others} {role.NAME} {harness} {joins}, and {brace} for a { before what would be a variable. With an
-    /// image: what follows its entrypoint, as in `docker run`.
+    /// The program, then its arguments. Variables: {node} {index} {index0} {count} {ip} {port} {data} {dir}
+    /// {first} {peers} {others} {role.NAME} {harness} {joins}. Use {brace} for a literal { that would
+    /// otherwise start a variable. With an image: the arguments after the entrypoint, as in `docker run`.
     #[serde(default)]
     command: Vec<CommandTemplate>,
-    /// Further arguments. A role or an override adds its own to them.
+    /// Additional arguments. The `args` of a role or an override are appended to this list.
     #[serde(default)]
     args: Vec<CommandTemplate>,
-    /// Nodes and roles that have to be ready before this node starts for the first time.
+    /// Nodes and roles that must be ready before this node first starts.
     #[serde(default)]
     after: Vec<String>,
-    /// Whether the programs use fixed ports on 127.0.0.1. Each node still has its own network; `ports` must list
-    /// all ports at which other nodes and clients reach it.
+    /// Whether the programs use fixed ports on 127.0.0.1. Each node still has a separate network namespace,
+    /// so `ports` must list every port that other nodes and clients connect to.
     #[serde(default)]
     localhost: bool,
-    /// A program and its arguments, executed once in the first node when all nodes have been started, such
-    /// as `cockroach init`. It is repeated until it exits with status 0.
+    /// A command that runs once in the first node after all nodes have been started, such as `cockroach
+    /// init`. It is retried until it exits with status 0.
     #[serde(default)]
     setup: Vec<CommandTemplate>,
     /// Environment variables of the program.
     #[serde(default)]
     env: BTreeMap<String, CommandTemplate>,
-    /// With an image: folders for data, in addition to those of the image. The first is {data}.
+    /// With an image: data directories, in addition to the image's volumes. The first is {data}.
     #[serde(default)]
     volumes: Vec<String>,
-    /// The directory in which the programs start, such as {dir} or {data}. In an image: an absolute path.
+    /// The working directory of the programs, such as {dir} or {data}. In an image: an absolute path.
     working_dir: Option<CommandTemplate>,
-    /// The user that runs the node's programs, for servers that refuse root. It must exist on this
-    /// machine, or in the image. Files still belong to whoever runs the harness.
+    /// The user to run the node's programs as, for servers that refuse to run as root. The user must exist on
+    /// this machine, or in the image. Files still belong to the user who runs the harness.
     user: Option<String>,
-    /// The signal that asks a node to end. Default: that of the image, or SIGTERM.
+    /// The signal that requests a graceful shutdown. Default: the image's stop signal, or SIGTERM.
     stop_signal: Option<StopSignal>,
     /// Starts the first node alone, and the others when it is ready.
     first: Option<FirstNode>,
-    /// What all nodes but the first have in addition, such as the address of the primary for replicas.
+    /// Extra arguments and environment variables for all nodes except the first, such as the primary's
+    /// address for replicas.
     #[serde(default)]
     others: OtherNodes,
-    /// The text of {peers}, {others} and {role.NAME}.
+    /// The format of {peers}, {others} and {role.NAME}.
     peers: Option<PeerList>,
-    /// With an image: further host names of nodes, such as { db = "postgres-1" }. Those of nodes that a run does
-    /// not have are unknown in it.
+    /// With an image: additional host names for nodes, such as { db = "postgres-1" }. An alias does not
+    /// resolve if its node is not part of the run.
     #[serde(default)]
     aliases: BTreeMap<String, String>,
     /// All ports on which a node listens. The first is {port}. `localhost`, --network proxy and --hosts need them.
     #[serde(default)]
     ports: Vec<Port>,
-    /// What makes the creation of a file durable: "journaled", nearly any later sync, as on ext4
-    /// and XFS; or "posix", only a sync of its directory. Default: journaled.
+    /// Which sync makes the creation of a file durable. "journaled": almost any later sync, as on ext4 and
+    /// XFS. "posix": only a sync of the parent directory. Default: journaled.
     #[serde(default = "default_directory_sync")]
     directory_sync: DirectorySync,
-    /// How clients connect to the node's SQL server. Every `sql` of the descriptor needs it.
+    /// How clients connect to the node's SQL server. Required by every `sql` key in the descriptor.
     database: Option<Database>,
-    /// How to recognize that a node is ready. By default, when it has opened the first of its `ports`. With an
-    /// image, the default is its health check, or a connection to the first port that it exposes.
+    /// How to detect that a node is ready. By default, a node is ready when it has opened the first of its
+    /// `ports`. With an image, the default is the image's health check, or a connection to the first exposed
+    /// port.
     ready: Option<Readiness>,
     /// How to ask a node whether it is the primary, for faults that target the primary.
     primary: Option<PrimaryRecipe>,
-    /// How to remove and add members, for the fault `member`.
+    /// How to remove and add members, for the `member` fault.
     member: Option<MemberRecipe>,
-    /// Further programs that start and end with the node.
+    /// Additional programs that start and stop with the node.
     #[serde(default)]
     also: Vec<CompanionRecipe>,
-    /// Files that a node has before its first start.
+    /// Files to create before a node first starts.
     #[serde(default)]
     file: Vec<FileRecipe>,
-    /// Versions of the programs, in the order of upgrades. Nodes begin with the first one.
+    /// Versions of the programs, in upgrade order. Nodes start with the first version.
     #[serde(default)]
     version: Vec<VersionRecipe>,
 }
 
-/// What common file systems do. A system is tested with less only if its descriptor asks for it.
+/// Matches common file systems. A system is tested with weaker guarantees only if its descriptor opts in.
 pub fn default_directory_sync() -> DirectorySync {
     DirectorySync::Journaled
 }
@@ -131,7 +133,7 @@ impl TryFrom<RawNode> for NodeRecipe {
             after: raw.after,
             is_on_localhost: raw.localhost,
             of_roles: BTreeMap::new(),
-            of_nodes: BTreeMap::new(),
+            node_recipes: BTreeMap::new(),
             version_args: Vec::new(),
             setup: raw.setup,
             env: raw.env,
@@ -159,7 +161,7 @@ impl TryFrom<RawNode> for NodeRecipe {
 }
 
 impl RawNode {
-    /// Checks the keys that describe the program and its surroundings.
+    /// Checks the keys that describe the program and its environment.
     fn check_keys(&self) -> Result<(), Invalid> {
         if self.image.is_none() {
             self.check_without_image()?;
@@ -183,7 +185,7 @@ impl RawNode {
         }
         match &self.user {
             Some(user) if user.is_empty() || user.contains('\0') => {
-                Err(invalid!("user is not the name of a user; an example is postgres"))
+                Err(invalid!("`user` is not a valid user name; an example is postgres"))
             }
             _ => Ok(()),
         }

@@ -1,36 +1,38 @@
-//! The recipes of nodes that differ from the others, by a role or an override.
+//! Recipes for roles and per-node overrides.
 //!
-//! The recipe of the system contains them. So a change of the program, the image or the version reaches all nodes
-//! that share it.
+//! The system's recipe contains these recipes, so a change of program, image or version reaches every node
+//! that shares that program or image.
 
 use super::{CommandVariable, NodeRecipe};
 use crate::error::invalid;
 use crate::{Invalid, NodeInfo, suggest};
 
 impl NodeRecipe {
-    /// The recipe of one node: its override, else its role, else this one.
+    /// The recipe for one node: its override if it has one, otherwise the recipe of its role, otherwise
+    /// `self`.
     pub fn of(&self, node: &NodeInfo) -> &NodeRecipe {
         let of_role = || self.of_roles.get(node.role.as_ref()?);
-        self.of_nodes.get(&node.name).or_else(of_role).unwrap_or(self)
+        self.node_recipes.get(&node.name).or_else(of_role).unwrap_or(self)
     }
 
     /// The recipes of all roles and overrides.
     pub fn differing(&self) -> impl Iterator<Item = &NodeRecipe> {
-        self.of_roles.values().chain(self.of_nodes.values())
+        self.of_roles.values().chain(self.node_recipes.values())
     }
 
     /// The recipes of all roles and overrides, in the same order.
     pub fn differing_mut(&mut self) -> impl Iterator<Item = &mut NodeRecipe> {
-        self.of_roles.values_mut().chain(self.of_nodes.values_mut())
+        self.of_roles.values_mut().chain(self.node_recipes.values_mut())
     }
 
-    /// This recipe, and those of all roles and overrides.
+    /// This recipe, followed by the recipes of all roles and overrides.
     pub fn all(&self) -> impl Iterator<Item = &NodeRecipe> {
         std::iter::once(self).chain(self.differing())
     }
 
-    /// The recipes with the same image as this one, or without an image the same program.
-    pub(super) fn like_this_mut(&mut self) -> impl Iterator<Item = &mut NodeRecipe> {
+    /// The role and override recipes that use the same image as `self`, or the same program if there is no
+    /// image.
+    pub(super) fn with_same_program_mut(&mut self) -> impl Iterator<Item = &mut NodeRecipe> {
         let (image, program) = (self.image_name.clone(), self.command.first().cloned());
         self.differing_mut().filter(move |other| {
             other.image_name == image && (image.is_some() || other.command.first() == program.as_ref())
@@ -51,7 +53,8 @@ impl NodeRecipe {
         !self.ports.is_empty()
     }
 
-    /// Checks that each `{role.NAME}` names a role whose nodes have the ports that the list needs.
+    /// Checks that each `{role.NAME}` names an existing role, and that the role has `ports` if the list
+    /// format uses them.
     pub(crate) fn check_references(&self) -> Result<(), Invalid> {
         for recipe in self.differing().filter(|_| !self.of_roles.is_empty()) {
             for name in recipe.templates().flat_map(|template| template.roles()) {
@@ -73,7 +76,7 @@ impl NodeRecipe {
         Ok(())
     }
 
-    /// Checks that the variables which need other keys have them.
+    /// Checks that `ports` is set if a template variable or the readiness probe depends on it.
     pub(super) fn check_variables(&self) -> Result<(), Invalid> {
         let uses = |variable| self.templates().any(|template| template.uses(variable));
         let lists_ports = self.peers.clone().unwrap_or_default().needs_port();

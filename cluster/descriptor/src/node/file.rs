@@ -1,4 +1,4 @@
-//! Files that a node has before its first start: `[[node.file]]` in a descriptor.
+//! Files that are created before a node first starts: `[[node.file]]` in a descriptor.
 
 use crate::Invalid;
 use crate::error::invalid;
@@ -10,7 +10,8 @@ use serde::Deserialize;
 /// Maximum number of files of a node.
 pub const FILES_MAX: usize = 16;
 
-/// A file that a node has before its first start. Later changes by the node persist.
+/// A file that is created before a node first starts. If the node later changes the file, the changes
+/// persist.
 #[derive(Debug, Clone)]
 pub struct FileRecipe {
     pub(crate) path: CommandTemplate,
@@ -33,7 +34,7 @@ pub(crate) enum NodeFilter {
 }
 
 impl NodeFilter {
-    /// Whether it selects the node with this number, from 1.
+    /// Whether the filter selects the node with this 1-based number.
     pub fn selects(self, number: usize) -> bool {
         match self {
             NodeFilter::All => true,
@@ -43,7 +44,7 @@ impl NodeFilter {
     }
 }
 
-/// A file that a node has before its first start.
+/// A file that is created before a node first starts.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "File")]
@@ -53,7 +54,7 @@ struct RawFile {
     /// Content of the file, with the same variables as the node's command. In an image, a script that begins
     /// with #! is executable.
     text: CommandTemplate,
-    /// The nodes that have the file. Default: all.
+    /// The nodes that get the file. Default: all.
     #[serde(default)]
     nodes: NodeFilter,
 }
@@ -98,7 +99,7 @@ pub(crate) fn paths(text: &str) -> Vec<String> {
     paths.filter(|path| !path.is_empty()).map(str::to_owned).collect()
 }
 
-/// Checks the number of files, and that only nodes with an image have files outside of their data.
+/// Checks the number of files, and that only nodes in an image have files outside their data directory.
 pub(crate) fn check(files: &[FileRecipe], in_image: bool) -> Result<(), Invalid> {
     if files.len() > FILES_MAX {
         return Err(invalid!(
@@ -120,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_path_in_a_text_ends_where_a_name_would() {
+    fn paths_in_text_end_at_delimiters() {
         let text = "include {dir}/conf/base.conf\nkey='{dir}/key.pem'; {dir} {dir}/ {data}/x {dir}/last";
         assert_eq!(paths(text), ["conf/base.conf", "key.pem", "last"]);
     }

@@ -1,4 +1,4 @@
-//! Replaces the variables in the commands of a node.
+//! Expands the variables in a node's commands.
 
 use super::variables::joins_of;
 use super::{CommandLine, CommandTemplate, CommandVariable, NodeRecipe, NodeVariables, PeerList};
@@ -18,7 +18,7 @@ impl NodeList {
 }
 
 impl NodeRecipe {
-    /// Fills in the variables of arguments, as their program sees them.
+    /// Expands the variables in arguments, with paths as the program sees them.
     pub(super) fn fill_arguments<'a>(
         &self,
         arguments: impl IntoIterator<Item = &'a CommandTemplate>,
@@ -33,7 +33,7 @@ impl NodeRecipe {
         arguments.into_iter().flat_map(words).collect()
     }
 
-    /// Fills in the variables of a whole command, which begins with its program.
+    /// Expands the variables in a complete command: the program and its arguments.
     pub(super) fn fill_command<'a>(
         &self,
         command: impl IntoIterator<Item = &'a CommandTemplate>,
@@ -53,7 +53,7 @@ impl NodeRecipe {
             // Absolute paths stay as they are.
             *program = image.working_dir.join(&*program).display().to_string();
         }
-        // The working directory in an image is part of the container.
+        // In an image, the container setup sets the working directory.
         let working_dir = self.working_dir.as_ref().filter(|_| image.is_none());
         CommandLine {
             argv,
@@ -85,12 +85,12 @@ impl NodeRecipe {
             CommandVariable::First => of_role().next().map_or(variables.ip, |(_, ip)| *ip).to_string(),
             CommandVariable::Peers | CommandVariable::Others => self.peer_list(variable, variables).joined(),
             CommandVariable::Joins => joins_of(variables.joins, &node.name).to_string(),
-            // For text that would be a variable: {brace}name}.
+            // Escapes text that would otherwise be a variable: {brace}name}.
             CommandVariable::Brace => "{".to_owned(),
         })
     }
 
-    /// The list of nodes of which a template consists.
+    /// The node list, if the template consists of a single list variable.
     fn whole_list(&self, template: &CommandTemplate, variables: &NodeVariables<'_>) -> Option<NodeList> {
         if !template.is_one_variable() {
             return None;

@@ -1,8 +1,8 @@
-//! The container image that the programs of a node run in: `image` and `entrypoint` of `[node]`.
+//! The container image that a node's programs run in: `image` and `entrypoint` in `[node]`.
 //!
-//! The harness fetches and unpacks it before the run. [`NodeRecipe::run_in`] then takes from the image
-//! whatever the descriptor leaves open, as Docker does. `cluster::sandbox` makes it the root file system
-//! of each node.
+//! The harness fetches and unpacks the image before the run. As in Docker, [`NodeRecipe::run_in`] then uses
+//! the image's defaults for the keys that the descriptor omits. `cluster::sandbox` makes the image the root
+//! file system of each node.
 //!
 //! [`NodeRecipe::run_in`]: crate::NodeRecipe::run_in
 
@@ -16,11 +16,11 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Where programs in an image find the descriptor's folder, `{dir}`.
+/// The mount point of the descriptor's directory, `{dir}`, inside an image.
 const DESCRIPTOR_FOLDER: &str = "/harness";
-/// Where programs are found in an image that does not say it.
+/// The default `PATH`, for images that do not set one.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
-/// Folders that no volume and no file of a descriptor can replace.
+/// Directories that a descriptor's volumes and files cannot replace.
 const RESERVED: [&str; 5] = ["/proc", "/sys", "/dev", DESCRIPTOR_FOLDER, "/harness-clock"];
 /// `{data}` in an image without a volume.
 const DATA: &str = "/data";
@@ -28,13 +28,13 @@ const DATA: &str = "/data";
 /// An unpacked container image, with its defaults.
 #[derive(Debug, Clone)]
 pub struct Image {
-    /// Its name, as the user typed it: `redis:7`.
+    /// The image name as given by the user: `redis:7`.
     pub name: String,
-    /// Names exactly this image: `docker.io/library/redis@sha256:...`.
+    /// The reference pinned by digest: `docker.io/library/redis@sha256:...`.
     pub pinned: String,
-    /// SHA-256 of its configuration, in hexadecimal.
+    /// SHA-256 of the image configuration, in hexadecimal.
     pub sha256: String,
-    /// Its files, which no node changes.
+    /// The unpacked root file system. Nodes never modify it.
     pub root: PathBuf,
     /// The program to start, and its first arguments.
     pub entrypoint: Vec<String>,
@@ -46,11 +46,11 @@ pub struct Image {
     pub user: ImageUser,
     /// The working directory.
     pub working_dir: PathBuf,
-    /// Folders for data. The first is `{data}`.
+    /// Data directories. The first is `{data}`.
     pub volumes: Vec<String>,
-    /// The signal that asks the program to end.
+    /// The signal that requests a graceful shutdown.
     pub stop_signal: Option<StopSignal>,
-    /// How to find out whether a node is ready.
+    /// The image's health check, which serves as the default readiness probe.
     pub health: Option<HealthCheck>,
     /// A TCP port on which the program listens.
     pub port: Option<u16>,
@@ -63,7 +63,7 @@ pub struct ImageUser {
     pub user: u32,
     /// The group id.
     pub group: u32,
-    /// The home folder.
+    /// The home directory.
     pub home: String,
 }
 
@@ -78,19 +78,19 @@ pub struct HealthCheck {
     pub start_period: Duration,
 }
 
-/// A folder of the machine that a node in an image sees.
+/// A host directory that is mounted into a node's image.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SharedFolder {
-    /// Its path on the machine.
+    /// The path on the host.
     pub machine: PathBuf,
-    /// Its path in the image.
+    /// The path in the image.
     pub image: PathBuf,
-    /// Whether the node cannot write to it.
+    /// Whether the mount is read-only.
     pub read_only: bool,
 }
 
 impl SharedFolder {
-    /// A directory that the node can only read.
+    /// A read-only mount.
     pub fn read_only(machine: impl Into<PathBuf>, image: &str) -> SharedFolder {
         SharedFolder {
             machine: machine.into(),
@@ -110,7 +110,7 @@ impl Image {
         }
     }
 
-    /// The folders that hold the data of a node, given its data directory.
+    /// The mounts for a node's volumes, given the node's data directory on the host.
     pub fn volumes(&self, data: &Path) -> Vec<SharedFolder> {
         let shared = |machine: PathBuf, image: &str| SharedFolder {
             machine,
@@ -127,13 +127,13 @@ impl Image {
         }
     }
 
-    /// The descriptor's folder, which programs may read.
+    /// A read-only mount of the descriptor's directory.
     pub fn descriptor_folder(dir: &str) -> SharedFolder {
         SharedFolder::read_only(dir, DESCRIPTOR_FOLDER)
     }
 
-    /// The folder on the machine of the volume that contains a file, and the path of the file below it. `None`
-    /// for other files.
+    /// Finds the volume that contains `file`. Returns the volume's directory on the host and the file's path
+    /// relative to it, or `None` if the file is not in a volume.
     pub fn in_volume(&self, file: &Path, data: &Path) -> Option<(PathBuf, PathBuf)> {
         self.volumes(data).into_iter().find_map(|folder| {
             let below = file.strip_prefix(&folder.image).ok()?;
@@ -141,7 +141,8 @@ impl Image {
         })
     }
 
-    /// Adds folders for data before its own. Of two folders, one in the other, the outer one remains.
+    /// Adds data directories in front of the image's volumes. If one directory contains another, only the
+    /// outer directory is kept.
     pub(crate) fn add_volumes(&mut self, more: &[String]) {
         let all: Vec<String> = more.iter().chain(&self.volumes).cloned().collect();
         self.volumes.clear();
@@ -166,10 +167,10 @@ impl Image {
     }
 }
 
-/// Refuses a path that belongs to the kernel or to the harness.
+/// Rejects a path that is reserved for the kernel or the harness.
 ///
 /// # Errors
-/// The folder to which the path belongs.
+/// If the path is in a reserved directory. The error names that directory.
 pub fn check_not_reserved(path: &str) -> Result<(), Invalid> {
     match RESERVED
         .iter()
@@ -180,10 +181,10 @@ pub fn check_not_reserved(path: &str) -> Result<(), Invalid> {
     }
 }
 
-/// Checks the path of a folder in an image.
+/// Checks the path of a directory in an image.
 ///
 /// # Errors
-/// How to write it.
+/// If the path is not absolute and normalized.
 pub fn check_folder(path: &str) -> Result<(), Invalid> {
     let is_plain = |part: &str| !part.is_empty() && part != "." && part != "..";
     match path.strip_prefix('/') {
@@ -194,10 +195,10 @@ pub fn check_folder(path: &str) -> Result<(), Invalid> {
     }
 }
 
-/// Checks a further host name of a node.
+/// Checks a host name alias.
 ///
 /// # Errors
-/// What is allowed.
+/// If the name is invalid. The error lists the allowed characters.
 pub fn check_host_name(name: &str) -> Result<(), Invalid> {
     let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-_.".contains(c);
     let has_valid_start = name.starts_with(|c: char| c.is_ascii_alphanumeric());
@@ -209,8 +210,8 @@ pub fn check_host_name(name: &str) -> Result<(), Invalid> {
     ))
 }
 
-/// The files by which the nodes find each other, and themselves, by name. A name of a node has priority over
-/// the same name in `aliases`.
+/// Generates `/etc/hosts`, `/etc/hostname` and `/etc/resolv.conf` for a node. A node name takes precedence
+/// over the same name in `aliases`.
 pub fn host_files(
     node: &str,
     hosts: &[(NodeInfo, Ipv4Addr)],
@@ -239,7 +240,7 @@ pub fn host_files(
     ]
 }
 
-/// The words of an image, which has no variables.
+/// Wraps words from an image as literal templates, because images have no variables.
 pub(crate) fn literal(words: &[String]) -> Vec<CommandTemplate> {
     words.iter().map(|word| Template::literal(word)).collect()
 }
@@ -249,7 +250,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nodes_have_their_further_names() {
+    fn hosts_file_lists_aliases() {
         let hosts =
             [("a", 1), ("b", 2)].map(|(name, last)| (NodeInfo::new(name, 1), Ipv4Addr::new(10, 0, 0, last)));
         let aliases = [("db", "a"), ("a.local", "a"), ("b", "a"), ("x", "gone")];

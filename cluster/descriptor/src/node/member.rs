@@ -1,8 +1,7 @@
-//! The `[node.member]` part of a descriptor: how to list, remove and add members, and how to start
-//! a node as a new member.
+//! The `[node.member]` table of a descriptor: how to list, remove and add members, and how to start a node as
+//! a new member.
 //!
-//! The crate `cluster` sends the requests. The `nemesis` crate decides which member to remove, and
-//! when.
+//! The `cluster` crate sends the requests. The `nemesis` crate decides which member to remove, and when.
 
 use crate::error::invalid;
 use crate::node::CommandTemplate;
@@ -28,22 +27,22 @@ pub struct MemberRecipe {
     remove: ChangeRequest,
     add: ChangeRequest,
     joins_with: Vec<CommandTemplate>,
-    /// Time limit of an answer. Default: 5 s.
+    /// Response timeout. Default: 5 s.
     pub timeout: Duration,
 }
 
-/// What identifies a node in a member list.
+/// The attributes that identify a node in a member list.
 #[derive(Debug, Clone, Copy)]
 pub struct NodeIdentity<'a> {
-    /// Its name, number and ports.
+    /// The node's name, number and ports.
     pub info: &'a NodeInfo,
-    /// Its address.
+    /// The node's address.
     pub ip: Ipv4Addr,
-    /// How often it has joined as a new member.
+    /// How many times the node has joined as a new member.
     pub joins: u32,
 }
 
-/// A change of the membership.
+/// A membership change.
 #[derive(Debug, Clone, Copy)]
 pub enum MemberChange<'a> {
     /// Remove the member with this ID.
@@ -56,7 +55,7 @@ pub enum MemberChange<'a> {
 /// may contain only letters, digits, `-` and `_`.
 const ID_BYTES_MAX: usize = 100;
 
-/// How to query and change the membership. The requests go to a node other than the one concerned.
+/// How to query and change the membership. Requests go to a node other than the member being changed.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Member")]
@@ -73,7 +72,7 @@ struct RawMember {
     /// empty, and {peers} lists only the current members.
     #[serde(default)]
     joins_with: Vec<CommandTemplate>,
-    /// Time limit of an answer.
+    /// Response timeout in milliseconds.
     #[serde(default = "timeout_ms")]
     timeout_ms: u64,
 }
@@ -120,10 +119,10 @@ struct ListRequest {
     /// The statuses that mean success. Default: 2xx.
     #[serde(default = "StatusSet::success")]
     status: StatusSet,
-    /// JSON pointer to the list in the answer.
+    /// JSON pointer to the member list in the response.
     members: Pointer,
-    /// Identifies the node of an element: JSON pointers into the element, with the text expected
-    /// there. Variables: {member} {member_index} {member_ip} {member_joins}.
+    /// Matches a list element to a node: JSON pointers into the element, each with its expected text.
+    /// Variables: {member} {member_index} {member_ip} {member_joins}.
     #[serde(rename = "where")]
     identity: BTreeMap<Pointer, ElementTemplate>,
     /// JSON pointer to the member ID in an element, a string or a number. This is {id}.
@@ -183,11 +182,11 @@ impl MemberRecipe {
         HttpRequest::filled(&list.method, &list.url, &list.headers, list.body.as_ref(), fill)
     }
 
-    /// Reads the member list from the answer. Returns the names of those `nodes` that are members,
-    /// with their member IDs.
+    /// Parses the member list from a response. Returns the member ID of each node in `nodes` that is a
+    /// member, by node name.
     ///
     /// # Errors
-    /// Why the answer is not a member list. The text may contain control characters.
+    /// If the response is not a member list. The message may contain control characters.
     pub fn members(
         &self,
         status: u16,
@@ -196,11 +195,11 @@ impl MemberRecipe {
     ) -> Result<BTreeMap<String, String>, Invalid> {
         self.list.status.check(status)?;
         let document: Value =
-            serde_json::from_slice(body).map_err(|error| invalid!("the answer is not JSON: {error}"))?;
+            serde_json::from_slice(body).map_err(|error| invalid!("the response is not JSON: {error}"))?;
         let list = document
             .pointer(&self.list.members.0)
             .and_then(Value::as_array)
-            .ok_or_else(|| invalid!("the answer has no list at {:?}", self.list.members.0))?;
+            .ok_or_else(|| invalid!("the response has no list at {:?}", self.list.members.0))?;
         let mut members = BTreeMap::new();
         for element in list {
             if let Some(node) = nodes.iter().find(|node| self.identifies(element, node)) {
@@ -210,7 +209,7 @@ impl MemberRecipe {
         Ok(members)
     }
 
-    /// Whether an element of the list is this node.
+    /// Whether a list element describes this node.
     fn identifies(&self, element: &Value, node: &NodeIdentity<'_>) -> bool {
         self.list.identity.iter().all(|(pointer, template)| {
             let text = template.fill(|variable| match variable {
@@ -247,7 +246,7 @@ impl MemberRecipe {
         }
     }
 
-    /// The request for a change of the membership. `asked` is the node that gets the request.
+    /// The request for a membership change. `asked` is the node that gets the request.
     pub fn change(
         &self,
         asked: NodeIdentity<'_>,
@@ -276,10 +275,10 @@ impl MemberRecipe {
         HttpRequest::filled(&request.method, &request.url, &request.headers, body, fill)
     }
 
-    /// Checks whether a status means that the change was accepted.
+    /// Checks that an HTTP status means that the change was accepted.
     ///
     /// # Errors
-    /// Names the statuses that do.
+    /// If the change was not accepted. The error lists the expected statuses.
     pub fn check_status(&self, change: MemberChange<'_>, status: u16) -> Result<(), Invalid> {
         match change {
             MemberChange::Remove(_) => self.remove.status.check(status),
@@ -364,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_sent_to_one_node_and_concerns_another() {
+    fn change_request_goes_to_one_node_and_names_another() {
         let removal = recipe().change(node(1), node(3), MemberChange::Remove("81"));
         assert_eq!(removal.url, "http://10.0.0.1:2379/v3/cluster/member/remove");
         assert_eq!(removal.body.as_deref(), Some(r#"{"ID": "81"}"#));

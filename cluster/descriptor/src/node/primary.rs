@@ -1,12 +1,12 @@
-//! The `[node.primary]` part of a descriptor: how to ask a node whether it is the primary (the
-//! leader, the master), and which answer means yes.
+//! The `[node.primary]` table of a descriptor: how to ask a node whether it is the primary (leader, master),
+//! and which response means yes.
 //!
-//! The crate `cluster` asks the nodes. Faults that target the primary are planned in `nemesis`.
+//! The `cluster` crate sends the probes. The `nemesis` crate plans the faults that target the primary.
 
 use crate::database::Database;
 use crate::error::invalid;
 use crate::node::CommandTemplate;
-use crate::node::readiness::{check_not_empty, check_question, milliseconds};
+use crate::node::readiness::{check_not_empty, check_query, milliseconds};
 use crate::node_info::{AddressTemplate, fill_address};
 use crate::port::Port;
 use crate::validated::validated;
@@ -28,11 +28,11 @@ use std::time::Duration;
 #[derive(Debug, Clone)]
 pub struct PrimaryRecipe {
     template: ProbeTemplate,
-    /// Time limit of an answer. Default: 500 ms.
+    /// Response timeout. Default: 500 ms.
     pub timeout: Duration,
-    /// Selects the lines of the nodes' logs that tell of a change.
+    /// Matches the node log lines that report a change of primary.
     pub log: Option<Regex>,
-    /// Whether the first node stays the primary, whatever happens to it.
+    /// Whether the first node is always the primary, so that there is no failover.
     pub is_fixed: bool,
 }
 
@@ -59,21 +59,20 @@ enum ProbeTemplate {
     Program(Vec<CommandTemplate>),
 }
 
-/// What to ask one node, and the answer that means yes.
+/// The primary probe for one node, and the response that means yes.
 #[derive(Debug, Clone)]
 pub enum PrimaryProbe {
     /// An HTTP request.
     Http(HttpRequest, HttpCondition),
     /// A RESP command: its address and its words.
     Resp(SocketAddrV4, Vec<String>, RespCondition),
-    /// An SQL statement: the URL of the server, and the question. A row without null, false or zero
-    /// means yes.
+    /// An SQL probe: the server URL and the query. A row without null, false or zero means yes.
     Sql(String, String),
     /// A program and its arguments. Exit status 0 means yes.
     Program(Vec<String>),
 }
 
-/// Condition on an HTTP answer.
+/// Condition on an HTTP response.
 #[derive(Debug, Clone)]
 pub struct HttpCondition {
     status: StatusSet,
@@ -88,10 +87,10 @@ pub struct RespCondition {
 }
 
 impl HttpCondition {
-    /// Checks whether an answer means yes.
+    /// Checks that a response means yes.
     ///
     /// # Errors
-    /// Why it does not, in one line without control characters.
+    /// If the response means no. The reason is one line without control characters.
     pub fn check(&self, status: u16, body: &[u8]) -> Result<(), Invalid> {
         self.status.check(status)?;
         self.conditions.check(Body::parse(body).document())
@@ -99,10 +98,10 @@ impl HttpCondition {
 }
 
 impl RespCondition {
-    /// Checks whether a reply means yes.
+    /// Checks that a reply means yes.
     ///
     /// # Errors
-    /// Why it does not, in one line without control characters.
+    /// If the reply means no. The reason is one line without control characters.
     pub fn check(&self, reply: &Reply) -> Result<(), Invalid> {
         if !self.reply.contains(reply) {
             return Err(invalid!("{}, not {}", reply.printable(), self.reply));
@@ -127,7 +126,7 @@ struct RawPrimary {
     body: Option<AddressTemplate>,
     /// HTTP: the statuses that mean yes. Default: 2xx.
     status: Option<StatusSet>,
-    /// RESP: the port to which the command is sent.
+    /// RESP: the destination port of the command.
     port: Option<Port>,
     /// RESP: the words of the command. Without a port: a program, then its arguments. It exits with
     /// status 0 if the node is the primary.
@@ -136,17 +135,18 @@ struct RawPrimary {
     reply: Option<ReplySet>,
     /// SQL: a statement, for [node.database]. A row without null, false or zero means yes.
     sql: Option<String>,
-    /// Further conditions: JSON pointers into the answer, with the expected values or
-    /// { same_as = "/other" }.
+    /// Additional conditions: JSON pointers into the response, with the expected values or { same_as =
+    /// "/other" }.
     #[serde(default, rename = "where")]
     conditions: BTreeMap<Pointer, Value>,
-    /// Time limit of an answer.
+    /// Response timeout in milliseconds.
     #[serde(default = "timeout_ms")]
     timeout_ms: u64,
-    /// A regular expression for the lines of the nodes' logs that tell of a change of the primary, such
-    /// as "became leader". The report always shows them.
+    /// A regular expression for node log lines that report a change of primary, such as "became leader". The
+    /// report always shows these lines.
     log: Option<String>,
-    /// Whether the first node is the primary for good. Without it, no operation has to succeed.
+    /// Whether the first node is always the primary (no failover). While that node is unavailable, no
+    /// operation has to succeed.
     #[serde(default)]
     fixed: bool,
 }
@@ -195,7 +195,7 @@ impl TryFrom<RawPrimary> for PrimaryRecipe {
             (None, None, None, None, Some(question)) if !has_http_fields && conditions.is_empty() => {
                 ProbeTemplate::Sql {
                     database: None,
-                    question: check_question(&question)?,
+                    question: check_query(&question)?,
                 }
             }
             (None, None, Some(words), None, None) if !has_http_fields && conditions.is_empty() => {
@@ -230,14 +230,14 @@ fn check_headers(headers: &BTreeMap<HeaderName, AddressTemplate>) -> Result<(), 
 }
 
 impl PrimaryRecipe {
-    /// Sets the database for a question in SQL.
+    /// Sets the database for an SQL probe.
     ///
     /// # Errors
-    /// If the question needs one, and there is none.
+    /// If the probe uses SQL and there is no database.
     pub(crate) fn set_database(&mut self, found: Option<&Database>) -> Result<(), Invalid> {
         if let ProbeTemplate::Sql { database, .. } = &mut self.template {
             let found = found.ok_or_else(|| {
-                invalid!("primary.sql needs [node.database], whose `url` tells how to connect")
+                invalid!("primary.sql needs [node.database], with the `url` to connect to")
             })?;
             *database = Some(found.clone());
         }
@@ -281,7 +281,7 @@ impl PrimaryRecipe {
         }
     }
 
-    /// Whether each question starts a program, which costs more than a request.
+    /// Whether each probe starts a process, which is more expensive than a request.
     pub fn is_program(&self) -> bool {
         matches!(self.template, ProbeTemplate::Program(_))
     }

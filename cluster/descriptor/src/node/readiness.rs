@@ -1,6 +1,6 @@
-//! The `[node.ready]` part of a descriptor: how to recognize that a node is ready.
+//! The `[node.ready]` table of a descriptor: how to detect that a node is ready.
 //!
-//! The crate `cluster` sends the probes.
+//! The `cluster` crate sends the probes.
 
 use crate::database::Database;
 use crate::error::invalid;
@@ -26,14 +26,14 @@ use std::time::Duration;
 #[derive(Debug, Clone)]
 pub struct Readiness {
     template: ProbeTemplate,
-    /// A port that accepts connections once a restarted node is up. For systems that do not answer
-    /// the usual probe before they have found a majority. By default, restarts use the usual probe.
+    /// A port that accepts connections once a restarted node is up, for systems that do not respond to the
+    /// normal probe until they have a quorum. By default, restarts use the normal probe.
     restart_port: Option<Port>,
     /// Time limit from the start of the process until the node is ready. Default: 10 s.
     pub timeout: Duration,
-    /// Pause between two probes. Default: 5 ms, in SQL 50 ms, with a program 100 ms.
+    /// Interval between probes. Default: 5 ms, 50 ms for SQL, 100 ms for a program.
     pub interval: Duration,
-    /// Time limit of one probe. Default: 100 ms, in SQL 1 s, with a program 5 s.
+    /// Timeout of one probe. Default: 100 ms, 1 s for SQL, 5 s for a program or the default port check.
     pub try_timeout: Duration,
 }
 
@@ -61,8 +61,8 @@ enum ProbeTemplate {
     },
     Program(Vec<CommandTemplate>),
     Init,
-    /// What the image says, which is not known while the descriptor is being read.
-    OfImage,
+    /// The image's default probe, which is not yet known while the descriptor is being read.
+    ImageDefault,
     Exec(Vec<CommandTemplate>),
     Connect(Port),
     /// The node has opened the first of its `ports`.
@@ -70,7 +70,7 @@ enum ProbeTemplate {
     Log(Regex),
 }
 
-/// A readiness probe of one node, and the answer of a ready node.
+/// The readiness probe for one node, and the response that means ready.
 #[derive(Debug, Clone)]
 pub enum ReadyProbe {
     /// An HTTP GET.
@@ -89,13 +89,13 @@ pub enum ReadyProbe {
         /// The replies that mean ready.
         reply: ReplySet,
     },
-    /// A text over TCP.
+    /// Raw text over TCP.
     Text {
         /// Where to send the text.
         address: SocketAddrV4,
         /// The text.
         send: String,
-        /// What the answer of a ready node contains.
+        /// A substring of a ready node's response.
         contains: String,
     },
     /// An SQL statement. A ready node returns a row without null, false or zero.
@@ -107,7 +107,7 @@ pub enum ReadyProbe {
     },
     /// A program and its arguments. Exit status 0 means ready.
     Program(Vec<String>),
-    /// Maelstrom's `init` message, which a node answers with `init_ok` after every start.
+    /// Maelstrom's `init` message, which a node responds to with `init_ok` after every start.
     Init,
     /// A program in the node, and its arguments. Exit status 0 means ready.
     Exec(Vec<String>),
@@ -120,8 +120,8 @@ pub enum ReadyProbe {
     Log(Regex),
 }
 
-/// How to recognize that a node is ready: by the answer to an HTTP GET, a RESP command, a text over
-/// TCP or an SQL statement, by a program, or by a port that accepts connections.
+/// How to detect that a node is ready: by the response to an HTTP GET, a RESP command, raw text over TCP or
+/// an SQL statement; by running a program; or by a port that accepts connections.
 #[derive(Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Readiness")]
@@ -130,7 +130,8 @@ struct RawReadiness {
     url: Option<AddressTemplate>,
     /// HTTP: the statuses that mean ready. Default: 2xx.
     status: Option<StatusSet>,
-    /// RESP and TCP: the port to which the command or text is sent. Alone: a port that accepts connections.
+    /// RESP and TCP: the destination port of the command or text. Without other keys: a port that accepts
+    /// connections when the node is ready.
     port: Option<Port>,
     /// RESP: the words of the command. Without a port: a program, then its arguments. It exits with
     /// status 0 if the node is ready.
@@ -142,22 +143,23 @@ struct RawReadiness {
     reply: Option<ReplySet>,
     /// TCP: the text, which is sent unchanged.
     send: Option<String>,
-    /// TCP: what the answer of a ready node contains.
+    /// TCP: a substring of a ready node's response.
     contains: Option<String>,
     /// SQL: a statement, for [node.database]. The node is ready when it returns a row without null,
     /// false or zero.
     sql: Option<String>,
     /// A regular expression for a line that the node prints when it is ready.
     log: Option<String>,
-    /// A port that accepts connections once a restarted node is up. By default, restarts use the
-    /// usual probe.
+    /// A port that accepts connections once a restarted node is up. By default, restarts use the normal
+    /// probe.
     restart_port: Option<Port>,
     /// Time limit from the start of the process until the node is ready.
     #[serde(default = "timeout_ms")]
     timeout_ms: u64,
-    /// Pause between two probes. Default: 5, in SQL 50, with a program 100.
+    /// Interval between probes in milliseconds. Default: 5, 50 for SQL, 100 for a program.
     interval_ms: Option<u64>,
-    /// Time limit of one probe. Default: 100, in SQL 1000, with a program 5000.
+    /// Timeout of one probe in milliseconds. Default: 100, 1000 for SQL, 5000 for a program or the default
+    /// port check.
     try_timeout_ms: Option<u64>,
 }
 
@@ -165,8 +167,8 @@ fn timeout_ms() -> u64 {
     10_000
 }
 
-/// Pause between two probes, and time limit of one, in milliseconds. Logging in to a database costs
-/// more than a request, and starting a program even more.
+/// Default (interval, timeout) of each kind of probe, in milliseconds. Logging in to a database is more
+/// expensive than a request, and starting a program is more expensive still.
 const REQUEST_MS: (u64, u64) = (5, 100);
 const BOUND_MS: (u64, u64) = (5, 5_000);
 const SQL_MS: (u64, u64) = (50, 1_000);
@@ -219,7 +221,7 @@ impl ProbeTemplate {
         if let Some(question) = &raw.sql {
             return Ok(ProbeTemplate::Sql {
                 database: None,
-                question: check_question(question)?,
+                question: check_query(question)?,
             });
         }
         if let Some(program) = &raw.exec {
@@ -267,14 +269,14 @@ impl ProbeTemplate {
     }
 }
 
-/// Time limit for a node in an image to become ready, unless the image needs longer. Many create their
-/// database at the first start.
+/// Time limit for a node in an image to become ready, unless the image's start period is longer. Many servers
+/// create their database on the first start.
 const IMAGE_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Maximum of all times: an hour.
+/// Upper limit for all readiness durations: one hour.
 const MS_MAX: u64 = 3_600_000;
 
-/// Converts the milliseconds in the field `name`, if they are between 1 and `max`.
+/// Converts the field `name` from milliseconds to a duration. The value must be between 1 and `max`.
 pub(crate) fn milliseconds(name: &str, value: u64, max: u64) -> Result<Duration, Invalid> {
     match value >= 1 && value <= max {
         true => Ok(Duration::from_millis(value)),
@@ -282,7 +284,7 @@ pub(crate) fn milliseconds(name: &str, value: u64, max: u64) -> Result<Duration,
     }
 }
 
-/// Checks the `command` of a probe, which has to list what is `expected`.
+/// Rejects an empty probe `command`. `expected` describes the required contents in the error.
 pub(crate) fn check_not_empty(command: &[CommandTemplate], expected: &str) -> Result<(), Invalid> {
     match command.is_empty() {
         true => Err(invalid!("command is empty; list {expected}")),
@@ -291,7 +293,7 @@ pub(crate) fn check_not_empty(command: &[CommandTemplate], expected: &str) -> Re
 }
 
 /// Checks the `sql` of a probe.
-pub(crate) fn check_question(question: &str) -> Result<String, Invalid> {
+pub(crate) fn check_query(question: &str) -> Result<String, Invalid> {
     match question.trim().is_empty() || question.contains('\0') {
         true => Err(invalid!("sql is not a statement; an example is \"SELECT 1\"")),
         false => Ok(question.to_owned()),
@@ -301,19 +303,19 @@ pub(crate) fn check_question(question: &str) -> Result<String, Invalid> {
 impl Default for Readiness {
     /// The configuration for nodes in an image that is not known yet; see `complete`.
     fn default() -> Readiness {
-        Readiness::of(ProbeTemplate::OfImage, PROGRAM_MS)
+        Readiness::of(ProbeTemplate::ImageDefault, PROGRAM_MS)
     }
 }
 
 impl Readiness {
-    /// Sets the database for a probe in SQL.
+    /// Sets the database for an SQL probe.
     ///
     /// # Errors
-    /// If the probe needs one, and there is none.
+    /// If the probe uses SQL and there is no database.
     pub(crate) fn set_database(&mut self, found: Option<&Database>) -> Result<(), Invalid> {
         if let ProbeTemplate::Sql { database, .. } = &mut self.template {
             let found = found.ok_or_else(|| {
-                invalid!("ready.sql needs [node.database], whose `url` tells how to connect")
+                invalid!("ready.sql needs [node.database], with the `url` to connect to")
             })?;
             *database = Some(found.clone());
         }
@@ -333,7 +335,7 @@ impl Readiness {
         }
     }
 
-    /// The port that shows whether a restarted node is up, if there is one for that.
+    /// The port that shows whether a restarted node is up, if the descriptor sets `restart_port`.
     pub fn restart_port(&self, node: &NodeInfo) -> Option<u16> {
         self.restart_port
             .as_ref()
@@ -355,17 +357,17 @@ impl Readiness {
         }
     }
 
-    /// Takes the probe from the image, unless the descriptor has one.
+    /// Derives the probe from the image, unless the descriptor defines one.
     ///
     /// # Errors
-    /// If the image has none.
+    /// If there is neither a health check nor a port.
     pub(crate) fn complete(
         &mut self,
         health: Option<&HealthCheck>,
         port: Option<u16>,
         has_ports: bool,
     ) -> Result<(), Invalid> {
-        if !matches!(self.template, ProbeTemplate::OfImage) {
+        if !matches!(self.template, ProbeTemplate::ImageDefault) {
             return Ok(());
         }
         *self = match (health, port) {
@@ -384,7 +386,7 @@ impl Readiness {
             },
             (None, None) => {
                 return Err(invalid!(
-                    "the image has neither a health check nor a port, so nobody knows when a node is ready; add \
+                    "the image has neither a health check nor a port, so there is no way to detect that a node is ready; add \
                      [node.ready], such as `port = 2379`"
                 ));
             }
@@ -402,18 +404,18 @@ impl Readiness {
             | ProbeTemplate::Text { .. }
             | ProbeTemplate::Sql { .. }
             | ProbeTemplate::Init
-            | ProbeTemplate::OfImage
+            | ProbeTemplate::ImageDefault
             | ProbeTemplate::FirstPort
             | ProbeTemplate::Log(_)
             | ProbeTemplate::Connect(_) => &[],
         }
     }
 
-    /// The probe for one node.  `fill` replaces the variables in a
-    /// command, `fill_in_node` those in a command that the node executes.
+    /// The probe for one node. `fill` expands the variables in a command word, and `fill_in_node` expands a
+    /// command that runs inside the node.
     ///
     /// # Panics
-    /// If the probe is that of an image, and [`Readiness::complete`] has not been called.
+    /// If the probe comes from the image and [`Readiness::complete`] has not been called.
     pub(crate) fn probe(
         &self,
         node: &NodeInfo,
@@ -449,7 +451,7 @@ impl Readiness {
             ProbeTemplate::FirstPort => ReadyProbe::Bound(node.port()),
             ProbeTemplate::Log(pattern) => ReadyProbe::Log(pattern.clone()),
             ProbeTemplate::Init => ReadyProbe::Init,
-            ProbeTemplate::OfImage => panic!("the image comes before its nodes"),
+            ProbeTemplate::ImageDefault => panic!("the image must be set before its nodes are probed"),
         }
     }
 }

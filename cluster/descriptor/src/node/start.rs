@@ -1,5 +1,4 @@
-//! What real servers need at their start and end: `first`, `others` and `stop_signal` of `[node]` in
-//! a descriptor.
+//! Startup and shutdown options: `first`, `others` and `stop_signal` in the `[node]` table of a descriptor.
 
 use crate::node::CommandTemplate;
 
@@ -11,24 +10,24 @@ use std::collections::BTreeMap;
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 pub struct FirstNode {
-    /// Extra arguments of the first node until it has been ready once: --wsrep-new-cluster.
+    /// Extra arguments for the first node until it has been ready once, such as --wsrep-new-cluster.
     #[serde(default)]
     pub(crate) args: Vec<CommandTemplate>,
 }
 
-/// What all nodes but the first have in addition: --replicaof.
+/// Extra arguments and environment variables for all nodes except the first, such as --replicaof.
 #[derive(Debug, Clone, Default, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 pub struct OtherNodes {
     /// Extra arguments.
     #[serde(default)]
     pub(crate) args: Vec<CommandTemplate>,
-    /// Extra or different environment variables.
+    /// Environment variables to add or override.
     #[serde(default)]
     pub(crate) env: BTreeMap<String, CommandTemplate>,
 }
 
-/// The signal that asks a node to end.
+/// The signal that requests a graceful shutdown.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "UPPERCASE")]
 pub enum StopSignal {
@@ -37,12 +36,13 @@ pub enum StopSignal {
     SigTerm,
     /// For servers that wait for their clients after SIGTERM, such as PostgreSQL.
     SigInt,
-    /// For servers that end gracefully only after this one, such as nginx.
+    /// For servers that shut down gracefully only on SIGQUIT, such as nginx.
     SigQuit,
 }
 
 impl StopSignal {
-    /// Reads the signal of a container image: `SIGINT`, `INT` or `2`. `None` for other signals.
+    /// Parses the stop signal of a container image: `SIGINT`, `INT` or `2`. Returns `None` for unsupported
+    /// signals.
     pub fn parse(text: &str) -> Option<StopSignal> {
         let all = [StopSignal::SigTerm, StopSignal::SigInt, StopSignal::SigQuit];
         all.into_iter().find(|signal| {
@@ -60,7 +60,7 @@ impl StopSignal {
         }
     }
 
-    /// The number of the signal, which POSIX fixes.
+    /// The signal number, as defined by POSIX.
     pub fn number(self) -> i32 {
         match self {
             StopSignal::SigTerm => 15,

@@ -1,4 +1,4 @@
-//! Texts with the `{variables}` of a node: words of commands, and addresses.
+//! Template variables for a node's commands and peer lists.
 
 use crate::NodeInfo;
 use crate::template::{Template, variables};
@@ -12,29 +12,28 @@ use std::net::Ipv4Addr;
 pub struct NodeVariables<'a> {
     /// For `{node}`, `{index}` and `{port}`.
     pub node: &'a NodeInfo,
-    /// `{ip}`: its address.
+    /// `{ip}`: the node's address.
     pub ip: Ipv4Addr,
-    /// `{data}`: its data directory.
+    /// `{data}`: the node's data directory.
     pub data: &'a str,
-    /// `{harness}`: path of the harness's own program.
+    /// `{harness}`: path of the harness executable.
     pub harness: &'a str,
     /// `{dir}`: directory of the descriptor.
     pub dir: &'a str,
     /// For `{peers}` and `{first}`: all nodes with their addresses, in order.
     pub hosts: &'a [(NodeInfo, Ipv4Addr)],
-    /// `{joins}`: how often each node has joined as a new member. Nodes that never have may be
-    /// omitted.
+    /// `{joins}`: how many times each node has joined as a new member. A missing entry means zero.
     pub joins: &'a BTreeMap<String, u32>,
 }
 
-/// The text of `{peers}`: one part for every node, itself included.
+/// The format of `{peers}`, which has one entry for every node, including the node itself.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 pub struct PeerList {
-    /// The part for one node. Variables: {node} {index} {index0} {ip} {port} {joins}. Default: {ip}:{port}.
+    /// The entry for one node. Variables: {node} {index} {index0} {ip} {port} {joins}. Default: {ip}:{port}.
     #[serde(default = "ip_and_port")]
     each: Template<PeerVariable>,
-    /// The text between two parts. Default: a comma.
+    /// The separator between entries. Default: a comma.
     #[serde(default = "comma")]
     pub(super) separator: String,
     /// Whether an argument that is only {peers}, {others} or {role.NAME} becomes one argument for each node.
@@ -61,7 +60,7 @@ fn comma() -> String {
 }
 
 impl PeerList {
-    /// The part for one node.
+    /// The list entry for one node.
     pub(super) fn part(&self, node: &NodeInfo, ip: Ipv4Addr, joins: &BTreeMap<String, u32>) -> String {
         self.each.fill(|variable| match variable {
             PeerVariable::Node => node.name.clone(),

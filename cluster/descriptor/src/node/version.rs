@@ -1,6 +1,6 @@
-//! Versions of a system: `[[node.version]]` of a descriptor, and programs or images that users name.
+//! Versions of a system: `[[node.version]]` in a descriptor, or programs and images that the user names.
 //!
-//! Nodes begin with one version, and upgrades lead them to others.
+//! Nodes start with one version, and upgrades move them to other versions.
 
 use crate::Invalid;
 use crate::error::invalid;
@@ -17,7 +17,7 @@ const VERSIONS_MAX: usize = 32;
 /// Maximum length of the name of a version.
 const NAME_CHARS_MAX: usize = 60;
 
-/// A version of the programs of a node: what differs from the rest of `[node]`.
+/// A version of a node's programs. Lists only the differences from the rest of `[node]`.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Version")]
@@ -26,30 +26,30 @@ pub struct VersionRecipe {
     pub name: String,
     /// The program, instead of the first word of `command`.
     program: Option<CommandTemplate>,
-    /// The container image, instead of that of `[node]`.
+    /// The container image, instead of the image in `[node]`.
     pub image: Option<String>,
-    /// Further arguments of the program.
+    /// Additional arguments for the program.
     #[serde(default)]
     args: Vec<CommandTemplate>,
-    /// Further or other environment variables of the program.
+    /// Environment variables to add or override.
     #[serde(default)]
     env: BTreeMap<String, CommandTemplate>,
-    /// The versions from which a cluster can change to this one, also on the way back. Default: all.
+    /// The versions from which a cluster can upgrade or downgrade to this version. Default: all.
     pub from: Option<Vec<String>>,
-    /// A program and its arguments, executed in a node before the first one changes to this version, such as
-    /// `etcdctl downgrade enable 3.5`. It is repeated until it exits with status 0.
+    /// A command that runs in a node before any node changes to this version, such as `etcdctl downgrade
+    /// enable 3.5`. It is retried until it exits with status 0.
     #[serde(default)]
     before: Vec<CommandTemplate>,
-    /// The same, when all nodes have this version.
+    /// Like `before`, but runs after all nodes have changed to this version.
     #[serde(default)]
     after: Vec<CommandTemplate>,
-    /// Files that a node has from this version on. They replace files with the same path.
+    /// Files to create when a node changes to this version. They replace files with the same path.
     #[serde(default)]
     file: Vec<FileRecipe>,
 }
 
 impl VersionRecipe {
-    /// The words and environment variables of all programs.
+    /// The command words and environment values of all the version's programs.
     pub(crate) fn commands(&self) -> impl Iterator<Item = &CommandTemplate> {
         let (before, after) = (&self.before, &self.after);
         let words = self.program.iter().chain(&self.args).chain(before).chain(after);
@@ -61,12 +61,12 @@ impl VersionRecipe {
     }
 }
 
-/// A version that nodes have for a part of the run.
+/// A version that nodes run during part of a test.
 #[derive(Debug, Clone)]
 pub struct Version {
-    /// Its name.
+    /// The version's name.
     pub name: String,
-    /// How to start a node with it.
+    /// How to start a node with this version.
     pub node: NodeRecipe,
     before: Vec<CommandTemplate>,
     after: Vec<CommandTemplate>,
@@ -85,35 +85,36 @@ impl Version {
         }
     }
 
-    /// The program that has to run before the first node changes to this version. Empty if there is none.
+    /// The pre-upgrade hook, which runs before any node changes to this version. Empty if there is none.
     pub fn before(&self, variables: &NodeVariables<'_>) -> Vec<String> {
         self.node.of(variables.node).program(&self.before, variables)
     }
 
-    /// The program that has to run when all nodes have this version. Empty if there is none.
+    /// The post-upgrade hook, which runs after all nodes have changed to this version. Empty if there is
+    /// none.
     pub fn after(&self, variables: &NodeVariables<'_>) -> Vec<String> {
         self.node.of(variables.node).program(&self.after, variables)
     }
 
-    /// The paths and contents of the files that a node has from this version on.
+    /// The paths and contents of the files to create when a node changes to this version.
     pub fn files(&self, variables: &NodeVariables<'_>) -> Vec<(PathBuf, String)> {
         self.node.of(variables.node).fill_files(&self.files, variables)
     }
 }
 
 impl NodeRecipe {
-    /// This recipe in a version of its descriptor.
+    /// Applies one of the descriptor's versions to a copy of this recipe.
     pub fn in_version(&self, recipe: &VersionRecipe) -> Version {
         let mut node = self.clone();
         if let Some(program) = &recipe.program {
             node.set_program(program.clone());
         }
         if let Some(image) = &recipe.image {
-            node.like_this_mut()
+            node.with_same_program_mut()
                 .for_each(|other| other.image_name = Some(image.clone()));
             node.image_name = Some(image.clone());
         }
-        node.differ(&recipe.args, &recipe.env, &recipe.file);
+        node.apply_version(&recipe.args, &recipe.env, &recipe.file);
         Version {
             before: recipe.before.clone(),
             after: recipe.after.clone(),
@@ -123,7 +124,7 @@ impl NodeRecipe {
     }
 }
 
-/// Checks the versions of a descriptor; `in_image` tells whether its nodes run in one.
+/// Checks the versions of a descriptor. `in_image` is true if the nodes run in a container image.
 pub(crate) fn check(versions: &[VersionRecipe], in_image: bool) -> Result<(), Invalid> {
     if versions.len() > VERSIONS_MAX {
         return Err(invalid!(
@@ -167,13 +168,13 @@ pub(crate) fn check(versions: &[VersionRecipe], in_image: bool) -> Result<(), In
 /// Checks the name of a version.
 ///
 /// # Errors
-/// What is allowed.
+/// If the name is invalid. The error describes valid names.
 pub fn check_name(name: &str) -> Result<(), Invalid> {
     let is_allowed = |c: char| !c.is_control() && !c.is_whitespace() && !"=,".contains(c);
     match !name.is_empty() && name.chars().count() <= NAME_CHARS_MAX && name.chars().all(is_allowed) {
         true => Ok(()),
         false => Err(invalid!(
-            "invalid name {name:?} of a version; use 1 to {NAME_CHARS_MAX} characters without spaces, commas and ="
+            "invalid version name {name:?}; use 1 to {NAME_CHARS_MAX} characters without spaces, commas and ="
         )),
     }
 }

@@ -1,10 +1,10 @@
-//! The `answers` of an operation: rules that turn an answer of the system into an outcome.
+//! The `answers` of an operation: rules that map the system's response to an outcome.
 //!
-//! The first rule that matches decides. Without a match the outcome is *info*: a wrong *fail* would
-//! make the checker's verdict wrong, and so would an *ok* without its value.
+//! The first matching rule applies. If none matches, the outcome is *info*, because a wrong *fail*, or an
+//! *ok* without its value, would make the checker's verdict wrong.
 //!
-//! Read next: `result_location` for the value of an answer, `condition` for `where`, `answer/response.rs`
-//! for HTTP, texts and commands, `answer/sql.rs` for SQL.
+//! Read next: `result_location` for the value in a response, `condition` for `where`, `answer/response.rs`
+//! for HTTP, raw text and commands, `answer/sql.rs` for SQL.
 
 mod response;
 mod sql;
@@ -35,7 +35,7 @@ const ERROR_CHARS_MAX: usize = 300;
 /// The rule of `answers` that matches a response.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct MatchedRule {
-    /// For users: `answers[1]: status 409, so fail`.
+    /// A description for users: `answers[1]: status 409, so fail`.
     pub description: String,
     /// The outcome that the rule gives.
     pub outcome: CompletionKind,
@@ -77,19 +77,19 @@ struct AnswerRule {
     conditions: Conditions,
     outcome: CompletionKind,
     value: Option<ResultLocation>,
-    /// Whether such an answer means that there was nothing. The result is then null.
+    /// Whether a matching response means "no value". The result is then null.
     empty: bool,
     error: Option<Pointer>,
     redelivered: Option<Pointer>,
     revision: Option<ResultLocation>,
 }
 
-/// The answers to which a rule applies.
+/// The responses that a rule applies to.
 #[derive(Debug, Clone)]
 enum AnswerSet {
     Status(StatusSet),
     Reply(ReplySet),
-    /// Statements that succeeded, by the number of rows of the last one.
+    /// Successful statements, matched by the row count of the last statement.
     Rows(RowCount),
     /// Errors of an SQL server.
     SqlState(SqlStateSet),
@@ -110,7 +110,7 @@ impl AnswerSet {
         }
     }
 
-    /// The field of the rule.
+    /// The descriptor key that defines this set.
     fn field(&self) -> &'static str {
         match self {
             AnswerSet::Status(_) => "status",
@@ -164,8 +164,8 @@ impl fmt::Display for Protocol {
     }
 }
 
-/// Outcome of an operation with this answer. The first rule that matches applies; without one, the
-/// outcome is info.
+/// Maps a response to the operation's outcome. The first matching rule applies; if none matches, the outcome
+/// is info.
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "AnswerRule")]
@@ -177,15 +177,17 @@ struct RawRule {
     /// SQL: the statements succeeded, and the last one returned or changed this number of rows; "*" is
     /// any number.
     rows: Option<RowCount>,
-    /// SQL: the errors that match. Without a rule, errors from before a commit are fail, others info.
+    /// SQL: the errors that match. If no rule matches, an error that can only occur before the commit is
+    /// fail, and any other error is info.
     sqlstate: Option<SqlStateSet>,
     /// Commands: the exit status that matches.
     exit: Option<u8>,
-    /// HTTP, texts and commands: a regular expression that the response contains. Its first group is the result.
+    /// HTTP, raw text and commands: a regular expression to search for in the response. Its first capture
+    /// group is the result.
     #[serde(rename = "match")]
     pattern: Option<String>,
-    /// Further conditions: JSON pointers into the answer, with the expected values, { same_as = "/other" },
-    /// { is = "null" }, { is = "absent" } or { is = "not-null" }.
+    /// Additional conditions: JSON pointers into the response, with the expected values, { same_as = "/other"
+    /// }, { is = "null" }, { is = "absent" } or { is = "not-null" }.
     #[serde(default, rename = "where")]
     conditions: BTreeMap<Pointer, Value>,
     /// ok: the operation took effect; fail: it had no effect and never will; info: unknown; expired:
@@ -193,12 +195,12 @@ struct RawRule {
     outcome: CompletionKind,
     /// Location of the result: a JSON pointer, or a table.
     value: Option<ResultLocation>,
-    /// Whether such an answer means that there was nothing. The result is then null.
+    /// Whether a matching response means "no value". The result is then null.
     #[serde(default)]
     empty: bool,
     /// Location of the error message: a JSON pointer.
     error: Option<Pointer>,
-    /// Where a broker announces that it had delivered this message before: a JSON pointer to true.
+    /// A JSON pointer to the flag that a broker sets to true when it redelivers a message.
     redelivered: Option<Pointer>,
     /// Location of the revision that the operation created or saw: a JSON pointer, or a table. For
     /// watches.
@@ -291,7 +293,7 @@ impl AnswerRules {
     /// Checks that all rules are for this protocol.
     ///
     /// # Errors
-    /// Names the first rule that is not.
+    /// If a rule is for another protocol. The error names the first such rule.
     pub(crate) fn check(&self, protocol: Protocol) -> Result<(), Invalid> {
         let is_other = |rule: &AnswerRule| match rule.matches.protocol() {
             Protocol::Text => !matches!(protocol, Protocol::Text | Protocol::Command),
@@ -330,8 +332,8 @@ impl AnswerRules {
         self.unmet_conditions(matches, &reply.to_json())
     }
 
-    /// Finds the first rule with outcome ok that only its `where` keeps from matching, and returns the
-    /// values of the document that differ from it.
+    /// Finds the first ok rule that matches except for its `where`, and returns the document's values that
+    /// differ from the expected values.
     fn unmet_conditions(
         &self,
         matches: impl Fn(&AnswerSet) -> bool,
@@ -393,8 +395,7 @@ impl AnswerRules {
 }
 
 impl AnswerRule {
-    /// The completion of an operation whose answer matches this rule. `summary` describes the
-    /// answer.
+    /// Builds the completion for a response that matches this rule. `summary` describes the response.
     fn complete(&self, document: Option<&Value>, summary: &str, argument: &Value) -> Completion {
         let find = |pointer: &Option<Pointer>| document?.pointer(&pointer.as_ref()?.0);
         if self.outcome != CompletionKind::Ok {
@@ -425,8 +426,8 @@ impl AnswerRule {
     }
 }
 
-/// Interprets an answer. If an object in it has a key twice, parsers differ on the value that counts, so
-/// it must not matter.
+/// Interprets a response that may contain duplicate JSON keys. Parsers disagree on which duplicate wins, so
+/// the outcome is unknown unless the first and the last value give the same result.
 fn unambiguous(summary: &str, judge: impl Fn(&json::Reader) -> Completion) -> Completion {
     let reader = json::Reader::default();
     let completion = judge(&reader);
@@ -439,7 +440,7 @@ fn unambiguous(summary: &str, judge: impl Fn(&json::Reader) -> Completion) -> Co
     match is_same {
         true => completion,
         false => Completion::unknown(format!(
-            "{summary}, but the answer has the key \"{}\" twice, with different values",
+            "{summary}, but the response has the key \"{}\" twice, with different values",
             visible(&name, 60)
         )),
     }

@@ -1,6 +1,7 @@
 //! Conditions on a JSON document: `where = { "/done" = true }` in a descriptor.
 //!
-//! `answer` applies them to answers of clients, `primary` to answers about the primary.
+//! `answer` applies them to the responses to client operations, and `primary` to the responses to primary
+//! probes.
 
 use crate::Invalid;
 use crate::error::invalid;
@@ -30,11 +31,11 @@ impl TryFrom<String> for Pointer {
     }
 }
 
-/// The body of an HTTP answer as conditions see it: its JSON, or else its text.
+/// An HTTP response body, parsed as JSON if possible and otherwise kept as text.
 #[derive(Debug)]
 pub(crate) enum Body {
     Json(Value),
-    /// The text, without white space around it.
+    /// The trimmed text.
     Text(Value),
 }
 
@@ -58,7 +59,8 @@ impl Body {
         }
     }
 
-    /// The JSON. Results come only from there: a text may be the error page of a proxy.
+    /// The body if it is JSON. Results are only read from JSON, because plain text may be a proxy's error
+    /// page.
     pub fn json(&self) -> Option<&Value> {
         match self {
             Body::Json(document) => Some(document),
@@ -122,7 +124,7 @@ impl Conditions {
         self.0.is_empty()
     }
 
-    /// Like [`Conditions::hold`], with the conditions as the error.
+    /// Like [`Conditions::hold`], but returns an error that lists the conditions.
     pub fn check(&self, document: &Value) -> Result<(), Invalid> {
         match self.hold(document) {
             true => Ok(()),
@@ -194,7 +196,7 @@ mod tests {
     }
 
     #[test]
-    fn a_plain_text_is_compared_as_a_whole_but_has_no_results() {
+    fn plain_text_is_compared_whole_and_yields_no_result() {
         let leader = conditions(json!({"": "leader"})).unwrap();
         for (body, holds) in [
             ("leader\n", true),

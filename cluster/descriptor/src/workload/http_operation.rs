@@ -1,6 +1,6 @@
-//! A client operation over HTTP: a request, and the meaning of its answers.
+//! A client operation over HTTP: a request, and the rules for its responses.
 //!
-//! `answer` interprets the answers. The harness sends the requests.
+//! `answer` interprets the responses. The harness sends the requests.
 
 use crate::error::invalid;
 use crate::template::{Template, Variable, json_escaped, variables};
@@ -39,19 +39,20 @@ pub(crate) struct HttpCall {
 pub struct RequestVariables<'a> {
     /// The node that gets the request, for `{node}`, `{index}` and `{port}`.
     pub node: &'a NodeInfo,
-    /// `{ip}`: its address.
+    /// `{ip}`: the node's address.
     pub ip: &'a str,
     /// `{key}`: key of the object. A JSON string in a body, percent-encoded in URL and headers.
     pub key: &'a str,
-    /// `{value}`: the argument. JSON in a body, percent-encoded JSON in URL and headers. The
-    /// argument of a compare-and-set is a list of two values, `{old}` and `{new}`. That of a
-    /// transfer is an object with the numbers `{from}`, `{to}` and `{amount}`.
+    /// `{value}`: the argument, as JSON in a body and as percent-encoded JSON in the URL and headers. The
+    /// argument of a compare-and-set is a list of two values, `{old}` and `{new}`. The argument of a transfer
+    /// is an object with the numbers `{from}`, `{to}` and `{amount}`.
     pub value: &'a Value,
-    /// `{client}`: number of the client. After an unknown outcome it continues under a new one.
+    /// `{client}`: the client's ID. After an unknown outcome, the client continues with a new ID.
     pub client: u64,
-    /// `{request}`: number of the request, higher than those of all earlier ones.
+    /// `{request}`: the request ID, which increases with each request.
     pub request: u64,
-    /// Whether a string argument has no quotes outside a JSON body. The owners of locks keep theirs.
+    /// Whether a string argument is written without quotes outside a JSON body. Lock owners keep their
+    /// quotes.
     pub has_bare_strings: bool,
 }
 
@@ -123,7 +124,7 @@ pub struct HttpRequest {
 }
 
 impl HttpRequest {
-    /// The request of a descriptor whose URL, headers and body have the same variables and no encoding.
+    /// Builds a request from templates that share one set of variables and need no encoding.
     pub(crate) fn filled<V>(
         method: &Method,
         url: &Template<V>,
@@ -159,26 +160,25 @@ impl HttpOperation {
         self.call.request(variables)
     }
 
-    /// Interprets the answer to an operation without an argument. Accepts any body; the size of the
-    /// result is bounded by that of the body.
+    /// Interprets the response to an operation without an argument. Accepts any body; the result's size is
+    /// bounded by the body's size.
     pub fn judge(&self, status: u16, body: &[u8]) -> Completion {
         self.judge_with_argument(status, body, &Value::Null)
     }
 
-    /// Interprets the answer to an operation with this argument. The result of a transaction
-    /// repeats the argument.
+    /// Interprets the response to an operation with this argument. The result of a transaction includes the
+    /// argument.
     pub fn judge_with_argument(&self, status: u16, body: &[u8], argument: &Value) -> Completion {
         self.answers.judge(Response::of_http(status, body), argument)
     }
 
-    /// Describes the rule in `answers` that matches an answer, if any:
-    /// `answers[1]: status 409, so fail`.
+    /// Describes the rule in `answers` that matches a response, if any: `answers[1]: status 409, so fail`.
     pub fn matching_rule(&self, status: u16, body: &[u8]) -> Option<MatchedRule> {
         self.answers.matching_rule(Response::of_http(status, body))
     }
 
-    /// The values with which a response fails the `where` of a rule with outcome ok, by pointer. `None`
-    /// if no such rule has its status.
+    /// The response's values that violate the `where` of an ok rule, by JSON pointer. `None` if no ok rule
+    /// with this status has an unmet condition.
     pub fn unmet_conditions(&self, status: u16, body: &[u8]) -> Option<Vec<(String, Value)>> {
         self.answers.unmet_by_response(Response::of_http(status, body))
     }
@@ -220,7 +220,7 @@ impl HttpCall {
         };
         let encoded =
             |template: &Template<RequestVariable>| template.fill_as(&escaped, &text, &percent_encode);
-        // A form has no quotes, unlike JSON.
+        // Unlike JSON, form encoding does not quote strings.
         let is_form = self.headers.iter().any(|(name, value)| {
             name.0 == "content-type" && value.0.to_string().contains("x-www-form-urlencoded")
         });
@@ -304,7 +304,7 @@ pub enum KeyPlace {
 }
 
 impl KeyPlace {
-    /// The variables that tell the system a key.
+    /// The variables that pass a key to the system.
     fn variables(self) -> &'static [RequestVariable] {
         use RequestVariable::{Key, KeyBase64, Value, ValueBase64};
         match self {

@@ -28,7 +28,7 @@ impl JsonSchema for Isolation {
     }
 }
 
-/// The statements that begin a transaction. Without a level, it has that of the server.
+/// The statements that begin a transaction. Without a level, the server's default applies.
 pub(crate) fn begin(dialect: Dialect, isolation: Option<Isolation>) -> &'static [&'static str] {
     match (dialect, isolation) {
         (Dialect::Postgres, None) => &["BEGIN"],

@@ -1,31 +1,31 @@
-//! MySQL errors that are certain failures unless a descriptor says otherwise: the transaction had no
-//! effect, and never will have one.
+//! MySQL errors that count as definite failures unless the descriptor overrides them: the transaction had no
+//! effect and never will.
 //!
-//! Most errors share the SQLSTATE HY000, so their numbers matter. The client rolls a transaction back
-//! after any error. For this reason, it makes no difference that a lock wait timeout only undoes the
-//! last statement.
+//! Most errors share the SQLSTATE HY000, so they are classified by error number. The client rolls back the
+//! transaction after any error, so it does not matter that a lock wait timeout undoes only the last
+//! statement.
 //!
-//! Galera replicates and certifies a transaction when it commits. A conflict (1213) is decided there,
-//! equally on all nodes. Not certain is 1180, "got error during COMMIT": its causes include a node
-//! that lost the cluster while the transaction was on its way. The same holds for 3101 (40000): a member
-//! of MySQL's Group Replication that loses the majority rolls back the transactions that await their
-//! certification, but the others may commit them. Further errors that are not certain: shutdowns (1053),
-//! interrupted statements (1317, 1927) and lost connections (class 08).
+//! Galera replicates and certifies a transaction at commit, and all nodes decide a conflict (1213) the same
+//! way. Error 1180, "got error during COMMIT", is indefinite: one cause is that the node lost the cluster
+//! while the transaction was in flight. Error 3101 (40000) is also indefinite: a MySQL Group Replication
+//! member that loses the majority rolls back the transactions that await certification, but the other members
+//! may commit them. Shutdowns (1053), interrupted statements (1317, 1927) and lost connections (class 08) are
+//! indefinite too.
 
-/// Errors with a general SQLSTATE.
+/// Definite failures, by error number, because the SQLSTATE is usually too general.
 const NUMBERS: [u16; 9] = [
     1020, // the record has changed since the transaction read it
     1047, // WSREP has not yet prepared the node: it is not part of the cluster
-    1205, // lock wait timeout, or a read of Galera that waited too long for the cluster
+    1205, // lock wait timeout, or a Galera read that waited too long for the cluster
     1206, // too many locks
     1213, // deadlock, or a conflict in the cluster
-    1290, // not allowed with an option of the server, such as --read-only
+    1290, // prevented by a server option, such as --read-only
     1364, // a column has no default value
     1366, // a value does not fit its column
-    1836, // InnoDB only reads
+    1836, // InnoDB is in read-only mode
 ];
 
-/// Codes and classes of SQLSTATE that only errors from before a commit have.
+/// SQLSTATE codes and classes that only occur before a commit.
 const CLASSES: [&str; 9] = [
     "0A",    // feature not supported
     "21",    // wrong number of columns or rows

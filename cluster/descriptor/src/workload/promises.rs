@@ -1,27 +1,28 @@
-//! What a system promises, where that differs from what the workload expects: `redelivery`, `order`,
-//! `at_most_once`, `redelivery_ms` and `lease_ms` for queues and locks, `overdraft` for accounts,
+//! A system's guarantees, where they differ from the workload's defaults: `redelivery`, `order`,
+//! `at_most_once`, `redelivery_ms` and `lease_ms` for queues and locks, `overdraft` for accounts, and
 //! `rewrites` for transactions.
 //!
-//! The checker decides with them, and the run waits for redelivered messages at its end.
+//! The checker bases its verdict on them, and the run uses them to wait for redelivered messages before it
+//! ends.
 
 use crate::milliseconds::Milliseconds;
 use schemars::JsonSchema;
 use serde::Deserialize;
 
-/// The promises of one workload. What is absent is as the workload says.
+/// The guarantees for one workload. `None` means the workload's default.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WorkloadPromises {
     /// Whether a queue may deliver a message more than once.
     pub redelivery: Option<Redelivery>,
-    /// The order in which a queue delivers its messages.
+    /// The queue's delivery order.
     pub order: Option<DeliveryOrder>,
-    /// Whether a message may be lost with the answer of its dequeue. Default: that leaves the verdict
-    /// open.
+    /// Whether a message may be lost if the response to its dequeue is lost. By default, such a loss makes
+    /// the verdict inconclusive.
     pub at_most_once: Option<bool>,
-    /// The longest time until a message that no client acknowledged is delivered again.
+    /// The maximum time until an unacknowledged message is redelivered.
     pub redelivered_within: Option<Milliseconds>,
-    /// Time after which another client may acquire a lock that was not released. Zero promises
-    /// growing fencing tokens alone.
+    /// Time after which another client may acquire a lock that was not released. Zero means that the only
+    /// guarantee is increasing fencing tokens.
     pub lease: Option<Milliseconds>,
     /// Whether accounts may have negative balances. Default: yes.
     pub overdraft: Option<bool>,
@@ -30,7 +31,7 @@ pub struct WorkloadPromises {
 }
 
 impl WorkloadPromises {
-    /// These promises, and those of `base` where these have none.
+    /// Fills the unset fields from `base`.
     #[must_use]
     pub fn or(self, base: WorkloadPromises) -> WorkloadPromises {
         WorkloadPromises {
@@ -51,19 +52,19 @@ impl WorkloadPromises {
 pub enum Redelivery {
     /// Each message is delivered once.
     Never,
-    /// Answers mark further deliveries as `redelivered`.
+    /// Responses mark repeated deliveries as `redelivered`.
     Announced,
     /// Any message may be delivered again.
     Always,
 }
 
-/// The order in which a queue delivers its messages.
+/// The delivery order of a queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum DeliveryOrder {
     /// First in, first out.
     Fifo,
-    /// First in, first out, except for messages that are delivered again.
+    /// First in, first out, except for redelivered messages.
     FifoButRedelivered,
     /// Any order.
     #[serde(rename = "none")]

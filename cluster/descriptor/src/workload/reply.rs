@@ -17,7 +17,7 @@ pub struct ReplySet(Vec<Pattern>);
 
 #[derive(Debug, Clone)]
 struct Pattern {
-    /// The pattern as the descriptor has it.
+    /// The pattern as written in the descriptor.
     source: String,
     kind: Kind,
     text: Regex,

@@ -1,4 +1,4 @@
-//! A client operation over RESP, the protocol of Redis: a command, and the meaning of its replies.
+//! A client operation over RESP, the Redis protocol: a command, and the rules for its replies.
 
 use crate::error::invalid;
 use crate::port::Port;
@@ -38,7 +38,7 @@ impl RespOperation {
         })
     }
 
-    /// The TCP port at which a node accepts commands.
+    /// The node's TCP port for commands.
     pub fn port(&self, node: &NodeInfo) -> u16 {
         node.port_or_first(Some(&self.port))
     }
@@ -66,8 +66,8 @@ impl RespOperation {
         self.answers.matching_reply_rule(reply)
     }
 
-    /// The values with which a reply fails the `where` of a rule with outcome ok, by pointer. `None` if
-    /// no such rule has this reply.
+    /// The reply's values that violate the `where` of an ok rule, by JSON pointer. `None` if no ok rule for
+    /// this reply has an unmet condition.
     pub fn unmet_conditions(&self, reply: &Reply) -> Option<Vec<(String, Value)>> {
         self.answers.unmet_by_reply(reply)
     }

@@ -1,4 +1,4 @@
-//! Where an answer contains the result of an operation, and how the result is encoded there.
+//! The location and encoding of an operation's result in a response.
 //!
 //! This is the `value` of a rule in `answers`: a JSON pointer, or a table.
 
@@ -17,17 +17,17 @@ use serde::de::{Deserialize, Deserializer, MapAccess, Visitor};
 use serde_json::Value;
 use std::fmt;
 
-/// Placeholder for the index of a step, from 0, in the location of a transaction's reads.
+/// Placeholder for the 0-based step index in the location of a transaction's reads.
 const STEP: &str = "{step}";
 
-/// Location of a result in an answer.
+/// Location of a result in a response.
 #[derive(Debug, Clone)]
 pub(crate) struct ResultLocation {
     pub(crate) at: Pointer,
-    /// Pointer into each element, if the result is a list of parts of elements.
+    /// A pointer into each list element, if the result is a list of one field from each element.
     each: Option<Pointer>,
     encoding: Encoding,
-    /// The result if there is nothing at `at`. Without it, the outcome is unknown.
+    /// The result if there is no value at `at`. If this is `None`, the outcome is unknown.
     missing: Option<Missing>,
 }
 
@@ -44,7 +44,7 @@ pub enum Encoding {
     Base64,
 }
 
-/// The result if the answer has none: null, a number or an empty list.
+/// The result if the response contains none: null, a number or an empty list.
 #[derive(Debug, Clone, serde::Deserialize, JsonSchema)]
 #[serde(try_from = "Value")]
 struct Missing(Value);
@@ -64,7 +64,7 @@ impl TryFrom<Value> for Missing {
     }
 }
 
-/// A location as a descriptor has it: only a pointer, or a table.
+/// A location as written in a descriptor: a JSON pointer, or a table.
 #[derive(JsonSchema)]
 #[schemars(untagged, rename = "ResultPlace")]
 enum RawLocation {
@@ -73,8 +73,8 @@ enum RawLocation {
 }
 
 impl<'de> Deserialize<'de> for RawLocation {
-    /// Chooses the variant by the type of the input. Serde's `untagged` would try both and lose the
-    /// error message of the right one.
+    /// Chooses the variant by the type of the input. Serde's `untagged` would try both variants and discard
+    /// the relevant error message.
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<RawLocation, D::Error> {
         struct LocationVisitor;
         impl<'de> Visitor<'de> for LocationVisitor {
@@ -100,14 +100,14 @@ impl<'de> Deserialize<'de> for RawLocation {
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "ResultPlaceTable")]
 struct RawTable {
-    /// A JSON pointer into the answer; "" is the whole answer.
+    /// A JSON pointer into the response; "" is the whole response.
     at: String,
     /// A JSON pointer into every element of a list; the result is the list of these values.
     each: Option<Pointer>,
     /// How the result is encoded.
     #[serde(default)]
     encoding: Encoding,
-    /// The result if the answer has nothing there: "null", a number or []. Without it, the outcome
+    /// The result if the response has no value at `at`: "null", a number or []. Without this key, the outcome
     /// is info.
     missing: Option<Missing>,
 }
@@ -140,7 +140,7 @@ impl ResultLocation {
     /// Reads the result of an operation with this argument.
     ///
     /// # Errors
-    /// Why the answer has no such result.
+    /// If the response does not contain a valid result.
     pub(crate) fn read(&self, document: Option<&Value>, argument: &Value) -> Result<Value, Invalid> {
         if self.at.0.contains(STEP) {
             return self.read_steps(document, argument);
@@ -148,18 +148,18 @@ impl ResultLocation {
         self.read_at(document, &self.at.0)
     }
 
-    /// Reads a revision: a number from 0.
+    /// Reads a revision, which is a non-negative integer.
     ///
     /// # Errors
-    /// Why there is none.
+    /// If the response does not contain a valid revision.
     pub(crate) fn read_revision(&self, document: Option<&Value>) -> Result<u64, Invalid> {
         let value = self.read_at(document, &self.at.0)?;
         value
             .as_u64()
-            .ok_or_else(|| invalid!("the revision at {:?} is not a whole number from 0", self.at.0))
+            .ok_or_else(|| invalid!("the revision at {:?} is not a non-negative integer", self.at.0))
     }
 
-    /// Reads the result of a transaction: its steps, in which the reads have their values.
+    /// Reads the result of a transaction: its steps, with the values of the reads filled in.
     fn read_steps(&self, document: Option<&Value>, argument: &Value) -> Result<Value, Invalid> {
         let mut result = argument.clone();
         let steps = result
@@ -186,9 +186,9 @@ impl ResultLocation {
                 list.iter().map(decode).collect()
             }
             (Some(_), Some(_), _) => Err(invalid!("{at:?} is not a list")),
-            // An answer that is not JSON does not prove that the result is missing.
+            // A response that is not JSON does not prove that the result is missing.
             (None, _, Some(Missing(value))) if document.is_some() => Ok(value.clone()),
-            (None, ..) => Err(invalid!("the answer has no {at:?}")),
+            (None, ..) => Err(invalid!("the response has no {at:?}")),
         }
     }
 }
@@ -197,7 +197,7 @@ impl Encoding {
     /// Decodes a value. `at` is its location, for errors.
     ///
     /// # Errors
-    /// Why the value does not have this encoding.
+    /// If the value does not have this encoding.
     pub fn decode(self, encoded: &Value, at: &str) -> Result<Value, Invalid> {
         let parse = |text: &str| match json::parse(text) {
             Ok(value) => Ok(value),

@@ -5,17 +5,17 @@ use serde::de::{Deserialize, Deserializer, Error, Visitor};
 use std::borrow::Cow;
 use std::fmt;
 
-/// The numbers of rows to which a rule applies.
+/// The row count that a rule matches.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RowCount {
-    /// Any number, also none.
+    /// Any number, including zero.
     Any,
     /// This number.
     Exactly(u64),
 }
 
 impl RowCount {
-    /// Whether it includes a number.
+    /// Whether `count` matches.
     pub fn contains(self, count: u64) -> bool {
         match self {
             RowCount::Any => true,

@@ -1,6 +1,6 @@
-//! A client operation in SQL: a statement or a transaction, and the meaning of the results.
+//! A client operation in SQL: a statement or a transaction, and the rules for its results.
 //!
-//! Keys and values become quoted literals, so that no value can change a statement.
+//! Keys and values become quoted literals, which prevents SQL injection.
 
 use crate::error::invalid;
 use crate::one_or_list::{OneOrList, one_or_list};
@@ -29,7 +29,7 @@ pub struct SqlOperation {
 enum Statements {
     One(SqlTemplate),
     Several(Vec<SqlTemplate>),
-    /// One for each step of a transaction.
+    /// One statement for each step of a transaction.
     Steps(StepTemplates),
 }
 
@@ -76,10 +76,10 @@ impl SqlOperation {
         })
     }
 
-    /// Prepares the operation for servers of this dialect.
+    /// Sets the SQL dialect of the operation.
     ///
     /// # Errors
-    /// If such a server would not execute it as a whole or not at all.
+    /// If a server of this dialect would not execute the operation atomically.
     pub(crate) fn set_dialect(&mut self, dialect: Dialect) -> Result<(), Invalid> {
         let is_call = match &self.statements {
             Statements::One(template) => first_word(&template.0.marked()) == "CALL",
@@ -87,7 +87,7 @@ impl SqlOperation {
         };
         if dialect == Dialect::MySql && is_call && !self.is_transaction() {
             return Err(invalid!(
-                "MySQL commits each statement of a procedure by itself; set `isolation` to make it one transaction"
+                "MySQL commits each statement of a procedure separately; set `isolation` to make it one transaction"
             ));
         }
         self.dialect = dialect;
@@ -114,8 +114,8 @@ impl SqlOperation {
         }
     }
 
-    /// Interprets the answer to an operation with this argument: the results of all statements, or the
-    /// first error.
+    /// Interprets the response to an operation with this argument. The response is the results of all
+    /// statements, or the first error.
     pub fn judge(&self, answer: &Result<Vec<StatementResult>, ServerError>, argument: &Value) -> Completion {
         match answer {
             Ok(results) => {
@@ -126,7 +126,7 @@ impl SqlOperation {
         }
     }
 
-    /// Describes the rule in `answers` that matches an answer, or the default for an error.
+    /// Describes the rule in `answers` that matches a response, or the default outcome for an error.
     pub fn matching_rule(&self, answer: &Result<Vec<StatementResult>, ServerError>) -> Option<MatchedRule> {
         match answer {
             Ok(results) => {
@@ -137,8 +137,8 @@ impl SqlOperation {
         }
     }
 
-    /// The values with which results fail the `where` of a rule with outcome ok, by pointer. `None` if no
-    /// such rule has their number of rows.
+    /// The result values that violate the `where` of an ok rule, by JSON pointer. `None` if no ok rule for
+    /// this row count has an unmet condition.
     pub fn unmet_conditions(&self, results: &[StatementResult]) -> Option<Vec<(String, Value)>> {
         let (count, document) = self.document(results);
         self.answers.unmet_by_rows(count, &document)
@@ -157,8 +157,8 @@ impl SqlOperation {
         self.answers.return_value()
     }
 
-    /// The number of rows of the last statement, and the document into which rules point: the rows, or
-    /// for several statements a list with the rows of each.
+    /// The row count of the last statement, and the JSON document that the rules' pointers refer to. The
+    /// document is the list of rows, or one such list per statement if there are several.
     pub fn document(&self, results: &[StatementResult]) -> (u64, Value) {
         let count = results.last().map_or(0, |result| result.count);
         let mut rows = results.iter().map(|result| Value::from(result.rows.clone()));
@@ -173,7 +173,7 @@ impl SqlOperation {
 const QUOTED_VARIABLE: &str = "a variable is inside quotes, but it becomes a quoted literal itself; write {key}, or \
                                CONCAT('prefix', {key})";
 
-/// Whether a text has a [`MARK`] inside quotes. MySQL also has texts in double quotes.
+/// Whether `text` has a [`MARK`] inside quotes. Double quotes count too, because MySQL uses them for strings.
 fn quotes_variable(text: &str) -> bool {
     let mut open = None;
     text.chars().any(|c| {
@@ -197,7 +197,7 @@ impl SqlTemplate {
         self.0.uses(RequestVariable::Steps)
     }
 
-    /// Whether it is `{steps}`.
+    /// Whether the statement is exactly `{steps}`.
     fn is_steps(&self) -> bool {
         self.has_steps() && self.0.marked().trim().chars().eq([MARK])
     }
@@ -227,7 +227,7 @@ impl TryFrom<String> for SqlTemplate {
     }
 }
 
-/// The first word of a statement, in capital letters.
+/// The first word of a statement, in upper case.
 fn first_word(text: &str) -> String {
     let first = text.split_whitespace().next();
     first.unwrap_or_default().to_ascii_uppercase()

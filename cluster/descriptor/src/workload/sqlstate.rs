@@ -1,5 +1,5 @@
-//! Sets of SQLSTATE codes in a descriptor: `"40001"`, `["23", "40P01"]`, `"*"`; and the codes that
-//! are certain failures unless a descriptor says otherwise.
+//! Sets of SQLSTATE codes in a descriptor: `"40001"`, `["23", "40P01"]`, `"*"`. Also defines the codes that
+//! count as definite failures unless the descriptor overrides them.
 
 use crate::Invalid;
 use crate::error::invalid;
@@ -8,11 +8,11 @@ use crate::validated::validated;
 use schemars::{Schema, json_schema};
 use std::fmt;
 
-/// Codes and classes of errors that PostgreSQL only reports before a transaction commits.
+/// Error codes and classes that PostgreSQL only reports before a transaction commits.
 ///
-/// Missing are those that a client may also get for a transaction that committed: class 08 (lost
-/// connections, reported by a proxy), 40003 (outcome unknown), 53, 57 and 58 (shutdowns and the
-/// operating system), XX (internal errors).
+/// The list omits errors that a client can also receive for a committed transaction: class 08 (lost
+/// connections, reported by a proxy), 40003 (outcome unknown), 53, 57 and 58 (shutdowns and operating system
+/// errors), and XX (internal errors).
 const CERTAIN_FAILURES: [&str; 15] = [
     "0A",    // feature not supported
     "22",    // invalid data
@@ -60,7 +60,7 @@ impl fmt::Display for SqlStateSet {
 const EXPECTED: &str =
     "an SQLSTATE such as \"40001\", a class such as \"40\", \"*\" for any error, or a list of these";
 
-/// A code, a class, or empty for all.
+/// A code, a class, or the empty prefix that matches all codes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SqlStatePrefix(String);
 

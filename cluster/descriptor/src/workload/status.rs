@@ -12,7 +12,7 @@ use std::ops::RangeInclusive;
 pub struct StatusSet(Vec<RangeInclusive<u16>>);
 
 impl StatusSet {
-    /// The default where a descriptor names no statuses: `"2xx"`.
+    /// The default if a descriptor lists no statuses: `"2xx"`.
     pub(crate) fn success() -> StatusSet {
         StatusSet(vec![200..=299])
     }
@@ -20,7 +20,7 @@ impl StatusSet {
     /// Checks that the set contains a status.
     ///
     /// # Errors
-    /// Names the statuses that it contains.
+    /// If the status is not in the set. The error lists the expected statuses.
     pub(crate) fn check(&self, status: u16) -> Result<(), Invalid> {
         match self.contains(status) {
             true => Ok(()),

@@ -1,7 +1,7 @@
-//! The steps of a transaction: `steps` of an operation, which fill in `{steps}`. In SQL, each step is
-//! a statement.
+//! The steps of a transaction: the `steps` templates of an operation, which `{steps}` expands to. In SQL,
+//! each step is a statement.
 //!
-//! `result_location` reads their results from the answer.
+//! `result_location` reads the results of the steps from the response.
 
 use crate::template::{Template, json_escaped, variables};
 use crate::workload::http_operation::{KeyPlace, RequestVariables};
@@ -10,20 +10,20 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// The text of `{steps}`. A transaction is a list of `["read", register, null]` and
-/// `["write", register, value]`, or of `["r", key, null]` and `["append", key, element]` or
-/// `["w", key, value]`. Each becomes the text for its kind.
+/// The templates for `{steps}`. A transaction is a list of `["read", register, null]` and `["write",
+/// register, value]`, or of `["r", key, null]` and `["append", key, element]` or `["w", key, value]`. Each
+/// step expands to the template for its kind.
 #[derive(Debug, Clone, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Steps")]
 pub(crate) struct StepTemplates {
-    /// The text for a read. Variables: {key} {register}.
+    /// The template for a read. Variables: {key} {register}.
     read: StepTemplate,
-    /// The text for a write to a register. Variables: {key} {register} {value}.
+    /// The template for a write to a register. Variables: {key} {register} {value}.
     write: Option<StepTemplate>,
-    /// The text for an append to a list. Variables: {key} {value}.
+    /// The template for an append to a list. Variables: {key} {value}.
     append: Option<StepTemplate>,
-    /// The text between two steps. Default: a comma.
+    /// The separator between steps. Default: a comma.
     #[serde(default = "comma")]
     separator: String,
 }
@@ -42,8 +42,8 @@ variables! {
     }
 }
 
-/// Error of steps that could only read.
-pub(crate) const NO_WRITE: &str = "`steps` has no text for updates; add `write`, or `append` for lists";
+/// The error for `steps` without a template for updates.
+pub(crate) const NO_WRITE: &str = "`steps` has no template for updates; add `write`, or `append` for lists";
 
 /// Whether a step of a transaction reads.
 pub(crate) fn is_read(step: &Value) -> bool {
@@ -51,7 +51,7 @@ pub(crate) fn is_read(step: &Value) -> bool {
 }
 
 impl StepTemplates {
-    /// Whether there is a text for updates.
+    /// Whether there is a template for updates.
     pub fn has_update(&self) -> bool {
         self.write.is_some() || self.append.is_some()
     }
@@ -83,7 +83,7 @@ impl StepTemplates {
         steps(variables).iter().map(statement).collect()
     }
 
-    /// Whether the text of some step contains its key.
+    /// Whether any step template includes the step's key.
     pub fn name_key(&self, place: KeyPlace) -> bool {
         let mut texts = [&self.read].into_iter().chain(&self.write).chain(&self.append);
         texts.any(|text| {
@@ -91,13 +91,14 @@ impl StepTemplates {
         })
     }
 
-    /// All texts, with a mark in place of every variable.
+    /// All templates, with a mark in place of every variable.
     pub fn marked(&self) -> Vec<String> {
         let texts = [&self.read].into_iter().chain(&self.write).chain(&self.append);
         texts.map(Template::marked).collect()
     }
 
-    /// The text for a step. The updates of a workload are all of one kind, so either name will do.
+    /// The template for a step. A workload has only one kind of update, so `write` and `append` are
+    /// interchangeable.
     fn template(&self, step: &Value) -> &StepTemplate {
         let update = match step[0] == "append" {
             true => self.append.as_ref().or(self.write.as_ref()),
@@ -105,17 +106,17 @@ impl StepTemplates {
         };
         match is_read(step) {
             true => &self.read,
-            false => update.expect("operations without a text for updates are refused"),
+            false => update.expect("operations without an update template are rejected"),
         }
     }
 }
 
-/// The steps of a transaction. None if the value is not one.
+/// The steps of a transaction. Empty if the value is not a transaction.
 fn steps<'a>(variables: &RequestVariables<'a>) -> &'a [Value] {
     variables.value.as_array().map_or(&[][..], Vec::as_slice)
 }
 
-/// The key of a step: its own if that is a number, otherwise that of the operation.
+/// The key of a step: the step's own key if that is a number, otherwise the operation's key.
 fn key(operation: &str, step: &Value) -> String {
     match step[1].is_number() {
         true => step[1].to_string(),

@@ -1,10 +1,11 @@
-//! How to subscribe to changes, and what the messages mean that follow.
+//! How to subscribe to changes, and how to interpret the messages that follow.
 //!
-//! The first rule in `events` that fits a message applies. A message may have several events, in a list. One
-//! that no rule fits ends the subscription: an event that was left out would look like one that got lost.
+//! The first rule in `events` that matches a message applies. A message may contain a list of several events.
+//! A message that matches no rule ends the subscription, because a skipped event would look like a lost
+//! event.
 //!
-//! Read next: `request` for how a subscription begins in each protocol, `events` for the rules, `frames` for the
-//! messages in an answer over HTTP.
+//! Read next: `request` for the request in each protocol, `events` for the rules, `frames` for splitting an
+//! HTTP response into messages.
 
 mod events;
 mod frames;
@@ -35,7 +36,7 @@ use std::collections::BTreeMap;
 /// Length limit of an error text, in characters.
 const ERROR_CHARS_MAX: usize = 300;
 
-/// How to subscribe, and what the events mean.
+/// A subscription request and the rules for its events.
 #[derive(Debug, Clone)]
 pub struct SubscriptionRecipe {
     request: RequestRecipe,
@@ -45,13 +46,13 @@ pub struct SubscriptionRecipe {
 /// An event as the system sent it.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ReceivedEvent {
-    /// What happened.
+    /// The kind of event.
     pub kind: WatchEventKind,
     /// The changed key.
     pub key: Option<Value>,
     /// The new value; null for a deletion.
     pub value: Value,
-    /// The value before the change, if the system names one.
+    /// The value before the change, if the system reports it.
     pub previous: Option<Value>,
     /// The revision of the change.
     pub revision: Option<u64>,
@@ -60,9 +61,9 @@ pub struct ReceivedEvent {
 /// The meaning of a message.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Received {
-    /// Events that came together.
+    /// Events that arrived in one message.
     Events(Vec<ReceivedEvent>),
-    /// The system refuses the subscription, or ends it, for this reason.
+    /// The system rejected or ended the subscription, for this reason.
     End(String),
 }
 
@@ -70,23 +71,23 @@ pub enum Received {
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, serde::Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum StreamFormat {
-    /// One JSON document after the other, each on a line of its own.
+    /// One JSON document per line.
     #[default]
     JsonLines,
-    /// Server-sent events, whose data is JSON.
+    /// Server-sent events with JSON data.
     ServerSentEvents,
 }
 
-/// How to subscribe: a request whose answer does not end (url), a RESP command such as SUBSCRIBE (port, command), or
-/// PostgreSQL's LISTEN (sql), and the meaning of the messages.
+/// How to subscribe: a streaming HTTP request (url), a RESP command such as SUBSCRIBE (port, command), or
+/// PostgreSQL's LISTEN (sql), and the rules that interpret the messages.
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "Subscription")]
 pub(crate) struct RawSubscription {
     /// HTTP: GET, the default, or POST.
     method: Option<Method>,
-    /// HTTP: the URL. {from} is the first revision that the client wants, or 0 for changes from now on. Without
-    /// it, clients only ask for these.
+    /// HTTP: the URL. {from} is the first revision that the client wants, or 0 for new changes only. Without
+    /// {from}, clients only request new changes.
     url: Option<UrlTemplate>,
     /// HTTP: names and values of headers.
     #[serde(default)]
@@ -95,14 +96,14 @@ pub(crate) struct RawSubscription {
     body: Option<RequestTemplate>,
     /// HTTP: how messages are separated.
     stream: Option<StreamFormat>,
-    /// RESP: the port to which the command is sent.
+    /// RESP: the destination port of the command.
     port: Option<Port>,
     /// RESP: the words of the command, such as ["SUBSCRIBE", "changes"]. Each reply is a message.
     command: Option<Vec<RequestTemplate>>,
-    /// PostgreSQL: the statements, such as "LISTEN changes". The rows that one returns are a message, and so is
-    /// every notification, whose text is JSON.
+    /// PostgreSQL: the statements, such as "LISTEN changes". The rows that a statement returns form one
+    /// message. Each notification is also a message, and its payload must be JSON.
     sql: Option<SqlText>,
-    /// The meaning of messages. The first rule that matches applies.
+    /// Rules that interpret the messages. The first matching rule applies.
     #[serde(default)]
     events: Vec<EventRule>,
 }
@@ -132,25 +133,25 @@ impl SubscriptionRecipe {
         self.request.fill(variables)
     }
 
-    /// Whether it is an HTTP request.
+    /// Whether the subscription uses HTTP.
     pub fn is_http(&self) -> bool {
         matches!(self.request, RequestRecipe::Http(..))
     }
 
-    /// Whether a client can ask for the changes from an earlier revision on, with `{from}`.
+    /// Whether a client can request changes starting at an earlier revision, with `{from}`.
     pub fn has_from(&self) -> bool {
         self.request.uses(RequestVariable::From)
     }
 
-    /// Checks that the nodes can be asked, given their database.
+    /// Checks that the nodes' database supports the subscription request.
     ///
     /// # Errors
-    /// Why they cannot.
+    /// If the request uses SQL and the database is missing or is not PostgreSQL.
     pub fn check(&self, database: Option<&Database>) -> Result<(), Invalid> {
         self.request.check(database)
     }
 
-    /// A splitter of the answer over HTTP into messages.
+    /// Creates a splitter that divides the HTTP response into messages.
     pub fn frames(&self) -> Frames {
         Frames::new(match self.request {
             RequestRecipe::Http(_, format) => format,
@@ -158,10 +159,10 @@ impl SubscriptionRecipe {
         })
     }
 
-    /// Interprets a reply over RESP.
+    /// Interprets a RESP reply.
     ///
     /// # Errors
-    /// As [`SubscriptionRecipe::interpret`].
+    /// Same as [`SubscriptionRecipe::interpret`].
     pub fn interpret_reply(&self, reply: &Reply) -> Result<Received, Invalid> {
         if let Reply::Error(error) = reply {
             return Ok(Received::End(visible(error, ERROR_CHARS_MAX)));
@@ -180,7 +181,7 @@ impl SubscriptionRecipe {
     /// Interprets a message.
     ///
     /// # Errors
-    /// If no rule matches, or the message lacks what its rule needs.
+    /// If no rule matches, or the message lacks a field that its rule needs.
     pub fn interpret(&self, message: &[u8]) -> Result<Received, Invalid> {
         let excerpt = || visible(&String::from_utf8_lossy(&message[..message.len().min(800)]), 200);
         let text =
@@ -192,10 +193,10 @@ impl SubscriptionRecipe {
         self.interpret_document(&document)
     }
 
-    /// Interprets a message that has been parsed.
+    /// Interprets a parsed message.
     ///
     /// # Errors
-    /// As [`SubscriptionRecipe::interpret`].
+    /// Same as [`SubscriptionRecipe::interpret`].
     pub fn interpret_document(&self, document: &Value) -> Result<Received, Invalid> {
         for rule in &self.rules {
             let Some(each) = &rule.each else {
@@ -289,7 +290,7 @@ events = [
     }
 
     #[test]
-    fn a_message_that_no_rule_fits_is_an_error() {
+    fn a_message_that_matches_no_rule_is_an_error() {
         let recipe = recipe(ETCD).unwrap();
         for (message, expected) in [
             (
@@ -304,7 +305,7 @@ events = [
             ),
             (
                 br#"{"result":{"idle":true,"revision":"-1"}}"#,
-                "is not a whole number from 0",
+                "is not a non-negative integer",
             ),
         ] {
             let error = recipe.interpret(message).unwrap_err();
@@ -313,7 +314,7 @@ events = [
     }
 
     #[test]
-    fn a_recipe_that_could_not_work_is_refused() {
+    fn invalid_subscription_recipes_are_rejected() {
         for (from, to, expected) in [
             (
                 "event = \"write\"",

@@ -1,6 +1,7 @@
-//! A client operation without a built-in protocol: a text over TCP or UDP, a command, or a line on the node's stdin.
+//! A client operation without a built-in protocol: raw text over TCP or UDP, a command, or a line on the
+//! node's stdin.
 //!
-//! Variables become plain text, without quotes or encoding.
+//! Variables expand to plain text, without quotes or encoding.
 
 use crate::error::invalid;
 use crate::port::Port;
@@ -12,7 +13,7 @@ use schemars::JsonSchema;
 use serde::Deserialize;
 use serde_json::Value;
 
-/// How a text reaches a port.
+/// The transport for a raw text request.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize, JsonSchema)]
 #[serde(rename_all = "lowercase")]
 pub enum Transport {
@@ -31,18 +32,18 @@ pub(crate) enum TextCall {
     NodeStdin(RequestTemplate),
 }
 
-/// What a client does for one operation.
+/// The request of one text operation.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TextRequest {
-    /// Sends a text to a port of the node, and reads the response there.
+    /// Sends text to a port of the node, and reads the response from the same socket.
     Send(Transport, u16, String),
     /// Runs a program with these arguments and this input.
     Command(Vec<String>, String),
-    /// Writes a text to the stdin of the node. The response is a line that the node prints.
+    /// Writes text to the node's stdin. The response is a line that the node prints.
     NodeStdin(String),
 }
 
-/// What a client has received.
+/// The response to a text operation.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct TextResponse {
     /// The response; for a command, its stdout.
@@ -60,7 +61,7 @@ impl TextResponse {
     }
 }
 
-/// Executes a function of a workload with a text or a command.
+/// Executes a function of a workload with raw text or a command.
 #[derive(Debug, Clone)]
 pub struct TextOperation {
     call: TextCall,
@@ -134,7 +135,7 @@ impl TextOperation {
         matches!(self.call, TextCall::Command(..))
     }
 
-    /// Whether it writes to the stdin of the node.
+    /// Whether the operation writes to the node's stdin.
     pub fn uses_node_stdin(&self) -> bool {
         matches!(self.call, TextCall::NodeStdin(_))
     }

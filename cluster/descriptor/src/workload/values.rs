@@ -14,12 +14,12 @@ pub enum Values {
     Numbers,
     /// "v1", "v2", "v3" and so on.
     Strings,
-    /// These values in turn.
+    /// These values, in rotation.
     List(Vec<Value>),
 }
 
 impl Values {
-    /// The value with this number, from 1.
+    /// The value with this 1-based number.
     pub fn nth(&self, number: u64) -> Value {
         match self {
             Values::Numbers => number.into(),
@@ -28,8 +28,8 @@ impl Values {
         }
     }
 
-    /// The proposed value that a result stands for. Text protocols do not distinguish 5 from "5", and some systems
-    /// return numbers as strings.
+    /// Maps a result back to the proposed value. Text protocols do not distinguish 5 from "5", and some
+    /// systems return numbers as strings.
     pub fn normalize(&self, result: Value) -> Value {
         match (self, &result) {
             (Values::Numbers, Value::String(text)) => {

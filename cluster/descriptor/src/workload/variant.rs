@@ -1,25 +1,27 @@
-//! Variants of workloads: `[workload."register/stale"]` has everything of `[workload.register]` that
-//! it does not define itself, field by field.
+//! Workload variants: `[workload."register/stale"]` inherits, field by field, everything from
+//! `[workload.register]` that it does not define itself.
 //!
-//! A function with a request of its own is complete, however, and who defines requests or a client
-//! also states `served_by`. Descriptors were written before single fields could be inherited.
+//! There are two exceptions, for compatibility with descriptors that predate per-field inheritance. A
+//! function that defines its own request inherits nothing. A variant that defines requests or a client does
+//! not inherit `served_by`.
 //!
-//! In the same way, the function `watch-all` has everything of `watch`.
+//! In the same way, the function `watch-all` inherits from `watch`.
 //!
-//! The tables are completed before they are deserialized. So a variant can consist of a single field,
-//! and an error in an inherited field has the position of the original.
+//! The tables are merged before deserialization. A variant can therefore consist of a single field, and an
+//! error in an inherited field points at the original definition.
 
 use crate::workload::{WATCH, WATCH_ALL};
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-/// Fields of a workload that stand for all of its functions.
+/// Workload fields that replace all function tables.
 const CLIENT_FIELDS: [&str; 2] = ["client", "functions"];
 
-/// The field of a function that has its request: one for each protocol.
+/// The fields that define a function's request, one per protocol.
 const REQUEST_FIELDS: [&str; 4] = ["url", "command", "sql", "send"];
 
-/// Completes every variant in a descriptor. Tables of a wrong type are left to the deserializer.
+/// Adds the inherited fields to every variant in a descriptor. Values of the wrong type are left for the
+/// deserializer to report.
 pub fn complete(descriptor: &mut DeTable<'_>) {
     let Some(workloads) = descriptor.get_mut("workload") else {
         return;
@@ -70,7 +72,7 @@ fn complete_workload<'i>(variant: &mut DeTable<'i>, base: &DeTable<'i>) {
     }
 }
 
-/// Who watches all keys differs only in the request from who watches one.
+/// Lets `watch-all` inherit from `watch`, because the two usually differ only in the request.
 fn complete_watch_all(workload: &mut DeTable<'_>) {
     let Some(DeValue::Table(one)) = workload.get(WATCH).map(|one| one.get_ref().clone()) else {
         return;
@@ -86,7 +88,7 @@ fn complete_function<'i>(variant: &mut DeTable<'i>, base: &DeTable<'i>) {
     if has_request(variant) {
         return;
     }
-    // A GET has no use for the body of a POST.
+    // A GET must not inherit the body of a POST.
     let method = |function: &DeTable<'_>| {
         let method = function.get("method")?.get_ref().as_str()?;
         Some(method.to_owned())
@@ -113,7 +115,7 @@ fn is_table(value: &DeValue<'_>) -> bool {
 mod tests {
     use super::*;
 
-    /// The fields of a function after its variant was completed, or of a workload without `function`.
+    /// The fields of a function after inheritance, or the fields of the workload if `function` is `None`.
     fn fields(descriptor: &str, workload: &str, function: Option<&str>) -> Vec<String> {
         let mut document = DeTable::parse(descriptor).unwrap().into_inner();
         complete(&mut document);
@@ -151,7 +153,7 @@ method = "PUT"
 "#;
 
     #[test]
-    fn a_variant_has_every_field_that_it_does_not_define() {
+    fn a_variant_inherits_fields_that_it_does_not_define() {
         let text = format!("{HTTP}[workload.\"register/stale\".read]\nbody = \"c\"\n");
         assert_eq!(
             fields(&text, "register/stale", Some("read")),
@@ -169,7 +171,7 @@ method = "PUT"
     }
 
     #[test]
-    fn a_function_with_a_request_of_its_own_is_complete() {
+    fn a_function_that_defines_a_request_inherits_nothing() {
         for request in ["sql = \"s\"", "url = \"v\"", "command = \"c\""] {
             let text = format!("{HTTP}[workload.\"register/x\".read]\n{request}\n");
             let own = request.replace(['"', ' '], "");
@@ -179,7 +181,7 @@ method = "PUT"
     }
 
     #[test]
-    fn another_method_has_no_use_for_the_body() {
+    fn changing_the_method_drops_the_inherited_body() {
         let text = format!("{HTTP}[workload.\"register/x\".read]\nmethod = \"GET\"\n");
         assert_eq!(
             fields(&text, "register/x", Some("read")),
@@ -197,7 +199,7 @@ method = "PUT"
     }
 
     #[test]
-    fn a_name_without_its_base_is_left_alone() {
+    fn a_variant_without_a_base_workload_is_unchanged() {
         let text = "[workload.\"register/x\".read]\nurl = \"u\"\n";
         assert_eq!(fields(text, "register/x", Some("read")), ["url=u"]);
     }

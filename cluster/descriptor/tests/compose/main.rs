@@ -1,7 +1,7 @@
-//! Converts Compose files as people write them.
+//! Converts realistic Compose files.
 //!
-//! Each `files/NAME.yml` has its descriptor and its remarks in `NAME.snap`. With `INSTA_UPDATE=always`, the test
-//! writes that file; review it. A new case is a new `NAME.yml`.
+//! For each `files/NAME.yml`, the snapshot `NAME.snap` holds the descriptor and the remarks. With
+//! `INSTA_UPDATE=always`, the test rewrites the snapshot; review the result. To add a case, add a `NAME.yml`.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -41,7 +41,7 @@ fn fixture(name: &str) -> PathBuf {
 }
 
 #[test]
-fn every_file_becomes_its_descriptor() {
+fn fixtures_match_their_descriptor_snapshots() {
     let files = fs::read_dir(FILES).unwrap().map(|entry| entry.unwrap().path());
     let files: Vec<PathBuf> = files
         .filter(|path| path.extension().is_some_and(|it| it == "yml"))
@@ -91,7 +91,7 @@ fn clients_get_the_port_and_protocol_of_the_serving_nodes() {
 }
 
 #[test]
-fn chosen_services_have_to_be_complete() {
+fn selected_services_must_include_their_dependencies() {
     let file = fixture("two-images");
     let error = convert_file(&file, &["meta1"]).unwrap_err();
     assert!(
@@ -166,7 +166,7 @@ fn data_of_earlier_runs_is_left_out_and_configuration_is_kept() {
 }
 
 #[test]
-fn addresses_of_the_machine_and_fixed_addresses_become_nodes() {
+fn host_ports_and_static_addresses_become_node_addresses() {
     let yaml = r#"
 services:
   db1:
@@ -189,7 +189,7 @@ services:
 }
 
 #[test]
-fn no_text_of_the_file_becomes_syntax() {
+fn compose_text_cannot_inject_toml_or_variables() {
     let odd = r#"
 services:
   db:

@@ -1,4 +1,5 @@
-//! Files whose cluster a descriptor cannot start are refused, with the line and a remedy.
+//! If a descriptor cannot start the same cluster, the Compose file is rejected with a line number and a
+//! remedy.
 
 use super::{convert, convert_file, fixture};
 
@@ -15,7 +16,7 @@ fn assert_refused(yaml: &str, start: &str, words: &str) {
 fn a_file_without_a_system_is_refused() {
     for (yaml, start) in [
         ("services: {}", "line 1: there are no services"),
-        ("a: 1", "there is no `services`, so this is no Compose file"),
+        ("a: 1", "there is no `services`, so this is not a Compose file"),
         ("include: [other.yml]", "line 1: include is not supported"),
         (
             "services:\n  a:\n    command: x\n",
@@ -92,7 +93,7 @@ fn services_that_nodes_cannot_replace_are_refused() {
         ("b: { image: x, command: [\"\\0ip}\"] }", "zero byte"),
         (
             "b: { build: ., networks: { n: { ipv4_address: 172.20.0.2 } } }",
-            "which the image may contain",
+            "may be hard-coded in the image",
         ),
         (
             "b: { image: x, depends_on: [c] }\n  c: { image: y, profiles: [p] }",

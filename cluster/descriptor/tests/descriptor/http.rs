@@ -1,6 +1,6 @@
-//! Requests over HTTP, and what their answers mean.
+//! HTTP requests, and the outcomes of their responses.
 
-use crate::{ETCD, PAXOS, SOUND, requests};
+use crate::{ETCD, PAXOS, VALID, requests};
 use descriptor::{HttpOperation, NodeInfo, NodeVariables, ReadyProbe, RequestVariables, System};
 use protocols::{Completion, CompletionKind};
 use serde_json::{Value, json};
@@ -37,14 +37,14 @@ fn paxos_is_started_with_all_its_peers() {
          --checkpoint-bytes 32768";
     assert_eq!(command.argv.join(" "), expected);
     let ReadyProbe::Get { url, status } = system.node.ready_probe(&variables, hosts[1].1) else {
-        panic!("it is asked over HTTP");
+        panic!("expected an HTTP probe");
     };
     assert_eq!(url, "http://10.0.0.2:7000/health");
     assert!(status.contains(200) && !status.contains(503));
 }
 
 #[test]
-fn a_proposal_and_a_read_are_asked_as_paxos_wants_it() {
+fn paxos_propose_and_read_requests_are_built() {
     let variables = RequestVariables {
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
@@ -73,7 +73,7 @@ fn a_proposal_and_a_read_are_asked_as_paxos_wants_it() {
 }
 
 #[test]
-fn keys_and_values_cannot_break_out_of_their_place() {
+fn keys_and_values_are_escaped_in_url_headers_and_body() {
     let value = json!({"a": "\"}\r\n"});
     let variables = RequestVariables {
         node: &NodeInfo::new("n1", 1),
@@ -84,7 +84,7 @@ fn keys_and_values_cannot_break_out_of_their_place() {
         key: "a/../b?\r\n\"{value}é",
         value: &value,
     };
-    let operation = &requests(&System::parse(SOUND, "kv.toml").unwrap(), "register")["write"];
+    let operation = &requests(&System::parse(VALID, "kv.toml").unwrap(), "register")["write"];
     let request = operation.request(&variables);
     let key = "a%2F..%2Fb%3F%0D%0A%22%7Bvalue%7D%C3%A9";
     let url = format!("http://10.0.0.1:80/keys/{key}?value=%7B%22a%22%3A%22%5C%22%7D%5Cr%5Cn%22%7D");
@@ -95,8 +95,8 @@ fn keys_and_values_cannot_break_out_of_their_place() {
 }
 
 #[test]
-fn a_request_can_have_the_numbers_of_its_client_and_its_own() {
-    let session = SOUND.replace("\"by\": \"{node}\"", "\"session\": [{client}, {request}]");
+fn a_request_can_include_client_and_request_ids() {
+    let session = VALID.replace("\"by\": \"{node}\"", "\"session\": [{client}, {request}]");
     let operation = &requests(&System::parse(&session, "kv.toml").unwrap(), "register")["write"];
     let request = operation.request(&RequestVariables {
         node: &NodeInfo::new("n1", 1),
@@ -114,7 +114,7 @@ fn a_request_can_have_the_numbers_of_its_client_and_its_own() {
 }
 
 #[test]
-fn a_compare_and_set_is_asked_as_etcd_wants_it_and_its_answers_are_read() {
+fn etcd_compare_and_set_requests_and_responses() {
     let etcd = System::parse(ETCD, "etcd.toml").unwrap();
     let operations = requests(&etcd, "cas-register");
     let request = operations["cas"].request(&RequestVariables {
@@ -157,7 +157,7 @@ fn a_compare_and_set_is_asked_as_etcd_wants_it_and_its_answers_are_read() {
         (CompletionKind::Ok, Some(json!("no JSON")))
     );
     assert_eq!(answer("read", 200, "{}"), (CompletionKind::Ok, Some(Value::Null)));
-    // What is not base64, or not JSON in the first place, is nothing that anybody knows.
+    // If the value is not base64, or the body is not JSON, the outcome is unknown.
     assert_eq!(answer("read", 200, &holds("?")), (CompletionKind::Info, None));
     assert_eq!(
         answer("read", 200, r#"{"kvs": [{"value": 5}]}"#),
@@ -168,7 +168,7 @@ fn a_compare_and_set_is_asked_as_etcd_wants_it_and_its_answers_are_read() {
 }
 
 #[test]
-fn a_variant_of_a_workload_says_only_what_is_different() {
+fn a_workload_variant_overrides_only_its_own_fields() {
     let etcd = System::parse(ETCD, "etcd.toml").unwrap();
     let serializable = requests(&etcd, "register/serializable");
     let variables = RequestVariables {
@@ -191,7 +191,7 @@ fn a_variant_of_a_workload_says_only_what_is_different() {
 }
 
 #[test]
-fn the_answers_of_paxos_mean_what_they_say() {
+fn paxos_responses_map_to_outcomes() {
     let ok = |value: Value| Completion {
         kind: CompletionKind::Ok,
         value: Some(value),
@@ -225,7 +225,7 @@ fn the_answers_of_paxos_mean_what_they_say() {
 }
 
 #[test]
-fn whoever_is_not_certain_says_info() {
+fn ambiguous_responses_are_info() {
     for (status, body) in [
         (200, "{}"),
         (200, "not JSON"),
@@ -244,16 +244,16 @@ fn whoever_is_not_certain_says_info() {
         assert!(judged.error.is_some());
     }
     let missing = judged("propose", 200, "{}").error.unwrap();
-    assert_eq!(missing, "status 200, but the answer has no \"/value\"");
+    assert_eq!(missing, "status 200, but the response has no \"/value\"");
 }
 
 #[test]
-fn a_key_that_an_answer_has_twice_matters_only_where_it_is_read() {
+fn duplicate_json_keys_matter_only_if_they_are_read() {
     let twice = judged("read", 200, r#"{"value": 17, "value": null}"#);
     assert_eq!((twice.kind, twice.value), (CompletionKind::Info, None));
     assert_eq!(
         twice.error.unwrap(),
-        "status 200, but the answer has the key \"value\" twice, with different values"
+        "status 200, but the response has the key \"value\" twice, with different values"
     );
     let condition = r#"{"outcome": "failed", "outcome": "unknown"}"#;
     assert_eq!(judged("propose", 503, condition).kind, CompletionKind::Info);
@@ -264,7 +264,7 @@ fn a_key_that_an_answer_has_twice_matters_only_where_it_is_read() {
 }
 
 #[test]
-fn an_answer_may_be_hostile() {
+fn hostile_responses_are_escaped_and_truncated() {
     let deep = "[".repeat(1_000_000);
     assert_eq!(judged("read", 200, &deep).kind, CompletionKind::Info);
     let escapes = judged("read", 503, r#"{"error": "\u001b[2J\n</script>"}"#)
@@ -286,7 +286,7 @@ fn an_answer_may_be_hostile() {
 
 #[test]
 fn a_condition_must_hold_as_well_as_the_status() {
-    let operation = &requests(&System::parse(SOUND, "kv.toml").unwrap(), "register")["write"];
+    let operation = &requests(&System::parse(VALID, "kv.toml").unwrap(), "register")["write"];
     assert_eq!(
         operation.judge(201, br#"{"done": true}"#).kind,
         CompletionKind::Ok
@@ -302,7 +302,7 @@ fn a_condition_must_hold_as_well_as_the_status() {
 }
 
 #[test]
-fn the_rule_that_decides_is_named() {
+fn the_matching_rule_is_described() {
     let deciding = |status, body: &str| {
         paxos("read")
             .matching_rule(status, body.as_bytes())

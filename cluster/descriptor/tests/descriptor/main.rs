@@ -1,10 +1,9 @@
-//! Descriptors of systems: the requests and answers of valid ones, and the errors of invalid ones.
+//! Tests of system descriptors: requests and responses for valid descriptors, and error messages for invalid
+//! descriptors.
 //!
-//! Read next: `http` for requests and answers, `resp` for commands and replies, `sql` for statements
-//! and `mysql` for those of MySQL, `objects` for those about lists, locks and transactions, `programs`
-//! for clients that are programs, `nodes` for what differs between nodes, `roles`, `primary`,
-//! `text` for texts and commands;
-//! `refusals` for the errors of invalid ones.
+//! Read next: `http`, `resp`, `sql`, `mysql` and `text` for the protocols; `objects` for lists, locks and
+//! transactions; `programs` for client programs; `nodes` and `roles` for heterogeneous nodes; `primary` for
+//! the primary probe; `refusals` for error messages.
 
 #![expect(clippy::unwrap_used, reason = "all of this is a test, its helpers included")]
 
@@ -27,8 +26,8 @@ use std::collections::BTreeMap;
 const PAXOS: &str = include_str!("../../../systems/paxos.toml");
 const ETCD: &str = include_str!("../../../systems/etcd.toml");
 
-/// A small sound descriptor, to be broken by replacing something in it.
-const SOUND: &str = r#"name = "kv"
+/// A small valid descriptor. Tests make it invalid by replacing a part.
+const VALID: &str = r#"name = "kv"
 description = "A store"
 
 [node]
@@ -48,15 +47,16 @@ answers = [
 ]
 "#;
 
-/// A descriptor that is sound until `from` in it is replaced by `to`: then it is refused with these words after its name.
-fn is_refused(sound: &str, from: &str, to: &str, words: &str) {
+/// Replaces `from` with `to` in a valid descriptor, and asserts that parsing fails with `words` after the
+/// file name.
+fn assert_rejected(valid: &str, from: &str, to: &str, words: &str) {
     assert_eq!(
-        sound.matches(from).count(),
+        valid.matches(from).count(),
         1,
         "{from} must be in the descriptor once"
     );
-    let told = System::parse(&sound.replace(from, to), "kv.toml").unwrap_err();
-    assert_eq!(told.to_string(), format!("invalid descriptor kv.toml:{words}"));
+    let error = System::parse(&valid.replace(from, to), "kv.toml").unwrap_err();
+    assert_eq!(error.to_string(), format!("invalid descriptor kv.toml:{words}"));
 }
 
 /// The requests of a workload.

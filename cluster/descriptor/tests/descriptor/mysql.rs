@@ -1,4 +1,4 @@
-//! SQL for servers with the protocol of MySQL, and the descriptor of MariaDB.
+//! SQL over the MySQL protocol, and the MariaDB descriptor.
 
 use descriptor::{
     NodeInfo, NodeVariables, Operations, ReadyProbe, RequestVariables, Settings, SqlOperation, System,
@@ -56,7 +56,7 @@ fn a_transaction_gets_its_isolation_level_before_it_begins() {
 fn a_backslash_cannot_end_a_literal() {
     let write = &operations(&mariadb(&[]), "register")["write"];
     let request = request(write, &json!("\\'"));
-    // The value is JSON, which has a backslash more.
+    // The value is JSON, which doubles the backslash.
     assert!(
         request.statements[0].starts_with("INSERT INTO registers VALUES ('3',  _utf8mb4 X'225c5c2722') "),
         "{request:?}"
@@ -65,7 +65,7 @@ fn a_backslash_cannot_end_a_literal() {
 }
 
 #[test]
-fn the_number_of_an_error_decides_and_rules_can_name_it() {
+fn error_numbers_determine_the_outcome_and_rules_can_match_them() {
     let rule = r#"{ sqlstate = "*", where = { "/number" = 1180 }, outcome = "fail" }, { rows = 1, outcome"#;
     let with_rule = MARIADB.replace("{ rows = 1, outcome", rule);
     let with_rule = operations(
@@ -124,12 +124,12 @@ fn a_procedure_needs_a_transaction() {
         .operations("set");
     assert_eq!(
         refused.unwrap_err().to_string(),
-        "`add`: MySQL commits each statement of a procedure by itself; set `isolation` to make it one transaction"
+        "`add`: MySQL commits each statement of a procedure separately; set `isolation` to make it one transaction"
     );
 }
 
 #[test]
-fn the_first_node_of_mariadb_begins_the_cluster_and_all_know_each_other() {
+fn the_first_mariadb_node_bootstraps_and_all_nodes_list_their_peers() {
     let system = mariadb(&["wsrep_sync_wait=1"]);
     let hosts = [1, 2].map(|number| {
         (

@@ -1,6 +1,6 @@
-//! Names of nodes, and what only some of them have.
+//! Node names, and settings that apply only to some nodes.
 
-use crate::{SOUND, is_refused};
+use crate::{VALID, assert_rejected};
 use descriptor::{Image, ImageUser, NodeInfo, NodeVariables, System};
 use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
@@ -22,10 +22,10 @@ fn started(system: &System, index: usize) -> (String, BTreeMap<String, String>) 
 }
 
 #[test]
-fn all_nodes_but_the_first_may_have_more() {
+fn others_adds_args_and_env_to_all_nodes_but_the_first() {
     let others =
         "[node.others]\nargs = [\"--of\", \"{first}\"]\nenv = { DATA = \"${brace}data}\" }\n\n[workload";
-    let system = System::parse(&SOUND.replacen("[workload", others, 1), "kv.toml").unwrap();
+    let system = System::parse(&VALID.replacen("[workload", others, 1), "kv.toml").unwrap();
     let command = "kv --id 1 --join 10.0.0.1 10.0.0.2";
     assert_eq!(
         started(&system, 1),
@@ -41,12 +41,12 @@ fn all_nodes_but_the_first_may_have_more() {
 
 #[test]
 fn a_descriptor_may_name_its_nodes() {
-    let named = |names: &str| SOUND.replacen("\n\n", &format!("\nnodes = {names}\n\n"), 1);
+    let named = |names: &str| VALID.replacen("\n\n", &format!("\nnodes = {names}\n\n"), 1);
     let system = System::parse(&named("[\"a\", \"b\"]"), "kv.toml").unwrap();
     assert_eq!(system.default_nodes(), ["a", "b"]);
     let refused = |names: &str, words: &str| {
         let named = named(names);
-        is_refused(
+        assert_rejected(
             &named,
             "description =",
             "description =",
@@ -84,7 +84,7 @@ fn image(folder: &str, volume: &str) -> Image {
 }
 
 #[test]
-fn only_programs_are_found_from_the_working_directory() {
+fn only_the_program_path_is_resolved_against_the_working_directory() {
     let text = "name = \"x\"\ndescription = \"x\"\n[node]\nimage = \"x\"\ncommand = [\"bin/x\", \"a/b\"]\n\
                 first = { args = [\"c/d\"] }\nothers = { args = [\"e/f\"] }\n";
     let mut system = System::parse(text, "x.toml").unwrap();
@@ -103,7 +103,7 @@ fn only_programs_are_found_from_the_working_directory() {
 }
 
 #[test]
-fn data_is_in_the_outermost_of_the_volumes_of_descriptor_and_image() {
+fn nested_volumes_collapse_to_the_outermost() {
     let text = |volumes: &str| {
         format!(
             "name = \"x\"\ndescription = \"x\"\n[node]\nimage = \"x\"\ncommand = [\"{{data}}\"]\nvolumes = {volumes}\n"

@@ -1,5 +1,5 @@
-//! Descriptors of systems that have more than registers: what is asked of lists, locks and transactions, and how answers are
-//! read.
+//! Descriptors for objects other than registers: the requests for lists, locks and transactions, and how
+//! their responses are read.
 
 use crate::{ETCD, requests};
 use descriptor::{HttpOperation, NodeInfo, RequestVariables, System};
@@ -16,8 +16,8 @@ fn http(descriptor: &str, workload: &str, f: &str) -> HttpOperation {
     requests(&system, workload).remove(f).unwrap()
 }
 
-/// What an operation of etcd is asked with on key 7.
-fn asked(operation: &HttpOperation, value: &Value) -> Value {
+/// The request body of an etcd operation on key 7.
+fn request_body(operation: &HttpOperation, value: &Value) -> Value {
     let request = operation.request(&RequestVariables {
         node: &NodeInfo::new("n1", 1),
         has_bare_strings: false,
@@ -30,35 +30,35 @@ fn asked(operation: &HttpOperation, value: &Value) -> Value {
     serde_json::from_str(&request.body.unwrap()).unwrap()
 }
 
-fn told(operation: &HttpOperation, argument: &Value, body: Value) -> (CompletionKind, Option<Value>) {
+fn outcome(operation: &HttpOperation, argument: &Value, body: Value) -> (CompletionKind, Option<Value>) {
     let judged = operation.judge_with_argument(200, body.to_string().as_bytes(), argument);
     (judged.kind, judged.value)
 }
 
-/// `text` in base64, by Python's base64.b64encode.
+/// Base64 of "7/", "7/a" and "7/b", from Python's base64.b64encode.
 const B64_7_SLASH: &str = "Ny8=";
 const B64_7_A: &str = "Ny9h";
 const B64_7_B: &str = "Ny9i";
 
 #[test]
-fn a_range_of_keys_is_put_together_and_written_in_base64() {
-    let body = asked(&etcd("set", "read"), &Value::Null);
+fn key_ranges_are_built_and_base64_encoded() {
+    let body = request_body(&etcd("set", "read"), &Value::Null);
     assert_eq!(body, json!({"key": B64_7_SLASH, "range_end": "NzA="}));
-    let body = asked(&etcd("set", "add"), &json!(12));
+    let body = request_body(&etcd("set", "add"), &json!(12));
     assert_eq!(body, json!({"key": "Ny8xMg==", "value": "MTI="}));
 }
 
 #[test]
-fn a_list_is_read_element_by_element_and_none_of_them_is_made_up() {
+fn lists_are_decoded_per_element_and_bad_elements_are_info() {
     let read = etcd("append", "read");
-    let list = |values: Value| told(&read, &Value::Null, json!({ "kvs": values }));
+    let list = |values: Value| outcome(&read, &Value::Null, json!({ "kvs": values }));
     let element = |text: &str| json!({ "value": text });
     assert_eq!(
         list(json!([element("MTI="), element("Nw==")])),
         (CompletionKind::Ok, Some(json!([12, 7])))
     );
     assert_eq!(
-        told(&read, &Value::Null, json!({})),
+        outcome(&read, &Value::Null, json!({})),
         (CompletionKind::Ok, Some(json!([])))
     );
     assert_eq!(list(json!([element("?")])), (CompletionKind::Info, None));
@@ -68,40 +68,40 @@ fn a_list_is_read_element_by_element_and_none_of_them_is_made_up() {
 }
 
 #[test]
-fn a_number_can_be_a_text_and_missing_can_mean_zero() {
+fn numbers_can_be_strings_and_missing_can_mean_zero() {
     let read = etcd("counter", "read");
-    let of = |version: Value| told(&read, &Value::Null, json!({"kvs": [{ "version": version }]}));
+    let of = |version: Value| outcome(&read, &Value::Null, json!({"kvs": [{ "version": version }]}));
     assert_eq!(of(json!("12")), (CompletionKind::Ok, Some(json!(12))));
     assert_eq!(of(json!(12)), (CompletionKind::Info, None));
     assert_eq!(
-        told(&read, &Value::Null, json!({})),
+        outcome(&read, &Value::Null, json!({})),
         (CompletionKind::Ok, Some(json!(0)))
     );
     let acquire = etcd("fenced-lock", "acquire");
     let granted = json!({"succeeded": true, "header": {"revision": "31"}});
     assert_eq!(
-        told(&acquire, &json!("0-1"), granted),
+        outcome(&acquire, &json!("0-1"), granted),
         (CompletionKind::Ok, Some(json!(31)))
     );
     assert_eq!(
-        told(&acquire, &json!("0-1"), json!({"succeeded": true})),
+        outcome(&acquire, &json!("0-1"), json!({"succeeded": true})),
         (CompletionKind::Info, None)
     );
     assert_eq!(
-        told(&acquire, &json!("0-1"), json!({})),
+        outcome(&acquire, &json!("0-1"), json!({})),
         (CompletionKind::Fail, None)
     );
 }
 
 #[test]
-fn a_transaction_is_asked_step_by_step_and_its_reads_are_filled_in() {
+fn transaction_steps_are_expanded_and_reads_are_filled_in() {
     let txn = etcd("multi-key", "txn");
     let steps = json!([["read", "a", null], ["write", "b", 9]]);
     let read = json!({"requestRange": {"key": B64_7_A}});
     let write = json!({"requestPut": {"key": B64_7_B, "value": "OQ=="}});
-    assert_eq!(asked(&txn, &steps), json!({"success": [read, write]}));
+    assert_eq!(request_body(&txn, &steps), json!({"success": [read, write]}));
     let answer = |first: Value| {
-        told(
+        outcome(
             &txn,
             &steps,
             json!({"succeeded": true, "responses": [first, {"response_put": {}}]}),
@@ -120,8 +120,8 @@ fn a_transaction_is_asked_step_by_step_and_its_reads_are_filled_in() {
         (CompletionKind::Ok, Some(steps.clone()))
     );
     assert_eq!(answer(range(json!([{"value": 5}]))), (CompletionKind::Info, None));
-    // Nobody knows what an answer means that is about no transaction.
-    assert_eq!(told(&txn, &Value::Null, json!({})), (CompletionKind::Info, None));
+    // If the argument is not a transaction, the outcome is unknown.
+    assert_eq!(outcome(&txn, &Value::Null, json!({})), (CompletionKind::Info, None));
 }
 
 const QUEUE: &str = r#"name = "queue"
@@ -138,7 +138,7 @@ answers = [
 "#;
 
 #[test]
-fn an_answer_can_say_that_there_was_nothing() {
+fn an_empty_rule_yields_null() {
     let dequeue = http(QUEUE, "queue", "dequeue");
     let judged = dequeue.judge(404, b"not JSON");
     assert_eq!(
@@ -152,7 +152,7 @@ fn an_answer_can_say_that_there_was_nothing() {
 }
 
 #[test]
-fn what_cannot_be_meant_is_refused() {
+fn invalid_rules_and_steps_are_rejected() {
     for (from, to, why) in [
         (
             r#"value = "/element""#,
@@ -188,16 +188,16 @@ fn what_cannot_be_meant_is_refused() {
         (
             "/dequeue\"",
             "/dequeue\"\nsteps = { read = '{key}' }",
-            "`steps` has no text for updates; add `write`, or `append` for lists",
+            "`steps` has no template for updates; add `write`, or `append` for lists",
         ),
     ] {
         assert_eq!(QUEUE.matches(from).count(), 1, "{from}");
-        let told = System::parse(&QUEUE.replace(from, to), "queue.toml")
+        let outcome = System::parse(&QUEUE.replace(from, to), "queue.toml")
             .unwrap_err()
             .to_string();
         assert!(
-            told.contains("workload.queue.dequeue") && told.contains(why),
-            "{told}"
+            outcome.contains("workload.queue.dequeue") && outcome.contains(why),
+            "{outcome}"
         );
     }
 }

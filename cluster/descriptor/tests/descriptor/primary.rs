@@ -1,14 +1,14 @@
-//! `[node.primary]`: what a node is asked, and which answer means that it is the primary.
+//! `[node.primary]`: the probe, and which response means that the node is the primary.
 
-use crate::{ETCD, PAXOS, SOUND, is_refused};
+use crate::{ETCD, PAXOS, VALID, assert_rejected};
 use descriptor::{NodeInfo, NodeVariables, PrimaryProbe, System};
 use protocols::resp::Reply;
 use std::net::Ipv4Addr;
 
 const REDIS: &str = include_str!("../../../systems/redis.toml");
 
-/// What the second node is asked.
-fn question(descriptor: &str) -> Option<PrimaryProbe> {
+/// The primary probe for the second node.
+fn probe(descriptor: &str) -> Option<PrimaryProbe> {
     let system = System::parse(descriptor, "x.toml").unwrap();
     let hosts = [
         (NodeInfo::new("n1", 1), Ipv4Addr::new(10, 0, 0, 1)),
@@ -26,23 +26,23 @@ fn question(descriptor: &str) -> Option<PrimaryProbe> {
     system.node.primary_probe(&variables, hosts[1].1)
 }
 
-/// The sound descriptor with a way of asking.
+/// The valid descriptor with this `[node.primary]` table.
 fn with(primary: &str) -> String {
-    SOUND.replace(
+    VALID.replace(
         "[workload.register.write]",
         &format!("[node.primary]\n{primary}\n\n[workload.register.write]"),
     )
 }
 
 #[test]
-fn the_leader_of_etcd_is_the_member_that_takes_itself_for_it() {
-    let Some(PrimaryProbe::Http(request, yes)) = question(ETCD) else {
-        panic!("it is asked over HTTP");
+fn the_etcd_primary_is_the_member_that_reports_itself_as_leader() {
+    let Some(PrimaryProbe::Http(request, yes)) = probe(ETCD) else {
+        panic!("expected an HTTP probe");
     };
     assert_eq!(request.method, "POST");
     assert_eq!(request.url, "http://10.0.0.2:2379/v3/maintenance/status");
     assert_eq!(request.body.as_deref(), Some("{}"));
-    // As etcd 3.4 answers.
+    // The response format of etcd 3.4.
     let answer = |leader: &str| {
         format!(r#"{{"header": {{"member_id": "41", "raft_term": "2"}}, "leader": "{leader}"}}"#)
     };
@@ -73,9 +73,9 @@ fn the_leader_of_etcd_is_the_member_that_takes_itself_for_it() {
 }
 
 #[test]
-fn the_primary_of_redis_is_the_one_whose_role_is_master() {
-    let Some(PrimaryProbe::Resp(address, words, yes)) = question(REDIS) else {
-        panic!("it is asked over RESP");
+fn the_redis_primary_has_role_master() {
+    let Some(PrimaryProbe::Resp(address, words, yes)) = probe(REDIS) else {
+        panic!("expected RESP");
     };
     assert_eq!(
         (address.to_string().as_str(), words.join(" ").as_str()),
@@ -98,21 +98,21 @@ fn the_primary_of_redis_is_the_one_whose_role_is_master() {
 }
 
 #[test]
-fn a_program_is_told_what_the_node_is() {
-    let Some(PrimaryProbe::Program(argv)) = question(&with(
+fn primary_probes_expand_node_variables() {
+    let Some(PrimaryProbe::Program(argv)) = probe(&with(
         "command = [\"{dir}/is-primary\", \"{node}\", \"{ip}\", \"{data}\", \"{peers}\"]",
     )) else {
-        panic!("it is asked by a program");
+        panic!("expected a program probe");
     };
     assert_eq!(
         argv.join(" "),
         "/systems/is-primary n2 10.0.0.2 /run/data 10.0.0.1 10.0.0.2"
     );
-    assert!(question(PAXOS).is_none(), "no node of it is one");
-    let Some(PrimaryProbe::Http(request, yes)) = question(&with(
+    assert!(probe(PAXOS).is_none(), "Paxos has no primary");
+    let Some(PrimaryProbe::Http(request, yes)) = probe(&with(
         "url = \"http://{ip}/primary\"\nheaders = { Authorization = \"Basic {node}\" }",
     )) else {
-        panic!("it is asked over HTTP");
+        panic!("expected an HTTP probe");
     };
     assert_eq!((request.method.as_str(), request.body), ("GET", None));
     assert_eq!(
@@ -144,7 +144,7 @@ fn a_pattern_selects_the_log_lines_about_the_primary() {
 }
 
 #[test]
-fn what_does_not_go_together_is_refused_with_what_does() {
+fn invalid_primary_probes_are_rejected_with_the_valid_forms() {
     let forms = "expected `url` (HTTP, with optional `method`, `headers`, `body`, `status` and `where`), or `port`, `command` \
                  and `reply` (RESP, with an optional `where`), or only `sql`, or only `command` (a program)";
     for (primary, words) in [
@@ -179,14 +179,14 @@ fn what_does_not_go_together_is_refused_with_what_does() {
             "where \"/a\": expected a string, a number, true, false, { same_as = \"/other\" }, or { is = \"null\" }, \"absent\" or \"not-null\"",
         ),
     ] {
-        is_refused(
+        assert_rejected(
             &with(primary),
             "name = \"kv\"",
             "name = \"kv\"",
             &format!("10:1: node.primary: {words}"),
         );
     }
-    is_refused(
+    assert_rejected(
         &with("command = [\"x\", \"{key}\"]"),
         "name = \"kv\"",
         "name = \"kv\"",

@@ -1,17 +1,17 @@
-//! Clients that are programs of the user's.
+//! User-supplied client programs.
 
-use crate::SOUND;
+use crate::VALID;
 use descriptor::{Operations, System};
 
 #[test]
-fn a_client_program_is_instead_of_functions() {
+fn a_client_program_replaces_functions() {
     let descriptor = |workload: &str| {
-        let (node, _) = SOUND.split_once("[workload").unwrap();
+        let (node, _) = VALID.split_once("[workload").unwrap();
         System::parse(&format!("{node}[workload.register]\n{workload}\n"), "kv.toml")
     };
     let system = descriptor(r#"client = ["python3", "{dir}/client.py"]"#).unwrap();
     let Operations::Program(client) = system.operations("register").unwrap().unwrap() else {
-        panic!("it is carried out by a program");
+        panic!("expected a client program");
     };
     assert_eq!(
         client.argv("/my systems", "h"),
@@ -32,7 +32,7 @@ fn a_client_program_is_instead_of_functions() {
             "must not define functions as well",
         ),
     ] {
-        let told = descriptor(workload).unwrap_err().to_string();
-        assert!(told.contains(words), "{told}");
+        let error = descriptor(workload).unwrap_err().to_string();
+        assert!(error.contains(words), "{error}");
     }
 }

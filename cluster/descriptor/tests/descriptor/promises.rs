@@ -1,6 +1,6 @@
-//! What a system promises about its queues and locks.
+//! A system's guarantees for its queues and locks.
 
-use crate::SOUND;
+use crate::VALID;
 use descriptor::{DeliveryOrder, Milliseconds, Operations, Redelivery, System, WorkloadPromises};
 use protocols::CompletionKind;
 use serde_json::json;
@@ -30,7 +30,7 @@ functions = ["contains"]
 "#;
 
 fn parse(text: &str) -> Result<System, String> {
-    System::parse(&format!("{SOUND}{text}"), "kv.toml").map_err(|error| error.to_string())
+    System::parse(&format!("{VALID}{text}"), "kv.toml").map_err(|error| error.to_string())
 }
 
 #[test]
@@ -54,7 +54,7 @@ fn a_variant_inherits_the_promises_that_it_does_not_state() {
 }
 
 #[test]
-fn an_answer_can_announce_that_a_message_is_delivered_again() {
+fn a_response_can_mark_a_redelivery() {
     let system = parse(BROKER).unwrap();
     let Some(Operations::Http(operations)) = system.operations("queue").unwrap() else {
         panic!("it uses HTTP");

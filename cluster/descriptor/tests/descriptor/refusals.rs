@@ -1,16 +1,16 @@
 //! The errors of invalid descriptors.
 
-use crate::{ETCD, PAXOS, SOUND, is_refused};
+use crate::{ETCD, PAXOS, VALID, assert_rejected};
 use descriptor::{ServedBy, System};
 use toml::Value;
 
 #[test]
-fn what_is_not_toml_is_told_with_its_place() {
-    let told = System::parse("name = \"kv\"\ndescription = \"x\n", "systems/kv.toml")
+fn toml_syntax_errors_have_a_position() {
+    let error = System::parse("name = \"kv\"\ndescription = \"x\n", "systems/kv.toml")
         .unwrap_err()
         .to_string();
     assert_eq!(
-        told,
+        error,
         r#"invalid descriptor systems/kv.toml:2:17: invalid basic string, expected `"`"#
     );
     assert_eq!(
@@ -40,18 +40,18 @@ fn with_each_table_replaced(value: &Value, wrong: &Value) -> Vec<Value> {
 }
 
 #[test]
-fn what_stands_in_place_of_a_table_is_refused_without_names_from_the_code() {
-    is_refused(
-        SOUND,
+fn type_errors_for_tables_do_not_leak_rust_type_names() {
+    assert_rejected(
+        VALID,
         r#"{ url = "http://{ip}/ready", status = [200, "3xx"] }"#,
         r#""http://{ip}/ready""#,
         r#"8:9: node.ready: invalid type: string "http://{ip}/ready", expected a table"#,
     );
     let mut refusals = 0;
     for text in [PAXOS, ETCD, include_str!("../../../systems/patroni.toml")] {
-        let sound: Value = toml::from_str(text).unwrap();
+        let valid: Value = toml::from_str(text).unwrap();
         for wrong in [Value::from("x"), Value::Array(Vec::new())] {
-            for broken in with_each_table_replaced(&sound, &wrong) {
+            for broken in with_each_table_replaced(&valid, &wrong) {
                 if let Err(error) = System::parse(&toml::to_string(&broken).unwrap(), "kv.toml") {
                     assert!(!error.to_string().contains("expected struct"), "{error}");
                     refusals += 1;
@@ -63,22 +63,22 @@ fn what_stands_in_place_of_a_table_is_refused_without_names_from_the_code() {
 }
 
 #[test]
-fn an_unknown_field_is_told_with_those_that_there_are() {
-    is_refused(
-        SOUND,
+fn an_unknown_field_error_lists_the_known_fields() {
+    assert_rejected(
+        VALID,
         "command =",
         "comand =",
         "5:1: node.comand: unknown field `comand`, expected one of `image`, `entrypoint`, `command`, `args`, `after`, `localhost`, `setup`, `env`, `volumes`, `working_dir`, `user`, `stop_signal`, `first`, `others`, `peers`, `aliases`, `ports`, `directory_sync`, `database`, `ready`, `primary`, `member`, `also`, `file`, `version`",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "outcome = \"fail\"",
         "outcom = \"fail\"",
         "17:19: workload.register.write.answers[1].outcom: unknown field `outcom`, expected one of \
          `status`, `reply`, `rows`, `sqlstate`, `exit`, `match`, `where`, `outcome`, `value`, `empty`, `error`, `redelivered`, `revision`",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "[workload.register.write]",
         "[workloads.register.write]",
         "10:2: workloads: unknown field `workloads`, expected one of `name`, `description`, \
@@ -88,11 +88,11 @@ fn an_unknown_field_is_told_with_those_that_there_are() {
 }
 
 #[test]
-fn versions_of_a_node_are_refused_with_what_they_can_be() {
+fn invalid_versions_are_rejected_with_a_hint() {
     let refused = |versions: &str, words: &str| {
         let ready = "ready = { url = \"http://{ip}/ready\", status = [200, \"3xx\"] }";
         let versions = format!("{ready}\nversion = [{versions}]");
-        is_refused(SOUND, ready, &versions, &format!("4:1: node: {words}"));
+        assert_rejected(VALID, ready, &versions, &format!("4:1: node: {words}"));
     };
     refused(
         r#"{ name = "1" }, { name = "1" }"#,
@@ -108,16 +108,16 @@ fn versions_of_a_node_are_refused_with_what_they_can_be() {
     );
     refused(
         r#"{ name = "a b" }"#,
-        "invalid name \"a b\" of a version; use 1 to 60 characters without spaces, commas and =",
+        "invalid version name \"a b\"; use 1 to 60 characters without spaces, commas and =",
     );
 }
 
 #[test]
-fn a_time_to_fail_over_is_refused_with_what_it_can_be() {
+fn invalid_failover_times_are_rejected_with_the_valid_range() {
     let refused = |value: &str, words: &str| {
         let line = format!("description = \"A store\"\nfailover_ms = {value}");
-        is_refused(
-            SOUND,
+        assert_rejected(
+            VALID,
             "description = \"A store\"",
             &line,
             &format!("3:15: failover_ms: {words}"),
@@ -135,37 +135,37 @@ fn a_time_to_fail_over_is_refused_with_what_it_can_be() {
         "1.5",
         "invalid type: floating point `1.5`, expected a whole number of milliseconds",
     );
-    let sound = SOUND.replace("[node]", "failover_ms = 600000\n[node]");
-    let system = System::parse(&sound, "kv.toml").unwrap();
+    let valid = VALID.replace("[node]", "failover_ms = 600000\n[node]");
+    let system = System::parse(&valid, "kv.toml").unwrap();
     assert_eq!(system.failover.unwrap().0.as_secs(), 600);
-    assert_eq!(System::parse(SOUND, "kv.toml").unwrap().failover, None);
+    assert_eq!(System::parse(VALID, "kv.toml").unwrap().failover, None);
 }
 
 #[test]
-fn who_serves_is_every_node_or_the_primary() {
+fn served_by_is_every_node_or_primary() {
     let line = "[workload.register]\nserved_by = \"leader\"\n[workload.register.write]";
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "[workload.register.write]",
         line,
         "11:13: workload.register.served_by: unknown variant `leader`, expected `every-node` or `primary`",
     );
-    let sound = SOUND.replace("[workload.register.write]", &line.replace("leader", "primary"));
-    let system = System::parse(&sound, "kv.toml").unwrap();
+    let valid = VALID.replace("[workload.register.write]", &line.replace("leader", "primary"));
+    let system = System::parse(&valid, "kv.toml").unwrap();
     assert_eq!(system.workloads["register"].served_by, ServedBy::Primary);
     assert!(system.workloads["register"].operations.contains_key("write"));
 }
 
 #[test]
 fn a_missing_field_is_named() {
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "method = \"PUT\"\n",
         "",
         "10:1: workload.register.write: missing field `method` (HTTP), `command` (RESP, or a program), `sql`, `send` (text) or `stdin`",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "url = \"http://{ip}/ready\", ",
         "",
         "8:9: node.ready: expected `url` (HTTP, with an optional `status`), or `port`, `command` and `reply` (RESP), or `port`, \
@@ -174,15 +174,15 @@ fn a_missing_field_is_named() {
 }
 
 #[test]
-fn a_text_that_asks_whether_a_node_is_ready_is_nothing_by_halves() {
-    is_refused(
-        SOUND,
+fn an_incomplete_tcp_readiness_probe_is_rejected() {
+    assert_rejected(
+        VALID,
         "url = \"http://{ip}/ready\", status = [200, \"3xx\"]",
         "port = 2181, send = \"srvr\"",
         "8:9: node.ready: `send` and `contains` are both required, and `contains` must not be empty",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "status = [200, \"3xx\"]",
         "send = \"srvr\", contains = \"Mode: \"",
         "8:9: node.ready: expected `url` (HTTP, with an optional `status`), or `port`, `command` and `reply` (RESP), or \
@@ -191,42 +191,42 @@ fn a_text_that_asks_whether_a_node_is_ready_is_nothing_by_halves() {
 }
 
 #[test]
-fn a_field_of_the_wrong_kind_is_told_what_it_should_be() {
-    is_refused(
-        SOUND,
+fn a_type_error_names_the_expected_type() {
+    assert_rejected(
+        VALID,
         "[\"kv\", \"--id\", \"{index}\", \"--join\", \"{peers}\"]",
         "\"kv --id 1\"",
         "5:11: node.command: invalid type: string \"kv --id 1\", expected a sequence",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "\"kv\", \"--id\"",
         "\"kv\", 7",
         "5:18: node.command[1]: invalid type: integer `7`, expected a string",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "outcome = \"fail\"",
         "outcome = \"failed\"",
         "17:29: workload.register.write.answers[1].outcome: unknown variant `failed`, expected one of \
          `ok`, `fail`, `info`, `expired`",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "status = 409",
         "status = 4090",
         "17:14: workload.register.write.answers[1].status: 4090 is not an HTTP status; expected a status \
          from 100 to 599, a class such as \"2xx\", or a list of these",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "status = \"2xx\"",
         "status = \"2XX\"",
         "16:14: workload.register.write.answers[0].status: \"2XX\" is not a class of HTTP statuses; \
          expected a status from 100 to 599, a class such as \"2xx\", or a list of these",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "[200, \"3xx\"]",
         "[]",
         "8:47: node.ready.status: the list is empty; expected a status from 100 to 599, a class such \
@@ -235,43 +235,43 @@ fn a_field_of_the_wrong_kind_is_told_what_it_should_be() {
 }
 
 #[test]
-fn an_unknown_variable_is_told_with_those_of_its_place() {
-    is_refused(
-        SOUND,
+fn an_unknown_variable_error_lists_the_variables_of_the_field() {
+    assert_rejected(
+        VALID,
         "{index}",
         "{id}",
         "5:26: node.command[2]: unknown variable {id}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
          {peers} {others} {harness} {joins} {brace}",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "{data}",
         "{date}",
         "6:16: node.env.DATA: unknown variable {date}; expected one of {node} {index} {index0} {ip} {port} {data} {dir} {first} {count} \
          {peers} {others} {harness} {joins} {brace}",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "each = \"{ip}\"",
         "each = \"{data}\"",
         "7:18: node.peers.each: unknown variable {data}; expected one of {node} {index} {index0} {ip} {port} {joins}",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "http://{ip}/ready",
         "http://{key}/ready",
         "8:17: node.ready.url: unknown variable {key}; expected one of {node} {index} {index0} {ip} {port}",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "\"v\": {value}",
         "\"v\": {values}",
         "14:8: workload.register.write.body: unknown variable {values}; expected one of {node} {index} {index0} {ip} {port} {dir} {key} \
          {key_base64} {value} {value_base64} {old} {old_base64} {new} {new_base64} {steps} {from} {to} {amount} \
          {client} {request}",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "X-Key = \"{key}\"",
         "X-Key = \"{id}\"",
         "13:21: workload.register.write.headers.X-Key: unknown variable {id}; expected one of {node} {index} {index0} {ip} {port} {dir} \
@@ -281,41 +281,41 @@ fn an_unknown_variable_is_told_with_those_of_its_place() {
 }
 
 #[test]
-fn what_does_not_go_together_is_refused() {
-    is_refused(
-        SOUND,
+fn inconsistent_fields_are_rejected() {
+    assert_rejected(
+        VALID,
         "peers = { each = \"{ip}\", separator = \" \" }\n",
         "",
         "4:1: node: {peers} is used but not defined; add [node.peers], or `ports` to [node]",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "outcome = \"ok\"",
         "outcome = \"info\"",
         "15:11: workload.register.write.answers: no answer has outcome \"ok\", so the operation could \
          never succeed",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "error = \"/why\"",
         "value = \"/why\"",
         "17:3: workload.register.write.answers[1]: `value` and `empty` need outcome \"ok\"",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "outcome = \"ok\"",
         "outcome = \"ok\", error = \"/why\"",
         "16:3: workload.register.write.answers[0]: `error` needs outcome \"fail\" or \"info\"",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "error = \"/why\"",
         "error = \"why\"",
         "17:45: workload.register.write.answers[1].error: \"why\" is not a JSON pointer; an example is \
          \"/value\", and \"\" is the whole document",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "{ \"/done\" = true }",
         "{ \"/done\" = [true] }",
         "16:3: workload.register.write.answers[0]: where \"/done\": expected a string, a number, \
@@ -324,54 +324,54 @@ fn what_does_not_go_together_is_refused() {
 }
 
 #[test]
-fn what_could_not_be_carried_out_is_refused() {
-    is_refused(
-        SOUND,
+fn invalid_requests_and_commands_are_rejected() {
+    assert_rejected(
+        VALID,
         "method = \"PUT\"",
         "method = \"put\"",
         "11:10: workload.register.write.method: unknown method \"put\"; expected one of GET POST PUT PATCH \
          DELETE HEAD",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "http://{ip}:80/",
         "https://{ip}:80/",
         "12:7: workload.register.write.url: only URLs that begin with http:// are \
          supported",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "http://{ip}:80/",
         "http://{ip}:80000/",
         "12:7: workload.register.write.url: invalid URL: invalid port number",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "X-Key =",
         "\"X Key\" =",
         "13:13: workload.register.write.headers.X Key: \"X Key\" is not the name of an HTTP header; an \
          example is content-type",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "X-Key = \"{key}\"",
         "X-Key = \"a\\nb\"",
         "13:21: workload.register.write.headers.X-Key: a header value must be printable ASCII",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "status = [200, \"3xx\"]",
         "timeout_ms = 0",
         "8:9: node.ready: timeout_ms is 0; it must be from 1 to 3600000",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "[\"kv\", \"--id\", \"{index}\", \"--join\", \"{peers}\"]",
         "[]",
         "4:1: node: command is empty; list the program, then its arguments",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "DATA = ",
         "\"A=B\" = ",
         "4:1: node: env has an invalid name \"A=B\"; a name must not be empty or contain =",
@@ -379,13 +379,13 @@ fn what_could_not_be_carried_out_is_refused() {
 }
 
 #[test]
-fn the_ports_of_a_node_are_ports_and_each_is_named_once() {
+fn node_ports_must_be_valid_and_unique() {
     let ports = |system: System| system.layout(&["n1".to_owned()]).unwrap().remove(0).ports;
     assert_eq!(ports(System::parse(PAXOS, "paxos.toml").unwrap()), [7000, 7001]);
-    assert!(ports(System::parse(SOUND, "kv.toml").unwrap()).is_empty());
+    assert!(ports(System::parse(VALID, "kv.toml").unwrap()).is_empty());
     let with = |list: &str| {
-        let text = SOUND.replace("[node]\n", &format!("[node]\nports = {list}\n"));
-        System::parse(&text, "kv.toml").map_or_else(|told| told.to_string(), |it| format!("{:?}", ports(it)))
+        let text = VALID.replace("[node]\n", &format!("[node]\nports = {list}\n"));
+        System::parse(&text, "kv.toml").map_or_else(|error| error.to_string(), |it| format!("{:?}", ports(it)))
     };
     assert_eq!(with("[80]"), "[80]");
     assert!(

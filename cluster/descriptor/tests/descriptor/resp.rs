@@ -1,6 +1,6 @@
-//! Commands over RESP, what their replies mean, and what else a node of such a system has: files, a second program.
+//! RESP commands and the outcomes of their replies, plus node files and companion programs.
 
-use crate::{SOUND, is_refused};
+use crate::{VALID, assert_rejected};
 use descriptor::{NodeInfo, NodeVariables, Operations, ReadyProbe, RequestVariables, System};
 use protocols::CompletionKind;
 use protocols::resp::Reply;
@@ -9,8 +9,8 @@ use std::net::Ipv4Addr;
 
 const REDIS: &str = include_str!("../../../systems/redis.toml");
 
-/// A command over RESP in the place of the request of the sound descriptor.
-const SOUND_RESP: &str = r#"name = "kv"
+/// A valid descriptor that uses RESP instead of HTTP.
+const VALID_RESP: &str = r#"name = "kv"
 description = "A store"
 
 [node]
@@ -43,9 +43,9 @@ answers = [
 
 #[test]
 fn a_command_is_sent_word_by_word_and_its_replies_are_read() {
-    let system = System::parse(SOUND_RESP, "kv.toml").unwrap();
+    let system = System::parse(VALID_RESP, "kv.toml").unwrap();
     let Operations::Resp(operations) = system.operations("register").unwrap().unwrap() else {
-        panic!("it is asked over RESP");
+        panic!("expected RESP");
     };
     let operation = &operations["write"];
     let sent = operation.command(&RequestVariables {
@@ -131,7 +131,7 @@ fn redis_has_a_second_process_and_files_that_depend_on_the_node() {
         assert!(sentinel.contains("monitor main 10.0.0.1 6379 2"));
     }
     let ReadyProbe::Command { address, reply, .. } = redis.node.ready_probe(&of(2), hosts[1].1) else {
-        panic!("it is asked over RESP");
+        panic!("expected RESP");
     };
     assert_eq!(address.to_string(), "10.0.0.2:6379");
     let info = |text: &str| Reply::Bulk(text.to_owned());
@@ -141,47 +141,47 @@ fn redis_has_a_second_process_and_files_that_depend_on_the_node() {
 }
 
 #[test]
-fn what_belongs_to_the_other_protocol_is_refused() {
-    is_refused(
-        SOUND_RESP,
+fn fields_of_another_protocol_are_rejected() {
+    assert_rejected(
+        VALID_RESP,
         "reply = \"+OK\"",
         "status = 200",
         "21:1: workload.register.write: answers[0] has `status`, which is for HTTP; use `reply`, such as \
          \"+OK\"",
     );
-    is_refused(
-        SOUND,
+    assert_rejected(
+        VALID,
         "status = 409",
         "reply = \"-ERR\"",
         "10:1: workload.register.write: answers[1] has `reply`, which is for RESP; use `status`",
     );
-    is_refused(
-        SOUND_RESP,
+    assert_rejected(
+        VALID_RESP,
         "reply = \"+OK\"",
         "reply = \"OK\"",
         "25:13: workload.register.write.answers[0].reply: \"OK\" is not a reply; expected a reply with its \
          type: \"+OK\", \"-READONLY*\", \":1\", \"$*\" (a bulk string), \"*\" (an array), \"_\" (null), where * after the \
          type matches any text; or a list of these",
     );
-    is_refused(
-        SOUND_RESP,
+    assert_rejected(
+        VALID_RESP,
         "[\"SET\", \"{key}\", \"{value}\"]",
         "[]",
         "21:1: workload.register.write: command is empty; list its words, such as [\"GET\", \"{key}\"]",
     );
-    let mixed = SOUND_RESP.to_owned()
+    let mixed = VALID_RESP.to_owned()
         + "[workload.register.read]\nmethod = \"GET\"\nurl = \"http://{ip}\"\nanswers = [{ status = 200, outcome = \"ok\" }]\n";
-    let told = System::parse(&mixed, "kv.toml").unwrap().operations("register");
+    let result = System::parse(&mixed, "kv.toml").unwrap().operations("register");
     assert_eq!(
-        told.unwrap_err().to_string(),
+        result.unwrap_err().to_string(),
         "`read` uses HTTP and `write` uses RESP; all functions of a workload need the same protocol"
     );
 }
 
 #[test]
 fn a_file_of_a_node_cannot_be_outside_of_its_data() {
-    is_refused(
-        SOUND_RESP,
+    assert_rejected(
+        VALID_RESP,
         "path = \"{data}/kv.conf\"",
         "path = \"/etc/passwd\"",
         "4:1: node: [[node.file]] \"/etc/passwd\" would change this machine; write a path below {data}/, such as \
@@ -196,8 +196,8 @@ fn a_file_of_a_node_cannot_be_outside_of_its_data() {
         "{dir}/x",
         "x",
     ] {
-        is_refused(
-            SOUND_RESP,
+        assert_rejected(
+            VALID_RESP,
             "path = \"{data}/kv.conf\"",
             &format!("path = \"{path}\""),
             &format!(
@@ -206,8 +206,8 @@ fn a_file_of_a_node_cannot_be_outside_of_its_data() {
             ),
         );
     }
-    is_refused(
-        SOUND_RESP,
+    assert_rejected(
+        VALID_RESP,
         "name = \"watcher\"",
         "name = \"../watcher\"",
         "12:1: node.also[0]: invalid name \"../watcher\"; it names log files, so use 1 to 32 characters of \

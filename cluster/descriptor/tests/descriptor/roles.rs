@@ -70,7 +70,7 @@ fn each_role_has_its_command_and_a_node_can_override_it() {
 }
 
 #[test]
-fn nodes_start_after_those_that_they_wait_for() {
+fn nodes_start_after_their_dependencies() {
     let system = System::parse(ROLES, "roles.toml").unwrap();
     let layout = system.layout(&system.default_nodes()).unwrap();
     let groups = system.start_groups(&layout).unwrap();

@@ -1,6 +1,6 @@
-//! SQL statements, what their results and errors mean, and what a server of such a system needs.
+//! SQL statements, the outcomes of their results and errors, and the node settings for SQL servers.
 
-use crate::is_refused;
+use crate::assert_rejected;
 use descriptor::{
     NodeInfo, NodeVariables, Operations, PrimaryProbe, ReadyProbe, RequestVariables, Settings, SqlOperation,
     StopSignal, System,
@@ -13,8 +13,8 @@ use std::net::Ipv4Addr;
 
 const POSTGRES: &str = include_str!("../../../systems/postgres.toml");
 
-/// A small sound descriptor, to be broken by replacing something in it.
-const SOUND_SQL: &str = r#"name = "db"
+/// A small valid descriptor. Tests make it invalid by replacing a part.
+const VALID_SQL: &str = r#"name = "db"
 description = "A database"
 
 [node]
@@ -76,7 +76,7 @@ fn error(sqlstate: &str) -> Result<Vec<StatementResult>, ServerError> {
 
 #[test]
 fn keys_and_values_become_literals() {
-    let operations = operations(SOUND_SQL, "cas-register");
+    let operations = operations(VALID_SQL, "cas-register");
     let write = request(&operations["write"], "1'; --", &json!("it's"));
     assert_eq!(
         write.statements,
@@ -95,8 +95,8 @@ fn keys_and_values_become_literals() {
 }
 
 #[test]
-fn the_number_of_rows_decides_and_the_value_is_in_them() {
-    let operations = operations(SOUND_SQL, "cas-register");
+fn the_row_count_determines_the_outcome_and_rows_hold_the_value() {
+    let operations = operations(VALID_SQL, "cas-register");
     let judge = |f: &str, results: Vec<StatementResult>| {
         let Completion { kind, value, .. } = operations[f].judge(&Ok(results), &Value::Null);
         (kind, value)
@@ -127,7 +127,7 @@ fn the_number_of_rows_decides_and_the_value_is_in_them() {
 
 #[test]
 fn an_error_is_a_failure_only_if_nothing_can_have_been_committed() {
-    let operations = operations(SOUND_SQL, "cas-register");
+    let operations = operations(VALID_SQL, "cas-register");
     for (f, sqlstate, kind, rule) in [
         (
             "write",
@@ -159,7 +159,7 @@ fn an_error_is_a_failure_only_if_nothing_can_have_been_committed() {
             CompletionKind::Info,
             "default: sqlstate 40003, so info",
         ),
-        // A rule outranks the default.
+        // A rule overrides the default.
         (
             "cas",
             "23505",
@@ -192,7 +192,7 @@ fn a_transaction_has_a_statement_for_each_step() {
 }
 
 #[test]
-fn steps_on_lists_have_keys_of_their_own_and_transfers_two_accounts() {
+fn list_steps_have_separate_keys_and_transfers_use_two_accounts() {
     let txn = &operations(POSTGRES, "txn")["txn"];
     let steps = json!([["r", 5, null], ["append", 6, 7]]);
     let statements = request(txn, "1", &steps).statements;
@@ -229,7 +229,7 @@ fn the_level_of_transactions_follows_the_settings() {
 }
 
 #[test]
-fn postgres_is_asked_in_sql_and_its_first_node_starts_alone() {
+fn postgres_uses_sql_probes_and_its_first_node_starts_alone() {
     let settings = Settings::parse(&["synchronous_commit=remote_apply".to_owned()]).unwrap();
     let system = System::parse_with(POSTGRES, "postgres.toml", &settings).unwrap();
     let hosts = [
@@ -260,17 +260,17 @@ fn postgres_is_asked_in_sql_and_its_first_node_starts_alone() {
     );
     let url = "postgres://postgres@10.0.0.2:5432/postgres";
     let ReadyProbe::Sql { url: ready_url, .. } = system.node.ready_probe(&of(2), hosts[1].1) else {
-        panic!("it is asked in SQL");
+        panic!("expected an SQL probe");
     };
     let Some(PrimaryProbe::Sql(primary_url, question)) = system.node.primary_probe(&of(2), hosts[1].1) else {
-        panic!("it is asked in SQL");
+        panic!("expected an SQL probe");
     };
     assert_eq!((ready_url.as_str(), primary_url.as_str()), (url, url));
     assert_eq!(question, "SELECT NOT pg_is_in_recovery()");
 }
 
 #[test]
-fn statements_that_would_not_do_what_they_say_are_refused() {
+fn invalid_sql_operations_are_rejected() {
     let write = "sql = \"INSERT INTO t VALUES ({key}, {value})\"";
     for (to, words) in [
         (
@@ -308,16 +308,16 @@ fn statements_that_would_not_do_what_they_say_are_refused() {
             "9:1: workload.cas-register.write: `isolation` is for SQL and needs `sql`",
         ),
     ] {
-        is_refused(SOUND_SQL, write, to, words);
+        assert_rejected(VALID_SQL, write, to, words);
     }
-    is_refused(
-        SOUND_SQL,
+    assert_rejected(
+        VALID_SQL,
         "rows = 0",
         "status = 200",
         "12:1: workload.cas-register.cas: answers[2] has `status`, which is for HTTP; use `rows` or `sqlstate`",
     );
-    is_refused(
-        SOUND_SQL,
+    assert_rejected(
+        VALID_SQL,
         "\"57014\"",
         "\"5701\"",
         "15:23: workload.cas-register.cas.answers[0].sqlstate[1]: \"5701\" is not an SQLSTATE; expected an SQLSTATE such \
@@ -327,19 +327,19 @@ fn statements_that_would_not_do_what_they_say_are_refused() {
 
 #[test]
 fn statements_need_a_database() {
-    is_refused(
-        SOUND_SQL,
+    assert_rejected(
+        VALID_SQL,
         "database = { url = \"postgres://me@{ip}/db\" }\n",
         "",
-        "4:1: node: ready.sql needs [node.database], whose `url` tells how to connect",
+        "4:1: node: ready.sql needs [node.database], with the `url` to connect to",
     );
-    is_refused(
-        SOUND_SQL,
+    assert_rejected(
+        VALID_SQL,
         "postgres://me@{ip}/db",
         "postgres://{ip}/db",
         "6:20: node.database.url: the URL has no user; an example is postgres://postgres@{ip}:5432/postgres",
     );
-    let without = SOUND_SQL
+    let without = VALID_SQL
         .replace("database = { url = \"postgres://me@{ip}/db\" }\n", "")
         .replace("sql = \"SELECT 1\"", "url = \"http://{ip}/\"");
     let refused = System::parse(&without, "db.toml")

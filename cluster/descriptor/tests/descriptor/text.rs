@@ -1,4 +1,4 @@
-//! Operations that are a text or a command, rules for plain text, and variables inside JSON strings.
+//! Raw text and command operations, rules for plain text, and variables inside JSON strings.
 
 use super::requests;
 use descriptor::{DescriptorError, Transport, Values};

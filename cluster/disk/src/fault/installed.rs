@@ -17,13 +17,13 @@ use std::time::Duration;
 pub(super) struct InstalledFault {
     pub(super) id: u64,
     pub(super) effect: DiskEffect,
-    /// Wrong blocks are only in files whose path it matches.
+    /// Corrupt and stale blocks occur only in files whose path matches this pattern.
     files: Option<Regex>,
     pub(super) seen: AtomicU64,
     pub(super) affected: AtomicU64,
     pub(super) delayed_ns: AtomicU64,
     pub(super) state: Mutex<FaultState>,
-    /// Random numbers per block.
+    /// The generator for per-block decisions.
     pub(super) blocks: ChaCha8Rng,
 }
 
@@ -37,7 +37,7 @@ impl InstalledFault {
     /// Creates a fault on a disk with this seed.
     pub(super) fn new(id: u64, effect: DiskEffect, files: Option<Regex>, seed: u64) -> InstalledFault {
         let mut random = ChaCha8Rng::seed_from_u64(seed);
-        // Disk faults use even streams, power failures odd ones.
+        // Disk faults use even stream numbers, and power failures use odd stream numbers.
         random.set_stream(2 * id);
         let blocks = ChaCha8Rng::seed_from_u64(random.random());
         InstalledFault {
@@ -55,7 +55,7 @@ impl InstalledFault {
         }
     }
 
-    /// Whether the blocks of the file with this path may be wrong.
+    /// Whether the fault's file pattern selects this path.
     pub(super) fn is_in(&self, path: impl Fn() -> String) -> bool {
         self.files
             .as_ref()
@@ -79,8 +79,8 @@ impl InstalledFault {
         }
     }
 
-    /// Draws for a block. Returns a random number that selects one of its bits, if the fault
-    /// affects the block.
+    /// Decides whether the fault affects a block. If so, returns a random number that selects one of the
+    /// block's bits.
     pub(super) fn draw_block(&self, file: FileId, block: u64, per_mille: u16) -> Option<u64> {
         let mut random = self.blocks.clone();
         random.set_stream(file);
@@ -116,7 +116,7 @@ impl InstalledFault {
         is_wrong
     }
 
-    /// Replaces stale blocks by their old content. Returns whether this changed any.
+    /// Replaces stale blocks with their old content. Returns whether any byte changed.
     pub(super) fn restore_stale(&self, file: FileId, range: &Range<u64>, bytes: &mut [u8]) -> bool {
         let state = self.state();
         let mut is_wrong = false;
@@ -128,7 +128,7 @@ impl InstalledFault {
             let (from, to) = (start.max(range.start), (start + BLOCK_BYTES).min(range.end));
             let to_index = |at: u64| usize::try_from(at).expect("it is within the buffer");
             let part = &mut bytes[to_index(from - range.start)..to_index(to - range.start)];
-            // Bytes that the file did not have yet are zero.
+            // Bytes beyond the old end of the file read as zero.
             let before = (from - start..to - start).map(|at| old.get(to_index(at)).copied().unwrap_or(0));
             for (byte, before) in part.iter_mut().zip(before) {
                 is_wrong |= *byte != before;

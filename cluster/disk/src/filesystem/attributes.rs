@@ -67,8 +67,8 @@ pub fn attributes(stat: &FileStat) -> FileAttr {
     }
 }
 
-/// The answer for a missing name: an entry with number 0.
-pub fn nothing() -> FileAttr {
+/// The attributes for a negative lookup: an entry with inode number 0.
+pub fn negative_entry() -> FileAttr {
     FileAttr {
         ino: INodeNo(0),
         size: 0,

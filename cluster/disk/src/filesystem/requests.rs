@@ -1,6 +1,6 @@
-//! The kernel's requests, translated into operations on the volume, and their results into replies.
+//! Translates FUSE requests into volume operations, and their results into replies.
 
-use super::attributes::{attributes, kind, nothing, time};
+use super::attributes::{attributes, kind, negative_entry, time};
 use super::{FuseVolume, REQUEST_BYTES_MAX};
 use crate::fault::Request;
 use crate::volume::{Attributes, Entry, Kind, Owner, Volume};
@@ -21,7 +21,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 /// How long the kernel may cache names and attributes.
-const REMEMBERED: Duration = Duration::from_secs(24 * 60 * 60);
+const CACHE_TTL: Duration = Duration::from_secs(24 * 60 * 60);
 
 thread_local! {
     /// A read buffer per thread, as large as the largest read so far.
@@ -33,7 +33,7 @@ impl Filesystem for FuseVolume {
         config
             .set_max_write(REQUEST_BYTES_MAX)
             .map_err(|max| io::Error::other(format!("the kernel limits writes to {max} bytes")))?;
-        // An older kernel that lacks one of these does not need it.
+        // An older kernel that lacks one of these capabilities does not need it.
         for capability in [
             InitFlags::FUSE_PARALLEL_DIROPS,
             InitFlags::FUSE_HANDLE_KILLPRIV_V2,
@@ -47,13 +47,13 @@ impl Filesystem for FuseVolume {
     fn lookup(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
         match self.with_power(|volume| volume.lookup(parent.0, name)) {
             // The kernel also caches that a name does not exist.
-            Err(Errno::ENOENT) => reply.entry(&REMEMBERED, &nothing(), Generation(0)),
-            entry => answer_entry(entry, reply),
+            Err(Errno::ENOENT) => reply.entry(&CACHE_TTL, &negative_entry(), Generation(0)),
+            entry => reply_entry(entry, reply),
         }
     }
 
     fn forget(&self, _: &fuser::Request, inode: INodeNo, lookups: u64) {
-        // Without power there are no lookups left to count.
+        // After a power cut, lookup counts no longer matter.
         let _ = self.with_power(|volume| {
             volume.forget(inode.0, lookups);
             Ok(())
@@ -61,7 +61,7 @@ impl Filesystem for FuseVolume {
     }
 
     fn getattr(&self, _: &fuser::Request, inode: INodeNo, _: Option<FileHandle>, reply: ReplyAttr) {
-        answer_attributes(self.with_power(|volume| volume.stat(inode.0)), reply);
+        reply_attributes(self.with_power(|volume| volume.stat(inode.0)), reply);
     }
 
     fn setattr(
@@ -96,7 +96,7 @@ impl Filesystem for FuseVolume {
         } else {
             self.with_power(set)
         };
-        answer_attributes(stat, reply);
+        reply_attributes(stat, reply);
     }
 
     fn readlink(&self, _: &fuser::Request, inode: INodeNo, reply: ReplyData) {
@@ -117,7 +117,7 @@ impl Filesystem for FuseVolume {
         reply: ReplyEntry,
     ) {
         let created = self.create_entry(parent, name, Kind::Node(mode, device), owner(request));
-        answer_entry(created, reply);
+        reply_entry(created, reply);
     }
 
     fn mkdir(
@@ -130,7 +130,7 @@ impl Filesystem for FuseVolume {
         reply: ReplyEntry,
     ) {
         let created = self.create_entry(parent, name, Kind::Directory(mode), owner(request));
-        answer_entry(created, reply);
+        reply_entry(created, reply);
     }
 
     fn symlink(
@@ -142,17 +142,17 @@ impl Filesystem for FuseVolume {
         reply: ReplyEntry,
     ) {
         let created = self.create_entry(parent, name, Kind::Symlink(target), owner(request));
-        answer_entry(created, reply);
+        reply_entry(created, reply);
     }
 
     fn unlink(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let removed = self.change_name(|volume| volume.remove(parent.0, name, false));
-        answer(removed, reply);
+        reply_empty(removed, reply);
     }
 
     fn rmdir(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
         let removed = self.change_name(|volume| volume.remove(parent.0, name, true));
-        answer(removed, reply);
+        reply_empty(removed, reply);
     }
 
     fn rename(
@@ -168,7 +168,7 @@ impl Filesystem for FuseVolume {
         let flags = nix::fcntl::RenameFlags::from_bits_retain(flags.bits());
         let renamed =
             self.change_name(|volume| volume.rename((parent.0, name), (new_parent.0, new_name), flags));
-        answer(renamed, reply);
+        reply_empty(renamed, reply);
     }
 
     fn link(&self, _: &fuser::Request, inode: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
@@ -176,7 +176,7 @@ impl Filesystem for FuseVolume {
             self.faults.check_space(true)?;
             volume.link(inode.0, parent.0, name)
         });
-        answer_entry(linked, reply);
+        reply_entry(linked, reply);
     }
 
     fn open(&self, _: &fuser::Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -207,7 +207,7 @@ impl Filesystem for FuseVolume {
             Ok(entry) => {
                 let attributes = attributes(&entry.stat);
                 reply.created(
-                    &REMEMBERED,
+                    &CACHE_TTL,
                     &attributes,
                     Generation(0),
                     FileHandle(0),
@@ -266,7 +266,7 @@ impl Filesystem for FuseVolume {
     }
 
     fn flush(&self, _: &fuser::Request, _: INodeNo, _: FileHandle, _: LockOwner, reply: ReplyEmpty) {
-        // Nothing to do on close. After this reply the kernel never asks again.
+        // There is nothing to do on close. After ENOSYS, the kernel stops sending flush requests.
         reply.error(fuser::Errno::ENOSYS);
     }
 
@@ -284,16 +284,16 @@ impl Filesystem for FuseVolume {
             volume.release(inode.0);
             Ok(())
         });
-        answer(released, reply);
+        reply_empty(released, reply);
     }
 
     fn fsync(&self, _: &fuser::Request, inode: INodeNo, _: FileHandle, data_only: bool, reply: ReplyEmpty) {
-        answer(self.sync_file(inode.0, data_only), reply);
+        reply_empty(self.sync_file(inode.0, data_only), reply);
     }
 
     fn fsyncdir(&self, _: &fuser::Request, inode: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
         let synced = self.with_faults(Request::Sync, |_| (), |volume| volume.sync_dir(inode.0));
-        answer(synced, reply);
+        reply_empty(synced, reply);
     }
 
     fn opendir(&self, _: &fuser::Request, inode: INodeNo, _: OpenFlags, reply: ReplyOpen) {
@@ -399,7 +399,7 @@ impl Filesystem for FuseVolume {
                 volume.allocate(inode.0, mode, offset, len)
             },
         );
-        answer(allocated, reply);
+        reply_empty(allocated, reply);
     }
 
     fn lseek(
@@ -423,23 +423,23 @@ impl Filesystem for FuseVolume {
     }
 }
 
-fn answer(result: Result<(), Errno>, reply: ReplyEmpty) {
+fn reply_empty(result: Result<(), Errno>, reply: ReplyEmpty) {
     match result {
         Ok(()) => reply.ok(),
         Err(error) => reply.error(fuse_errno(error)),
     }
 }
 
-fn answer_entry(result: Result<Entry, Errno>, reply: ReplyEntry) {
+fn reply_entry(result: Result<Entry, Errno>, reply: ReplyEntry) {
     match result {
-        Ok(entry) => reply.entry(&REMEMBERED, &attributes(&entry.stat), Generation(0)),
+        Ok(entry) => reply.entry(&CACHE_TTL, &attributes(&entry.stat), Generation(0)),
         Err(error) => reply.error(fuse_errno(error)),
     }
 }
 
-fn answer_attributes(result: Result<FileStat, Errno>, reply: ReplyAttr) {
+fn reply_attributes(result: Result<FileStat, Errno>, reply: ReplyAttr) {
     match result {
-        Ok(stat) => reply.attr(&REMEMBERED, &attributes(&stat)),
+        Ok(stat) => reply.attr(&CACHE_TTL, &attributes(&stat)),
         Err(error) => reply.error(fuse_errno(error)),
     }
 }

@@ -1,8 +1,8 @@
 //! Compares the volume with a model: random operations, followed by a power failure.
 //!
-//! The model knows the possible values of every byte, and which directory changes are durable. It
-//! works in the opposite direction: the volume *undoes* changes, the model *redoes* the durable
-//! ones on an empty tree.
+//! The model knows the possible values of every byte, and which directory changes are durable. It works in
+//! the opposite direction: the volume *undoes* changes, while the model *redoes* the durable changes on an
+//! empty tree.
 //!
 //! Read next: `run` for the steps, `state` for the model.
 
@@ -16,7 +16,7 @@ use run::{Run, Step, steps};
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-/// The tree in a directory: files with content, directories without.
+/// Reads a directory tree. Files map to their content, and directories to `None`.
 fn read_tree(dir: &Path) -> BTreeMap<PathBuf, Option<Vec<u8>>> {
     let mut found = BTreeMap::new();
     let mut pending = vec![dir.to_owned()];
@@ -42,7 +42,7 @@ fn check(steps: &[Step], policy: LossPolicy, seed: u64) -> Result<(), TestCaseEr
         run.step(step);
         once_durable.extend(run.model.tree(0).into_values().flatten());
     }
-    // Whatever the detailed rules are, a rename alone never loses a durable file.
+    // Regardless of the detailed rules, a rename alone never loses a durable file.
     let durable: BTreeSet<Id> = run.model.tree(0).into_values().flatten().collect();
     for file in once_durable {
         prop_assert!(
@@ -52,11 +52,11 @@ fn check(steps: &[Step], policy: LossPolicy, seed: u64) -> Result<(), TestCaseEr
     }
     let unsynced = run.model.changes.iter().filter(|(_, durable)| !durable).count();
     let lost = run
-        .scene
+        .fixture
         .volume
         .lose_unsynced(&mut LossDraw::new(policy, seed, 0))
         .unwrap();
-    let found = read_tree(&run.scene.data());
+    let found = read_tree(&run.fixture.data());
     let names: Vec<&PathBuf> = found.keys().collect();
     let most_kept = if policy == LossPolicy::Everything {
         0
@@ -72,7 +72,7 @@ fn check(steps: &[Step], policy: LossPolicy, seed: u64) -> Result<(), TestCaseEr
             "found {names:?}, synced was {durable:?}"
         )));
     };
-    // Several trees can have the same names; one of them must also fit the contents.
+    // Several trees can have the same names. At least one of these trees must also match the contents.
     let fits = |tree: &BTreeMap<PathBuf, Option<Id>>| -> Result<(), String> {
         for (path, inode) in tree {
             let Some(inode) = inode else { continue };
@@ -99,15 +99,15 @@ fn check(steps: &[Step], policy: LossPolicy, seed: u64) -> Result<(), TestCaseEr
             "nothing lost, but not as it was"
         );
     }
-    let removed = std::fs::read_dir(run.scene.dir.path().join("removed"))
+    let removed = std::fs::read_dir(run.fixture.dir.path().join("removed"))
         .unwrap()
         .count();
     prop_assert_eq!(removed, 0, "nothing is left of what was removed");
     Ok(())
 }
 
-/// Found by the random test below: a file that is moved into a directory needs only the directory's
-/// current location, not its earlier ones.
+/// Found by the random test below: a file that is moved into a directory depends only on the directory's
+/// current location, not on earlier locations.
 #[test]
 fn the_original_location_of_a_moved_directory_need_not_survive() {
     let steps = [

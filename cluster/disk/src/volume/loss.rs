@@ -15,8 +15,8 @@ use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 
 impl Volume {
-    /// Simulates a power failure: turns the directory into a state that a disk could hold. Nothing
-    /// else may use the volume, neither meanwhile nor afterwards.
+    /// Simulates a power failure: turns the directory into a state that a real disk could hold. The volume
+    /// must not be used concurrently or afterwards.
     pub fn lose_unsynced(&self, draw: &mut LossDraw) -> Result<Lost, Errno> {
         let mut state = self.write_state();
         let mut lost = Lost::default();
@@ -36,7 +36,7 @@ impl Volume {
 }
 
 impl State {
-    /// Must come before any name is restored, because files are reached by their current names.
+    /// Must run before any rename is undone, because files are opened by their current names.
     fn lose_contents(
         &mut self,
         draw: &mut LossDraw,
@@ -114,7 +114,7 @@ impl State {
         Ok(())
     }
 
-    /// Deletes something from the trash. Returns the number of entries below it. Nested directories
+    /// Recursively deletes an entry of the trash. Returns the number of entries below it. Nested directories
     /// are first moved up into the trash, so that their depth does not matter.
     fn delete_tree(&mut self, name: OsString) -> Result<u64, Errno> {
         let mut entries = 0;

@@ -1,4 +1,4 @@
-//! Changes of directories: create, remove, rename and link, and what happens once they are durable.
+//! Directory changes (create, remove, rename and link), and the cleanup once they are durable.
 
 use super::{Body, Entry, Id, Node, ROOT, State, TRASH, Volume, check_name, lock, open_dir};
 use crate::journal::{Change, Child, Location, Unlinked};
@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// A file or directory to create.
 #[derive(Debug, Clone, Copy)]
 pub enum Kind<'a> {
-    /// A file with these permissions, which is then open.
+    /// A regular file with these permissions, which is also opened.
     File(u32),
     /// A directory with these permissions.
     Directory(u32),
@@ -36,7 +36,7 @@ pub struct Owner {
 }
 
 impl Volume {
-    /// Creates a file or directory. The kernel knows it from then on.
+    /// Creates a file or directory, and counts one lookup of it.
     pub fn create(&self, parent: Id, name: &OsStr, kind: Kind<'_>, owner: Owner) -> Result<Entry, Errno> {
         let mut state = self.write_state();
         let dir = state.dir(parent)?;
@@ -64,7 +64,7 @@ impl Volume {
         Ok(entry)
     }
 
-    /// Adds a name to a file.
+    /// Creates a hard link.
     pub fn link(&self, id: Id, parent: Id, name: &OsStr) -> Result<Entry, Errno> {
         let mut state = self.write_state();
         let dir = state.dir(parent)?;
@@ -83,7 +83,7 @@ impl Volume {
         Ok(entry)
     }
 
-    /// Removes a name, either of an empty directory or of anything else.
+    /// Implements rmdir if `directory` is true, and unlink otherwise.
     pub fn remove(&self, parent: Id, name: &OsStr, directory: bool) -> Result<(), Errno> {
         let mut state = self.write_state();
         let dir = state.dir(parent)?;
@@ -161,8 +161,7 @@ impl State {
         })
     }
 
-    /// Moves a file or directory to another name and replaces what is there. Returns `None` if
-    /// nothing was to be done.
+    /// Renames a file or directory, replacing any existing target. Returns `None` if the rename is a no-op.
     fn move_to(
         &mut self,
         (from, source): (Location, FileStat),
@@ -176,7 +175,7 @@ impl State {
                 return Err(Errno::EEXIST);
             }
             if target.st_ino == source.st_ino {
-                // Two names of the same file: POSIX leaves both.
+                // If both names refer to the same file, POSIX keeps both.
                 return Ok(None);
             }
             match (child.is_dir, is_dir(target.st_mode)) {
@@ -220,14 +219,14 @@ impl State {
         )
     }
 
-    /// Releases what durable changes have removed.
+    /// Frees the trash entries of removals that have become durable.
     pub(super) fn release_durable(&mut self, durable: Vec<Change>, store: &UndoStore) {
         for unlinked in durable.iter().filter_map(Change::unlinked) {
             self.unsynced_trash.remove(&unlinked.trash_number);
             let trash = trash_location(unlinked.trash_number);
             let node = self.nodes.get(&unlinked.child.id);
             if node.is_some_and(|node| node.names.contains(&trash)) {
-                // It may still be open, and then the trash has its only name.
+                // The file may still be open. Its only name is then in the trash.
                 self.release_unused(unlinked.child.id, store);
             } else {
                 self.delete_from_trash(&trash, unlinked.child.is_dir);
@@ -235,8 +234,8 @@ impl State {
         }
     }
 
-    /// Forgets a file that is no longer needed: the kernel has forgotten it, or it is removed for
-    /// good.
+    /// Drops a file that is no longer needed, because the kernel has forgotten it or it is permanently
+    /// removed.
     pub(super) fn release_unused(&mut self, id: Id, store: &UndoStore) {
         let Some(node) = self.nodes.get(&id) else {
             return;
@@ -256,8 +255,8 @@ impl State {
             .filter(|name| name.dir == TRASH)
             .cloned()
             .partition(is_restorable);
-        // If the file has further names that are not known here, its old bytes must be kept,
-        // because it can still be reverted.
+        // If the file has other hard links that are not known here, keep its old bytes, because it can still
+        // be reverted.
         let mut names_left = node.names.len();
         let has_unknown_names = !is_dir
             && !deletable.is_empty()
@@ -300,7 +299,7 @@ impl State {
         Ok(unlinked)
     }
 
-    /// Moves something back from the trash.
+    /// Moves an entry back from the trash.
     pub(super) fn restore_from_trash(&mut self, unlinked: Unlinked, to: &Location) -> Result<(), Errno> {
         let trash = trash_location(unlinked.trash_number);
         self.rename_at(&trash, to, RenameFlags::RENAME_NOREPLACE)?;
@@ -314,13 +313,12 @@ impl State {
         if let Some(node) = self.nodes.get_mut(&id) {
             node.names.retain(|name| name != from && name != to);
             node.names.push(to.clone());
-            // Names in the trash come last, so that the first name is a visible one if there is
-            // any.
+            // Sort names in the trash last, so that the first name is visible if any name is.
             node.names.sort_by_key(|name| name.dir == TRASH);
         }
     }
 
-    /// A directory and its parents, without the root.
+    /// A directory and its ancestors, excluding the root.
     fn with_parents(&self, dir: Id) -> Vec<Id> {
         let above = |dir: &Id| Some(self.nodes.get(dir)?.names.first()?.dir);
         std::iter::successors(Some(dir), above)
@@ -328,7 +326,7 @@ impl State {
             .collect()
     }
 
-    /// The file with this inode number, whether it is known or not.
+    /// The file with this backing inode number, even if it is not registered.
     fn child_with_inode(&self, inode: u64, is_dir: bool) -> Child {
         let id = self.ids.get(&inode).copied().unwrap_or(inode);
         Child { id, is_dir }
@@ -398,13 +396,13 @@ fn create_at(dir: &OwnedFd, name: &OsStr, kind: Kind<'_>) -> Result<Option<File>
     Ok(None)
 }
 
-/// Sets the owner of a new file, and the permissions that the caller's umask left, not those that
-/// ours left.
+/// Sets the owner of a new file, and the permissions that result from the caller's umask instead of this
+/// process's umask.
 fn set_owner_and_mode(dir: &OwnedFd, name: &OsStr, kind: Kind<'_>, owner: Owner) -> Result<(), Errno> {
     let uid = (owner.uid != geteuid().as_raw()).then(|| Uid::from_raw(owner.uid));
     let gid = (owner.gid != getegid().as_raw()).then(|| Gid::from_raw(owner.gid));
     if uid.is_some() || gid.is_some() {
-        // A directory with the setgid bit passes on its own group.
+        // A new file inherits the group of a setgid directory.
         let inherits = fstatat(dir, ".", AtFlags::empty())?.st_mode & Mode::S_ISGID.bits() != 0;
         fchownat(
             dir,
@@ -426,7 +424,7 @@ fn set_owner_and_mode(dir: &OwnedFd, name: &OsStr, kind: Kind<'_>, owner: Owner)
     Ok(())
 }
 
-/// Checks that a directory is empty. Moving it to the trash would not check that, unlike a removal.
+/// Checks that a directory is empty. Unlike rmdir, a move to the trash does not check this.
 fn refuse_non_empty(dir: &OwnedFd, name: &OsStr) -> Result<(), Errno> {
     for entry in Dir::from_fd(open_dir(dir, name)?)?.iter() {
         let entry = entry?;

@@ -18,19 +18,19 @@ pub(super) struct State {
     pub(super) root: Arc<OwnedFd>,
     pub(super) trash: Arc<OwnedFd>,
     pub(super) nodes: HashMap<Id, Node>,
-    /// Numbers by inode of the backing file system, except for removed files.
+    /// Maps backing inode numbers to IDs, except for removed files.
     pub(super) ids: HashMap<u64, Id>,
     pub(super) journal: Journal,
     /// Number of entries ever moved to the trash.
     pub(super) trash_count: u64,
-    /// Trash entries whose removal is not synced.
+    /// Trash entries of unsynced removals.
     pub(super) unsynced_trash: HashSet<u64>,
 }
 
 #[derive(Debug)]
 pub(super) struct Node {
     pub(super) inode: u64,
-    /// How often the kernel looked it up without forgetting it.
+    /// The kernel's lookup count.
     pub(super) lookups: u64,
     pub(super) body: Body,
     /// The known names, at least one.
@@ -46,7 +46,7 @@ pub(super) enum Body {
 
 #[derive(Debug)]
 pub(super) struct OpenFile {
-    /// Present while the file is open, and shared by all who have it open.
+    /// Present while the file is open, and shared by all open handles.
     pub(super) file: Option<Arc<File>>,
     pub(super) opens: u64,
     pub(super) content: Content,
@@ -81,8 +81,8 @@ impl State {
         let kind = SFlag::from_bits_truncate(stat.st_mode) & SFlag::S_IFMT;
         let body = if kind == SFlag::S_IFDIR {
             let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
-            // A sync requires a descriptor that is open for reading. That needs a permission that
-            // O_PATH does not need.
+            // A sync requires a descriptor that is open for reading. Without read permission, fall back to
+            // O_PATH.
             let readable = OFlag::O_RDONLY | OFlag::O_DIRECTORY | OFlag::O_NOFOLLOW | OFlag::O_CLOEXEC;
             let dir = self.dir(location.dir)?;
             let fd = openat(&*dir, location.name.as_os_str(), readable, Mode::empty())
@@ -146,7 +146,7 @@ impl State {
         fstatat(dir, name, AtFlags::AT_SYMLINK_NOFOLLOW)
     }
 
-    /// A directory and a name in it that lead to a file.
+    /// The parent directory and the name of a file.
     pub(super) fn name_of(&self, id: Id) -> Result<(Arc<OwnedFd>, &OsStr), Errno> {
         if id == ROOT {
             return Ok((Arc::clone(&self.root), OsStr::new(".")));
@@ -188,7 +188,7 @@ impl State {
         }
     }
 
-    /// Opens a file for reading and writing where permitted, because saving old bytes reads what a
+    /// Opens a file for reading and writing if permitted. Saving old bytes needs read access even if the
     /// program only writes.
     pub(super) fn open_backing(&self, id: Id) -> Result<File, Errno> {
         let (dir, name) = self.name_of(id)?;

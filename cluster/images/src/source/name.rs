@@ -1,6 +1,6 @@
-//! Names of images, by the rules of Docker.
+//! Image names, following Docker's rules.
 //!
-//! `redis` is short for `docker.io/library/redis:latest`. The grammar is that of
+//! `redis` is short for `docker.io/library/redis:latest`. The grammar follows
 //! [`distribution/reference`](https://pkg.go.dev/github.com/distribution/reference).
 
 use std::fmt;
@@ -9,10 +9,10 @@ use std::str::FromStr;
 
 use crate::digest::Digest;
 
-/// The registry of names without one.
+/// The registry for names that do not specify one.
 const DEFAULT_REGISTRY: &str = "docker.io";
 
-/// A name as `docker pull` takes it.
+/// An image reference, as accepted by `docker pull`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Name {
     typed: String,
@@ -23,7 +23,7 @@ pub struct Name {
 }
 
 impl Name {
-    /// The whole name, in which equal images are equal: `docker.io/library/redis:7`.
+    /// The fully qualified name, which is the same for all spellings of a name: `docker.io/library/redis:7`.
     pub(crate) fn canonical(&self) -> String {
         match &self.digest {
             Some(digest) => self.pinned(digest),
@@ -31,12 +31,12 @@ impl Name {
         }
     }
 
-    /// The text that names exactly the image with this digest.
+    /// A reference that pins the image to this digest.
     pub(crate) fn pinned(&self, digest: &Digest) -> String {
         format!("{}/{}@{digest}", self.registry, self.repository)
     }
 
-    /// Where the registry's API is: over plain HTTP only on this machine.
+    /// The base URL of the registry's API. Plain HTTP is used only for registries on this machine.
     pub(crate) fn server(&self) -> String {
         match self.registry.as_str() {
             DEFAULT_REGISTRY => "https://registry-1.docker.io".to_owned(),
@@ -86,7 +86,7 @@ impl FromStr for Name {
             return Err("the registry must be a host, with or without a port");
         }
         if path.bytes().any(|b| b.is_ascii_uppercase()) {
-            return Err("names of images have no capital letters");
+            return Err("image names must be lower case");
         }
         if repository.len() > 255 || !repository.split('/').all(is_component) {
             return Err("a name has letters and digits, separated by `/`, `.`, `-` or `_`");
@@ -107,7 +107,7 @@ impl FromStr for Name {
     }
 }
 
-/// What distinguishes a registry from the first part of a repository.
+/// Whether the first path component is a registry host rather than part of the repository.
 fn is_registry(first: &str) -> bool {
     first == "localhost" || first.contains(['.', ':']) || first.bytes().any(|b| b.is_ascii_uppercase())
 }
@@ -130,7 +130,8 @@ fn is_host(registry: &str) -> bool {
         && address.map_or_else(|| labels(host), |address| address.parse::<Ipv6Addr>().is_ok())
 }
 
-/// Letters and digits, in which `.`, `_`, `__` or any number of `-` may separate two of them.
+/// Whether `text` is a valid path component: lower-case letters and digits, optionally separated by `.`, `_`,
+/// `__` or any number of `-`.
 fn is_component(text: &str) -> bool {
     let ends = |b: Option<&u8>| b.is_some_and(|b| matches!(b, b'a'..=b'z' | b'0'..=b'9'));
     let separators = text.split(|c: char| matches!(c, 'a'..='z' | '0'..='9'));
@@ -162,7 +163,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn short_names_mean_what_docker_means() {
+    fn short_names_expand_as_in_docker() {
         let digest = Digest::of(b"");
         for (typed, canonical, server) in [
             (
@@ -214,7 +215,7 @@ mod tests {
     }
 
     #[test]
-    fn other_texts_are_refused() {
+    fn invalid_names_are_rejected() {
         for text in [
             "",
             "/",
@@ -243,7 +244,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_whole_name_is_its_own_short_form(text in "([a-z.]{1,5}(:[0-9]{1,5})?/)?[a-z._/-]{1,9}(:[a-z.]{1,4})?") {
+        fn canonicalization_is_idempotent(text in "([a-z.]{1,5}(:[0-9]{1,5})?/)?[a-z._/-]{1,9}(:[a-z.]{1,4})?") {
             if let Ok(name) = text.parse::<Name>() {
                 let again: Name = name.canonical().parse().unwrap();
                 prop_assert_eq!(again.canonical(), name.canonical());

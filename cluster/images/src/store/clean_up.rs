@@ -16,22 +16,23 @@ use crate::{ImageError, error::Problem};
 pub struct Stored {
     /// For [`Store::remove`].
     pub id: String,
-    /// Names and paths that stand for it. If they all have newer images, its digest.
+    /// The names and paths that refer to the image, or its pinned reference if they all refer to newer
+    /// images.
     pub names: Vec<String>,
     /// Size on disk. Layers that several images share count for each of them.
     pub bytes: u64,
-    /// When it was last found or fetched.
+    /// When the image was last looked up or fetched.
     pub last_used: SystemTime,
 }
 
 impl Store {
-    /// All images, those that were not used for the longest time first.
+    /// All images, least recently used first.
     pub fn list(&self) -> Result<Vec<Stored>, ImageError> {
-        self.listed().map_err(|problem| problem.of("the cache of images"))
+        self.listed().map_err(|problem| problem.of("the image cache"))
     }
 
-    /// Deletes an image, with the layers and half-finished files that no other image needs. Fails
-    /// if a process has the [`Image`](crate::Image), or fetches one.
+    /// Deletes an image, and the layers and partial files that no other image needs. Fails if a process holds
+    /// the [`Image`](crate::Image), or is fetching any image.
     pub fn remove(&self, id: &str) -> Result<(), ImageError> {
         let digest = Digest::try_from(id.to_owned()).map_err(Problem::other);
         let removed = digest.and_then(|digest| self.delete(&digest));
@@ -78,7 +79,8 @@ impl Store {
                     delete(&file)?;
                 }
             }
-            // Without its record, the image counts as missing, even if the deletion is interrupted.
+            // Delete the record first, so that the image counts as missing even if the deletion is
+            // interrupted.
             delete(&folder.join("image.json"))?;
             delete(&folder)?;
             delete(&users)?;
@@ -86,7 +88,7 @@ impl Store {
         self.sweep()
     }
 
-    /// Deletes what no complete image needs. No fetch is running.
+    /// Deletes the files that no complete image needs. No fetch may be running.
     fn sweep(&self) -> Result<(), Problem> {
         let images = self.images()?;
         let needed: HashSet<PathBuf> = images
@@ -102,7 +104,7 @@ impl Store {
                 if needed.contains(&path) {
                     continue;
                 }
-                // Another version may use an image whose record this one cannot read.
+                // Another version of the harness may be using an image whose record this version cannot read.
                 let is_image = folder == "images" && path.is_dir();
                 let users = path.with_extension("lock");
                 let _users = match is_image {
@@ -144,7 +146,7 @@ impl Store {
     }
 }
 
-/// The paths in a folder, none if it does not exist.
+/// The paths in a directory. Empty if the directory does not exist.
 fn files(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
     let entries = match fs::read_dir(folder) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),

@@ -1,4 +1,4 @@
-//! Brings an image into the store: from an archive, a local engine or a registry.
+//! Fetches an image into the store from an archive, a local engine or a registry.
 
 use std::fs::{self, File};
 use std::path::PathBuf;
@@ -18,10 +18,10 @@ use crate::unpack::Unpacker;
 use crate::{Image, ImageError, Platform, Source, engine};
 
 impl Store {
-    /// Fetches an image anew, unpacks it and remembers its name. Layers and images that are stored
-    /// already are neither downloaded nor unpacked again.
+    /// Resolves the source again, unpacks the image and records its name. Layers and images that are already
+    /// stored are not downloaded or unpacked again.
     ///
-    /// `platform` is Linux on this machine's processor by default.
+    /// `platform` defaults to Linux on this machine's architecture.
     pub fn fetch(
         &self,
         source: &Source,
@@ -77,7 +77,7 @@ impl Store {
         progress: &dyn Progress,
     ) -> Result<(Digest, String), Problem> {
         let pinned = name.pinned(&local.digest);
-        // An engine's ID is that of the config or that of the manifest.
+        // An engine's image ID is either the config digest or the manifest digest.
         let engine_id = self.name_file(&name.pinned(&local.id));
         let known: Option<NameRecord> = records::read(&engine_id)?;
         for id in [Some(local.id.clone()), known.map(|known| known.id)]
@@ -115,7 +115,8 @@ impl Store {
         let download = || registry::download(&client, &remote.layers, &blobs, self.options.limits);
         let installed = self.install(&remote.id, &file, layers.clone(), download, progress);
         if let Err(Problem::WrongDigest { .. } | Problem::Damaged { .. }) = installed {
-            // The disk may have changed them since. The next fetch downloads them again.
+            // The cached layers may have been corrupted on disk. Delete them, so that the next fetch
+            // downloads them again.
             for layer in layers {
                 let _ = fs::remove_file(blobs.join(layer.hex()));
             }
@@ -131,7 +132,7 @@ impl Store {
         self.install(&found.id, &found.file, Vec::new(), layers, progress)
     }
 
-    /// Unpacks an image unless it is complete. Another process that does the same is waited for.
+    /// Unpacks an image unless it is already complete. Waits if another process is unpacking the same image.
     fn install(
         &self,
         id: &Digest,
@@ -141,7 +142,7 @@ impl Store {
         progress: &dyn Progress,
     ) -> Result<(), Problem> {
         let folder = self.image_folder(id);
-        // Not the lock of the image's users, which they keep as long as their tests run.
+        // Use a separate lock, because users of the image hold theirs for as long as their tests run.
         let lock_file = self.folder.join("unfinished").join(id.hex());
         let waiting = || progress.begin(Step::Waiting, None);
         let _lock = lock::exclusive(&lock_file, waiting)?;
@@ -175,12 +176,12 @@ impl Store {
         };
         records::write(&unfinished.join("image.json"), &record)?;
         if folder.exists() {
-            // Of another version, or deleted only in part.
+            // The directory was written by another version, or was partly deleted.
             let users = folder.with_extension("lock");
             let _users = lock::unused(&users)?;
             fs::remove_dir_all(&folder).map_err(Problem::at(&folder))?;
         }
-        // After a power failure, an image must not look whole without being so.
+        // Sync before the rename, so that no partial image is visible after a power failure.
         let synced = File::open(&unfinished).and_then(|folder| Ok(nix::unistd::syncfs(&folder)?));
         synced.map_err(Problem::at(&unfinished))?;
         fs::rename(&unfinished, &folder).map_err(Problem::at(&folder))

@@ -1,4 +1,4 @@
-//! Locks between processes: files that are locked as long as they are open.
+//! Inter-process locks. A lock is held as long as its file is open.
 
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -7,12 +7,12 @@ use std::path::Path;
 
 use crate::error::Problem;
 
-/// Waits until nobody holds the file exclusively.
+/// Acquires a shared lock, waiting while another process holds an exclusive lock.
 pub fn shared(path: &Path) -> io::Result<File> {
     lock(path, File::lock_shared)
 }
 
-/// Waits until nobody else holds the file. `waiting` is called first if somebody does.
+/// Acquires an exclusive lock. If the lock is held, calls `waiting` before blocking.
 pub fn exclusive(path: &Path, waiting: impl FnOnce()) -> Result<File, Problem> {
     match try_exclusive(path).map_err(Problem::at(path))? {
         Some(file) => Ok(file),
@@ -23,13 +23,13 @@ pub fn exclusive(path: &Path, waiting: impl FnOnce()) -> Result<File, Problem> {
     }
 }
 
-/// Locks a file that no running test may hold.
+/// Acquires an exclusive lock without waiting. Fails if a running test holds the lock.
 pub fn unused(path: &Path) -> Result<File, Problem> {
     let file = try_exclusive(path).map_err(Problem::at(path))?;
     file.ok_or_else(|| Problem::other("a running test uses it; try again afterwards"))
 }
 
-/// The file, if nobody else holds it.
+/// Tries to acquire an exclusive lock. Returns `None` if the lock is held.
 pub fn try_exclusive(path: &Path) -> io::Result<Option<File>> {
     let locked = lock(path, |file| match file.try_lock() {
         Err(TryLockError::WouldBlock) => Err(io::ErrorKind::WouldBlock.into()),
@@ -42,7 +42,7 @@ pub fn try_exclusive(path: &Path) -> io::Result<Option<File>> {
     }
 }
 
-/// Opens and locks the file, again if another process replaced or deleted it meanwhile.
+/// Opens and locks the file. Retries if another process replaced or deleted the file in the meantime.
 fn lock(path: &Path, lock: impl Fn(&File) -> io::Result<()>) -> io::Result<File> {
     loop {
         let file = OpenOptions::new()

@@ -11,17 +11,17 @@ use crate::digest::Digest;
 use crate::error::Problem;
 use crate::{Config, Platform, Source};
 
-/// Which image a name or a path stands for.
+/// Maps a name or a path to an image.
 #[derive(Serialize, Deserialize)]
 pub struct NameRecord {
     pub name: String,
     pub pinned: String,
     pub id: Digest,
-    /// Of an archive: [`state`] when it was read.
+    /// For an archive: its [`state`] when it was read.
     pub state: Option<String>,
 }
 
-/// What is known about an unpacked image.
+/// Metadata of an unpacked image.
 #[derive(Serialize, Deserialize)]
 pub struct ImageRecord {
     pub platform: Platform,
@@ -32,7 +32,7 @@ pub struct ImageRecord {
     pub blobs: Vec<Digest>,
 }
 
-/// Text that is equal for sources of the same image.
+/// A lookup key that is the same for all spellings of a source.
 pub fn key(source: &Source) -> String {
     match source {
         Source::Name(name) => name.canonical(),
@@ -44,7 +44,8 @@ pub fn key(source: &Source) -> String {
     }
 }
 
-/// Changes whenever the archive does. Names have none, since only a fetch follows their changes.
+/// A fingerprint that changes whenever the archive changes. `None` for image names, because only a fetch
+/// detects that a name points to a new image.
 pub fn state(source: &Source) -> Option<String> {
     let Source::Path(source) = source else { return None };
     let index = source.path.join("index.json");
@@ -60,7 +61,7 @@ pub fn state(source: &Source) -> Option<String> {
     ))
 }
 
-/// Reads a record. One that is missing, or in the form of another version, is `None`.
+/// Reads a record. Returns `None` if the record is missing or has the format of another version.
 pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
     match fs::read(path) {
         Ok(text) => Ok(serde_json::from_slice(&text).ok()),
@@ -69,7 +70,7 @@ pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
     }
 }
 
-/// Replaces a record at once, so that no reader sees half of it.
+/// Replaces a record atomically, so that no reader sees a partial record.
 pub fn write(path: &Path, record: &impl Serialize) -> Result<(), Problem> {
     let folder = path.parent().unwrap_or(path);
     let write = || {

@@ -1,5 +1,5 @@
-//! Images of a registry, over the
-//! [distribution API](https://github.com/opencontainers/distribution-spec/blob/main/spec.md).
+//! Finds images in a registry, using the [distribution
+//! API](https://github.com/opencontainers/distribution-spec/blob/main/spec.md).
 
 mod client;
 mod download;
@@ -14,19 +14,19 @@ use crate::digest::Digest;
 use crate::error::Problem;
 use crate::manifest::{self, Descriptor, Document};
 
-/// The formats of Docker and of OCI.
+/// The accepted media types: Docker and OCI manifests and indexes.
 const ACCEPTED: &str = "application/vnd.oci.image.index.v1+json, \
     application/vnd.docker.distribution.manifest.list.v2+json, \
     application/vnd.oci.image.manifest.v1+json, \
     application/vnd.docker.distribution.manifest.v2+json";
 
-/// Indexes inside each other that are followed.
+/// Maximum depth of nested indexes.
 const INDEXES_MAX: usize = 3;
 
 /// An image as its registry describes it.
 pub struct Remote {
     pub id: Digest,
-    /// The digest by which the registry knows the image for this platform.
+    /// The digest of the manifest for this platform.
     pub manifest: Digest,
     pub config: Vec<u8>,
     pub layers: Vec<Descriptor>,
@@ -41,7 +41,7 @@ pub fn find(client: &Client, wanted: &Platform) -> Result<Remote, Problem> {
         .map_or_else(|| name.tag.clone(), Digest::to_string);
     for _ in 0..=INDEXES_MAX {
         let path = format!("manifests/{reference}");
-        let document = client.small(&path, Some(ACCEPTED), expected.as_ref())?;
+        let document = client.read_document(&path, Some(ACCEPTED), expected.as_ref())?;
         match Document::parse(&document)? {
             Document::Index(manifests) => {
                 let chosen = manifest::choose(&manifests, wanted)?;
@@ -51,7 +51,7 @@ pub fn find(client: &Client, wanted: &Platform) -> Result<Remote, Problem> {
             Document::Manifest { config, layers } => {
                 let path = format!("blobs/{}", config.digest);
                 return Ok(Remote {
-                    config: client.small(&path, None, Some(&config.digest))?,
+                    config: client.read_document(&path, None, Some(&config.digest))?,
                     id: config.digest,
                     manifest: Digest::of(&document),
                     layers,
@@ -59,5 +59,5 @@ pub fn find(client: &Client, wanted: &Platform) -> Result<Remote, Problem> {
             }
         }
     }
-    Err(Problem::damaged("too many indexes are inside each other"))
+    Err(Problem::damaged("its indexes are nested too deeply"))
 }

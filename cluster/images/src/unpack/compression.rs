@@ -1,4 +1,4 @@
-//! Decompresses gzip and Zstandard, recognised by their first bytes.
+//! Decompresses gzip and Zstandard, which are detected by their magic bytes.
 
 use std::io::{self, BufRead, BufReader, Cursor, Read};
 
@@ -6,7 +6,7 @@ use flate2::bufread::MultiGzDecoder;
 use ruzstd::decoding::errors::{FrameDecoderError, ReadFrameHeaderError};
 use ruzstd::decoding::{BlockDecodingStrategy, FrameDecoder};
 
-/// The uncompressed content. What is not compressed stays as it is.
+/// Returns a reader of the uncompressed content. Uncompressed input is passed through.
 pub fn decompress<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> {
     let mut reader = BufReader::with_capacity(64 << 10, reader);
     let mut start = Vec::new();
@@ -15,7 +15,7 @@ pub fn decompress<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> 
     let whole = Cursor::new(start).chain(reader);
     Ok(match kind[..] {
         [0x1f, 0x8b, ..] => Box::new(MultiGzDecoder::new(whole)),
-        // The second form is a frame to be skipped, with which some files begin.
+        // The second pattern is a skippable frame, which some files start with.
         [0x28, 0xb5, 0x2f, 0xfd] | [0x50..=0x5f, 0x2a, 0x4d, 0x18] => Box::new(Zstandard {
             frame: FrameDecoder::new(),
             source: whole,
@@ -24,7 +24,7 @@ pub fn decompress<'a>(reader: impl Read + 'a) -> io::Result<Box<dyn Read + 'a>> 
     })
 }
 
-/// Reads all frames, of which `ruzstd` knows only one at a time.
+/// Reads a sequence of frames, because `ruzstd` decodes only one frame at a time.
 struct Zstandard<R> {
     frame: FrameDecoder,
     source: R,
@@ -92,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn other_content_stays_as_it_is() {
+    fn uncompressed_content_is_passed_through() {
         for content in ["", "ab", "plain text"] {
             assert_eq!(read(content.as_bytes()), content.as_bytes());
         }

@@ -1,4 +1,4 @@
-//! Reads tar archives without trust in their headers.
+//! Reads tar archives without trusting their headers.
 
 use std::cell::Cell;
 use std::fs::File;
@@ -10,16 +10,16 @@ use tar::{Archive, Entry};
 
 use crate::error::Problem;
 
-/// Bytes of headers and padding between the contents of two files. Long names are part of them.
+/// Maximum size of the headers and padding between the contents of two files, including long names.
 const HEADERS_MAX: u64 = 1 << 20;
 
-/// Calls `each` with every file of an archive. Returns the reader, at its end.
+/// Calls `each` for every entry of an archive. Returns the reader, positioned at its end.
 pub fn each_entry<R: Read>(
     reader: R,
-    mut each: impl FnMut(Entry<Rationed<R>>) -> Result<(), Problem>,
+    mut each: impl FnMut(Entry<LimitedReader<R>>) -> Result<(), Problem>,
 ) -> Result<R, Problem> {
     let allowance = Rc::new(Cell::new(HEADERS_MAX));
-    let mut archive = Archive::new(Rationed {
+    let mut archive = Archive::new(LimitedReader {
         inner: reader,
         allowance: allowance.clone(),
     });
@@ -34,7 +34,8 @@ pub fn each_entry<R: Read>(
     Ok(rest.inner)
 }
 
-/// Writes the content of an entry to a file in `folder`, and tells damaged content from a full disk.
+/// Copies the content of an entry to a file. Distinguishes damaged content from write errors, such as a full
+/// disk.
 pub fn copy(content: &mut impl Read, file: &mut File, folder: &Path) -> Result<(), Problem> {
     let mut buffer = vec![0; 64 << 10];
     loop {
@@ -47,18 +48,18 @@ pub fn copy(content: &mut impl Read, file: &mut File, folder: &Path) -> Result<(
     }
 }
 
-/// Fails beyond its allowance, since `tar` keeps headers of any size in memory.
-pub struct Rationed<R> {
+/// A reader that fails when it exceeds its allowance, because `tar` buffers headers of any size in memory.
+pub struct LimitedReader<R> {
     inner: R,
     allowance: Rc<Cell<u64>>,
 }
 
-impl<R: Read> Read for Rationed<R> {
+impl<R: Read> Read for LimitedReader<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
         match self.allowance.get().checked_sub(read as u64) {
             Some(rest) => self.allowance.set(rest),
-            None => return Err(io::Error::other("its archive has more headers than content")),
+            None => return Err(io::Error::other("its archive has oversized headers")),
         }
         Ok(read)
     }

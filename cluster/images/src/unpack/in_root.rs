@@ -1,4 +1,4 @@
-//! Opens files of an image as a program inside of it would: absolute links and `..` stay inside.
+//! Opens the files of an image as if its root were `/`: absolute links and `..` stay inside the image.
 
 use std::fs::File;
 use std::io;
@@ -9,10 +9,10 @@ use nix::errno::Errno;
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open, openat2};
 use nix::sys::stat::Mode;
 
-/// Opens a folder for everything that works relative to it.
+/// Flags to open a directory for use with `openat` and similar calls.
 pub const FOLDER: OFlag = OFlag::O_RDONLY.union(OFlag::O_DIRECTORY).union(OFlag::O_CLOEXEC);
 
-/// Opens `path`, which is relative to the folder `root`. An empty path is the folder itself.
+/// Opens `path` relative to the directory `root`. An empty path opens `root` itself.
 pub fn open_at(root: impl AsFd, path: &Path, flags: OFlag) -> nix::Result<OwnedFd> {
     let path = if path.as_os_str().is_empty() {
         Path::new(".")
@@ -23,7 +23,7 @@ pub fn open_at(root: impl AsFd, path: &Path, flags: OFlag) -> nix::Result<OwnedF
     let how = OpenHow::new().flags(flags | OFlag::O_CLOEXEC).resolve(resolve);
     loop {
         match openat2(&root, path, how) {
-            // Somebody renamed a file, anywhere, while the kernel resolved `..`.
+            // A concurrent rename anywhere on the system interrupted the resolution of `..`, so retry.
             Err(Errno::EAGAIN | Errno::EINTR) => {}
             result => return result,
         }

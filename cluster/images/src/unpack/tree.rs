@@ -1,7 +1,7 @@
-//! The folder that layers are unpacked into.
+//! The directory tree that layers are unpacked into.
 //!
-//! Every operation opens the parent folder with [`in_root`](super::in_root) and continues relative
-//! to its descriptor with a plain name. So neither `..` nor links lead out of the image.
+//! Every operation opens the parent directory with [`in_root`](super::in_root), and then uses a plain name
+//! relative to that file descriptor. Neither `..` nor links can therefore escape the image.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::ffi::{OsStr, OsString};
@@ -19,32 +19,32 @@ use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
 
 use super::in_root::{FOLDER, open_at};
 
-/// Folders inside each other. Deletion keeps as many descriptors open.
+/// Maximum directory depth. Recursive deletion keeps one file descriptor open per level.
 const DEPTH_MAX: usize = 200;
 
-/// As in the kernel.
+/// Maximum number of symbolic links in a path, the same as the kernel's limit.
 const LINKS_MAX: usize = 40;
 
 pub struct Tree {
     root: OwnedFd,
-    /// All folders, by inode.
+    /// All directories, by inode.
     folders: HashMap<u64, Folder>,
-    /// What the current layer has, so that its whiteouts spare it: inodes of folders,
+    /// The inodes of the current layer's directories. A layer's whiteouts do not apply to its own entries.
     layer_folders: HashSet<u64>,
-    /// and other files by folder and name, since an inode can have several.
+    /// The current layer's other files, by parent inode and name, because an inode can have several names.
     layer_files: HashSet<(u64, OsString)>,
 }
 
 struct Folder {
     depth: usize,
-    /// IDs of user and group in the image.
+    /// The user ID and group ID in the image.
     owner: (u32, u32),
 }
 
 #[derive(Clone, Copy, PartialEq)]
 enum Delete {
     All,
-    /// Only what is not of the current layer.
+    /// Only entries from earlier layers.
     Earlier,
 }
 
@@ -69,7 +69,7 @@ impl Tree {
         self.layer_files.clear();
     }
 
-    /// Creates a folder, or changes an existing one. Anything else there is replaced.
+    /// Creates a directory, or updates an existing directory. Any other kind of file at the path is replaced.
     pub fn folder(&mut self, path: &Path, mode: u32, owner: (u32, u32)) -> io::Result<()> {
         let folder = if path.as_os_str().is_empty() {
             self.root.try_clone()?
@@ -83,7 +83,7 @@ impl Tree {
                 }
             }
         };
-        // The owner can always delete the content. Only the sticky bit is kept of the special ones.
+        // The owner must be able to delete the content. Of the special bits, keep only the sticky bit.
         fchmod(&folder, Mode::from_bits_truncate(mode & 0o1777 | 0o700))?;
         let inode = inode(&folder)?;
         self.layer_folders.insert(inode);
@@ -93,20 +93,20 @@ impl Tree {
         Ok(())
     }
 
-    /// Creates an empty file, which only its owner can use yet.
+    /// Creates an empty file, initially accessible only to its owner.
     pub fn file(&mut self, path: &Path) -> io::Result<File> {
         let (parent, name) = self.replace(path)?;
         let flags = OFlag::O_WRONLY | OFlag::O_CREAT | OFlag::O_EXCL | OFlag::O_CLOEXEC;
         Ok(openat(&parent, name, flags, Mode::from_bits_truncate(0o600))?.into())
     }
 
-    /// Creates a symbolic link. Its target may be any text.
+    /// Creates a symbolic link. The target is not validated.
     pub fn symlink(&mut self, path: &Path, target: &Path) -> io::Result<()> {
         let (parent, name) = self.replace(path)?;
         Ok(symlinkat(target, &parent, name)?)
     }
 
-    /// Creates a further name for the file `target`.
+    /// Creates a hard link to `target`.
     pub fn hard_link(&mut self, path: &Path, target: &Path) -> io::Result<()> {
         let target_name = target.file_name().ok_or(Errno::EISDIR)?;
         let target_parent = open_at(&self.root, target.parent().unwrap_or(target), FOLDER)?;
@@ -128,12 +128,12 @@ impl Tree {
         )?)
     }
 
-    /// Deletes whatever is at a path.
+    /// Deletes the entry at a path, if any.
     pub fn remove(&mut self, path: &Path) -> io::Result<()> {
         self.replace(path).map(drop)
     }
 
-    /// Deletes what earlier layers have at a path.
+    /// Applies a whiteout: deletes the entries of earlier layers at a path.
     pub fn hide(&mut self, path: &Path) -> io::Result<()> {
         let name = path.file_name().ok_or(Errno::EINVAL)?;
         match open_at(&self.root, path.parent().unwrap_or(path), FOLDER) {
@@ -143,7 +143,7 @@ impl Tree {
         }
     }
 
-    /// Deletes what earlier layers have in a folder.
+    /// Applies an opaque whiteout: deletes the entries of earlier layers in a directory.
     pub fn hide_content(&mut self, folder: &Path) -> io::Result<()> {
         match open_at(&self.root, folder, FOLDER) {
             Ok(folder) => self.delete_content(&folder, Delete::Earlier),
@@ -152,7 +152,7 @@ impl Tree {
         }
     }
 
-    /// The recorded owner of a folder, which is created if it is missing.
+    /// The recorded owner of a directory. Creates the directory if it is missing.
     pub fn owner(&mut self, path: &Path) -> io::Result<(u32, u32)> {
         let folder = self.existing(path)?;
         Ok(self
@@ -161,7 +161,7 @@ impl Tree {
             .map_or((0, 0), |folder| folder.owner))
     }
 
-    /// The folder and the name of a new file there, from which the old one is removed.
+    /// Removes any existing entry at `path`, and returns the parent directory and the name for the new file.
     fn replace<'p>(&mut self, path: &'p Path) -> io::Result<(OwnedFd, &'p OsStr)> {
         let (parent, name) = self.parent(path)?;
         self.delete(&parent, name, Delete::All)?;
@@ -174,7 +174,8 @@ impl Tree {
         Ok((self.existing(path.parent().unwrap_or(Path::new("")))?, name))
     }
 
-    /// Opens a folder and creates those that are missing on the way, also behind links.
+    /// Opens a directory. Creates any missing directories on the path, including the targets of dangling
+    /// links.
     fn existing(&mut self, path: &Path) -> io::Result<OwnedFd> {
         match open_at(&self.root, path, FOLDER) {
             Err(Errno::ENOENT) => {}
@@ -216,7 +217,7 @@ impl Tree {
     fn create_folder(&mut self, parent: &OwnedFd, name: &OsStr) -> io::Result<OwnedFd> {
         let depth = self.folders.get(&inode(parent)?).map_or(0, |parent| parent.depth) + 1;
         if depth > DEPTH_MAX {
-            return Err(io::Error::other("more than 200 folders are inside each other"));
+            return Err(io::Error::other("more than 200 levels of nested directories"));
         }
         mkdirat(parent, name, Mode::from_bits_truncate(0o700))?;
         let folder = openat(parent, name, FOLDER | OFlag::O_NOFOLLOW, Mode::empty())?;
@@ -226,7 +227,7 @@ impl Tree {
         Ok(folder)
     }
 
-    /// Deletes a file or a folder with its content, at most [`DEPTH_MAX`] levels deep.
+    /// Deletes a file, or a directory with its content. Recurses at most [`DEPTH_MAX`] levels.
     fn delete(&mut self, parent: &OwnedFd, name: &OsStr, which: Delete) -> io::Result<()> {
         let found = match fstatat(parent, name, AtFlags::AT_SYMLINK_NOFOLLOW) {
             Err(Errno::ENOENT) => return Ok(()),
@@ -245,7 +246,7 @@ impl Tree {
             return Ok(());
         }
         match unlinkat(parent, name, UnlinkatFlags::RemoveDir) {
-            // The current layer put something into the earlier folder.
+            // The directory is from an earlier layer, but the current layer added entries to it.
             Err(Errno::ENOTEMPTY) if earlier => Ok(()),
             result => Ok(result?),
         }

@@ -1,4 +1,4 @@
-//! Archives and folders as `docker save` and similar tools write them.
+//! Archives and directories as written by `docker save` and similar tools.
 
 use std::fs;
 
@@ -26,7 +26,7 @@ fn all_layouts_have_the_same_image() {
     fs::write(&compressed, gzip(&fs::read(&plain).unwrap())).unwrap();
     image.save_oci(&layout).unwrap();
     for (number, path) in [plain, compressed, layout].iter().enumerate() {
-        // Each in a store of its own, since an image that is stored is not unpacked again.
+        // Use a separate store each time, because a stored image is not unpacked again.
         let fetched = store(&folder.path().join(number.to_string()))
             .fetch(&source(path), None, &())
             .unwrap();
@@ -54,7 +54,7 @@ fn a_stored_image_is_found_until_its_archive_changes() {
     let new = store.fetch(&source, None, &()).unwrap();
     assert_eq!(new.config.command, ["newer"]);
 
-    // The pinned text still means the old image, and the archive no longer has it.
+    // The pinned reference still resolves to the old image, which the archive no longer contains.
     let pinned: Source = old.pinned.parse().unwrap();
     assert_eq!(store.find(&pinned).unwrap().unwrap().id, old.id);
     let error = store.fetch(&pinned, None, &()).unwrap_err();
@@ -88,7 +88,7 @@ fn images_are_listed_and_deleted() {
 }
 
 #[test]
-fn files_that_are_no_image_are_named_as_such() {
+fn non_image_files_are_reported_as_such() {
     let folder = tempfile::tempdir().unwrap();
     let fetch = |path: &std::path::Path| store(folder.path()).fetch(&source(path), None, &()).unwrap_err();
     let text = folder.path().join("text.tar");

@@ -1,4 +1,4 @@
-//! A script in the place of Docker.
+//! Local engines, with a script as a fake Docker.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -10,7 +10,7 @@ use serde_json::json;
 
 use super::{options, store};
 
-/// Writes a program that has one image, and notes in `calls` what it is asked.
+/// Writes a fake engine that has one image and logs its subcommands to the file `calls`.
 fn engine(folder: &Path, inspect: &str, save: &str) -> PathBuf {
     let program = folder.join("docker");
     let calls = folder.join("calls");

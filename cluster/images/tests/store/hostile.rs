@@ -1,4 +1,4 @@
-//! Layers that try to leave their folder, or to fill the disk.
+//! Layers that try to escape their directory or to fill the disk.
 
 use std::fs;
 
@@ -9,12 +9,12 @@ use serde_json::json;
 use super::{options, source, store, unpack};
 
 #[test]
-fn paths_and_links_that_lead_out_of_the_image_are_errors() {
+fn paths_and_links_that_escape_the_image_are_errors() {
     for layer in [
         Layer::new().file("../outside", 0o644, ""),
         Layer::new().file("a/../../outside", 0o644, ""),
         Layer::new().hard_link("passwd", "../../../../../../../../etc/passwd"),
-        // Neither exists in the image.
+        // Neither link target exists in the image.
         Layer::new().hard_link("passwd", "/etc/passwd"),
         Layer::new()
             .symlink("etc", "/etc")
@@ -25,7 +25,7 @@ fn paths_and_links_that_lead_out_of_the_image_are_errors() {
         let (folder, image) = unpack([layer]);
         let error = image.unwrap_err();
         assert!(matches!(error.problem, Problem::Damaged { .. }), "{error}");
-        // No half image is left.
+        // No partial image is left.
         for place in ["images", "unfinished"] {
             let mut left = fs::read_dir(folder.path().join("store").join(place)).unwrap();
             assert!(left.all(|entry| entry.unwrap().path().is_file()));
@@ -82,7 +82,7 @@ fn bombs_are_refused_before_they_are_unpacked() {
 }
 
 #[test]
-fn folders_inside_each_other_have_a_limit() {
+fn directory_depth_is_limited() {
     let deep = |levels| {
         Layer::new().symlink("half", &"d/".repeat(45)).file(
             &format!("half/{}file", "d/".repeat(levels)),
@@ -98,5 +98,5 @@ fn folders_inside_each_other_have_a_limit() {
         .symlink("d4", &format!("c/{}", "d/".repeat(45)))
         .file(&format!("d4/{}file", "d/".repeat(40)), 0o644, "");
     let error = unpack([deeper]).1.unwrap_err();
-    assert!(error.to_string().contains("inside each other"), "{error}");
+    assert!(error.to_string().contains("levels of nested"), "{error}");
 }

@@ -1,4 +1,4 @@
-//! What several layers make of one folder.
+//! How several layers are merged into one directory.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -9,7 +9,7 @@ use serde_json::json;
 
 use super::{source, store, unpack};
 
-/// All files below a folder, sorted.
+/// All files below a directory, sorted.
 fn files(root: &Path) -> Vec<String> {
     let mut files = Vec::new();
     let mut folders = vec![root.to_owned()];
@@ -77,7 +77,7 @@ fn later_layers_replace_files_and_follow_links() {
 }
 
 #[test]
-fn the_owner_can_use_everything_and_special_bits_are_gone() {
+fn files_are_accessible_to_the_owner_and_setuid_is_dropped() {
     let layer = Layer::new()
         .folder("closed", 0o000, 0)
         .file("closed/secret", 0o000, "")

@@ -18,7 +18,7 @@ use images::{Image, ImageError, Options, Source, Store};
 use serde_json::json;
 use tempfile::TempDir;
 
-/// A store that asks no engine, knows no login and hardly pauses.
+/// A store without engines or credentials, and with minimal retry delays.
 fn store(folder: &Path) -> Store {
     Store::at(&folder.join("store")).with(options())
 }
@@ -32,8 +32,8 @@ fn options() -> Options {
     }
 }
 
-/// Removes an image that is no longer used. The child process of another test may still share its lock, from its fork
-/// until its program starts.
+/// Removes an unused image, with retries. A child process of another test may still share the image's lock
+/// between fork and exec.
 fn remove(store: &Store, id: &str) {
     for _ in 0..1000 {
         if store.remove(id).is_ok() {

@@ -37,7 +37,7 @@ fn start(folder: &Path) -> Registry {
         "storage": { "filesystem": { "rootdirectory": folder.join("registry") } },
         "http": { "addr": address },
     });
-    // YAML includes JSON.
+    // JSON is valid YAML.
     let file = folder.join("config.yml");
     fs::write(&file, config.to_string()).unwrap();
     let log = File::create(folder.join("log")).unwrap();

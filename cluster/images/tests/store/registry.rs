@@ -1,4 +1,4 @@
-//! A registry on this machine that answers rightly, wrongly, late or only in part.
+//! A mock registry that sends correct, wrong, delayed or partial responses.
 
 use std::fs;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -8,7 +8,7 @@ use images::testing::{Layer, TestImage, descriptor, gzip};
 use images::{ImageError, Options, Problem, Source};
 use serde_json::json;
 
-use super::server::{Answer, Request, Server, part, parts};
+use super::server::{Response, Request, Server, part, parts};
 use super::{options, remove, store};
 
 fn image() -> TestImage {
@@ -25,10 +25,10 @@ fn source(server: &Server) -> Source {
     format!("{}/test", server.address).parse().unwrap()
 }
 
-/// What a store without images says about a server with these answers.
-fn error(answer: impl Fn(&Request) -> Answer + Send + Sync + 'static) -> ImageError {
+/// The error of a fetch into an empty store from a server with these responses.
+fn error(response: impl Fn(&Request) -> Response + Send + Sync + 'static) -> ImageError {
     let folder = tempfile::tempdir().unwrap();
-    let server = Server::start(answer);
+    let server = Server::start(response);
     store(folder.path())
         .fetch(&source(&server), None, &())
         .unwrap_err()
@@ -101,17 +101,17 @@ fn an_interrupted_download_continues() {
         .as_str()
         .unwrap()
         .to_owned();
-    type Continued = fn(Answer, &[u8]) -> Answer;
+    type Continued = fn(Response, &[u8]) -> Response;
     let wrongly: [Continued; 4] = [
         |right, _| right,
-        |_, whole| Answer::new(200, whole),
+        |_, whole| Response::new(200, whole),
         |_, whole| {
-            Answer::new(206, &whole[5..]).header(
+            Response::new(206, &whole[5..]).header(
                 "content-range",
                 format!("bytes 5-{}/{}", whole.len() - 1, whole.len()),
             )
         },
-        |_, _| Answer::new(416, b""),
+        |_, _| Response::new(416, b""),
     ];
     for continued in wrongly {
         let folder = tempfile::tempdir().unwrap();
@@ -122,21 +122,21 @@ fn an_interrupted_download_continues() {
         );
         let tries = AtomicUsize::new(0);
         let server = Server::start(move |request| {
-            let answer = part(&parts, request);
+            let response = part(&parts, request);
             if !request.path.contains(&path) {
-                return answer;
+                return response;
             }
-            // As many tries as one fetch has: it fails, and the next one continues.
+            // Fail every attempt of the first fetch, so that the second fetch resumes the download.
             match tries.fetch_add(1, Ordering::Relaxed) {
-                0 => answer.cut(50_000),
-                1..4 => Answer::new(503, b""),
-                4 => continued(answer, &whole),
-                _ => answer,
+                0 => response.cut(50_000),
+                1..4 => Response::new(503, b""),
+                4 => continued(response, &whole),
+                _ => response,
             }
         });
         let store = store(folder.path());
         let error = store.fetch(&source(&server), None, &()).unwrap_err();
-        assert!(error.to_string().contains("answered with status 503"), "{error}");
+        assert!(error.to_string().contains("responded with status 503"), "{error}");
         store.fetch(&source(&server), None, &()).unwrap();
         let requests = server.requests(&large);
         assert_eq!(requests[0].headers.get("range"), None);
@@ -154,8 +154,8 @@ fn a_login_is_exchanged_for_a_token() {
         if request.path.starts_with("/token?") {
             // "me:secret"
             return match authorization {
-                Some("Basic bWU6c2VjcmV0") => Answer::new(200, br#"{"token":"t1"}"#),
-                _ => Answer::new(401, b""),
+                Some("Basic bWU6c2VjcmV0") => Response::new(200, br#"{"token":"t1"}"#),
+                _ => Response::new(401, b""),
             };
         }
         match authorization {
@@ -165,7 +165,7 @@ fn a_login_is_exchanged_for_a_token() {
                     "Bearer realm=\"http://{}/token\",service=\"s\"",
                     request.headers["host"]
                 );
-                Answer::new(401, b"").header("www-authenticate", realm)
+                Response::new(401, b"").header("www-authenticate", realm)
             }
         }
     });
@@ -199,26 +199,26 @@ fn a_login_is_exchanged_for_a_token() {
 }
 
 #[test]
-fn errors_name_the_way_out() {
-    let missing = error(|_| Answer::new(404, b""));
+fn errors_suggest_a_remedy() {
+    let missing = error(|_| Response::new(404, b""));
     assert!(matches!(missing.problem, Problem::NotFound { .. }), "{missing}");
 
-    let denied = error(|_| Answer::new(403, b""));
+    let denied = error(|_| Response::new(403, b""));
     assert!(matches!(denied.problem, Problem::LoginNeeded { .. }), "{denied}");
 
-    let busy = error(|_| Answer::new(429, b"").header("retry-after", 3600));
+    let busy = error(|_| Response::new(429, b"").header("retry-after", 3600));
     assert!(busy.to_string().contains("limits the rate of requests"), "{busy}");
     assert!(busy.to_string().contains("again in 60 minutes"), "{busy}");
 
     let message = json!({ "errors": [{ "message": "\u{1b}[2Jno".repeat(100) }] }).to_string();
-    let refused = error(move |_| Answer::new(400, message.as_bytes()));
+    let refused = error(move |_| Response::new(400, message.as_bytes()));
     assert!(
         refused.to_string().contains("status 400 (\\u{1b}[2Jno"),
         "{refused}"
     );
     assert!(refused.to_string().len() < 500);
 
-    let huge = error(|_| Answer::new(200, &vec![b' '; 5 << 20]));
+    let huge = error(|_| Response::new(200, &vec![b' '; 5 << 20]));
     assert!(huge.to_string().contains("bytes in its manifest"), "{huge}");
 
     // Nothing listens on the port of a server that never started.
@@ -236,14 +236,14 @@ fn errors_name_the_way_out() {
 }
 
 #[test]
-fn a_server_that_is_busy_for_a_moment_is_asked_again() {
+fn temporary_server_errors_are_retried() {
     let folder = tempfile::tempdir().unwrap();
     let image = image();
     let parts = parts(&image, image.layers());
     let requests = AtomicUsize::new(0);
     let server = Server::start(move |request| match requests.fetch_add(1, Ordering::Relaxed) {
-        0 => Answer::new(429, b"").header("retry-after", 0),
-        1 => Answer::new(502, b""),
+        0 => Response::new(429, b"").header("retry-after", 0),
+        1 => Response::new(502, b""),
         2 => part(&parts, request).cut(10),
         _ => part(&parts, request),
     });
@@ -251,7 +251,7 @@ fn a_server_that_is_busy_for_a_moment_is_asked_again() {
 }
 
 #[test]
-fn changed_parts_are_refused() {
+fn parts_with_a_wrong_digest_are_rejected() {
     let image = image();
     for changed in ["manifests/sha256", "config", "layer"] {
         let folder = tempfile::tempdir().unwrap();
@@ -317,7 +317,7 @@ fn the_image_for_the_platform_is_chosen() {
 }
 
 #[test]
-fn two_fetches_at_once_share_the_work() {
+fn concurrent_fetches_share_the_download() {
     let folder = tempfile::tempdir().unwrap();
     let image = image();
     let parts = parts(&image, image.layers());

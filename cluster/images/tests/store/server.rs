@@ -1,4 +1,4 @@
-//! A tiny HTTP server, whose answers a test decides.
+//! A minimal mock HTTP server. Each test supplies the responses.
 
 use std::collections::HashMap;
 use std::io::{BufRead, BufReader, Write};
@@ -15,18 +15,18 @@ pub struct Request {
     pub headers: HashMap<String, String>,
 }
 
-/// An answer. A `length` beyond the body cuts the connection early.
+/// A response. If `length` exceeds the body's size, the connection closes early.
 #[derive(Clone)]
-pub struct Answer {
+pub struct Response {
     pub status: u16,
     pub headers: Vec<(&'static str, String)>,
     pub body: Vec<u8>,
     pub length: usize,
 }
 
-impl Answer {
-    pub fn new(status: u16, body: &[u8]) -> Answer {
-        Answer {
+impl Response {
+    pub fn new(status: u16, body: &[u8]) -> Response {
+        Response {
             status,
             headers: Vec::new(),
             body: body.to_vec(),
@@ -34,13 +34,13 @@ impl Answer {
         }
     }
 
-    pub fn header(mut self, name: &'static str, value: impl ToString) -> Answer {
+    pub fn header(mut self, name: &'static str, value: impl ToString) -> Response {
         self.headers.push((name, value.to_string()));
         self
     }
 
-    /// The first bytes of the body, behind which the connection breaks.
-    pub fn cut(mut self, bytes: usize) -> Answer {
+    /// Sends only the first `bytes` bytes of the body, and then closes the connection.
+    pub fn cut(mut self, bytes: usize) -> Response {
         self.body.truncate(bytes);
         self
     }
@@ -52,27 +52,27 @@ pub struct Server {
 }
 
 impl Server {
-    /// Answers every request on a free port of this machine until the tests end.
-    pub fn start(answer: impl Fn(&Request) -> Answer + Send + Sync + 'static) -> Server {
+    /// Serves requests on a free local port until the tests end.
+    pub fn start(response: impl Fn(&Request) -> Response + Send + Sync + 'static) -> Server {
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = listener.local_addr().unwrap().to_string();
         let requests = Arc::new(Mutex::new(Vec::new()));
-        let (seen, answer) = (requests.clone(), Arc::new(answer));
+        let (seen, response) = (requests.clone(), Arc::new(response));
         thread::spawn(move || {
             for connection in listener.incoming().flatten() {
-                let (seen, answer) = (seen.clone(), answer.clone());
+                let (seen, response) = (seen.clone(), response.clone());
                 thread::spawn(move || {
-                    // The client may be gone already.
+                    // The client may have disconnected.
                     let request = read(&connection)?;
                     seen.lock().unwrap().push(request.clone());
-                    write(&connection, &answer(&request)).ok()
+                    write(&connection, &response(&request)).ok()
                 });
             }
         });
         Server { address, requests }
     }
 
-    /// The requests so far whose path has this text.
+    /// The requests received so far whose path contains this text.
     pub fn requests(&self, path: &str) -> Vec<Request> {
         let requests = self.requests.lock().unwrap();
         requests
@@ -99,19 +99,19 @@ fn read(connection: &TcpStream) -> Option<Request> {
     })
 }
 
-fn write(mut connection: &TcpStream, answer: &Answer) -> std::io::Result<()> {
+fn write(mut connection: &TcpStream, response: &Response) -> std::io::Result<()> {
     let mut head = format!(
         "HTTP/1.1 {} X\r\nconnection: close\r\ncontent-length: {}\r\n",
-        answer.status, answer.length
+        response.status, response.length
     );
-    for (name, value) in &answer.headers {
+    for (name, value) in &response.headers {
         head += &format!("{name}: {value}\r\n");
     }
     connection.write_all(format!("{head}\r\n").as_bytes())?;
-    connection.write_all(&answer.body)
+    connection.write_all(&response.body)
 }
 
-/// The parts of an image by the end of their paths.
+/// The parts of an image, by URL path suffix.
 pub fn parts(image: &TestImage, layers: &[Vec<u8>]) -> HashMap<String, Vec<u8>> {
     let digest = |content: &[u8]| descriptor(content)["digest"].as_str().unwrap().to_owned();
     let manifest = image.manifest(layers);
@@ -125,20 +125,20 @@ pub fn parts(image: &TestImage, layers: &[Vec<u8>]) -> HashMap<String, Vec<u8>> 
     parts
 }
 
-/// The part that a request asks for, from the byte on that it names.
-pub fn part(parts: &HashMap<String, Vec<u8>>, request: &Request) -> Answer {
+/// Responds with the requested part, honouring a `Range` header.
+pub fn part(parts: &HashMap<String, Vec<u8>>, request: &Request) -> Response {
     let Some(content) = parts.get(request.path.trim_start_matches("/v2/test/")) else {
-        return Answer::new(404, br#"{"errors":[{"code":"MANIFEST_UNKNOWN"}]}"#);
+        return Response::new(404, br#"{"errors":[{"code":"MANIFEST_UNKNOWN"}]}"#);
     };
     let range = request
         .headers
         .get("range")
         .and_then(|range| range.strip_prefix("bytes=")?.strip_suffix('-')?.parse().ok());
     match range {
-        None => Answer::new(200, content),
+        None => Response::new(200, content),
         Some(start) => {
             let (start, end): (usize, usize) = (start, content.len());
-            Answer::new(206, &content[start..])
+            Response::new(206, &content[start..])
                 .header("content-range", format!("bytes {start}-{}/{end}", end - 1))
         }
     }

@@ -14,8 +14,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::value::RawValue;
 use std::time::Duration;
 
-/// The maximum size of a request body. It leaves room for whitespace and escapes, which values do
-/// not keep.
+/// The maximum size of a request body. It leaves room for whitespace and escapes, which are removed when a
+/// value is normalized.
 const BODY_BYTES_MAX: usize = 2 * VALUE_BYTES_MAX;
 /// The maximum time for a client to send its request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(5);

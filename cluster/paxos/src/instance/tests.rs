@@ -1,4 +1,4 @@
-//! Each rule on one node of three, with hand-written messages. The model checker covers their
+//! Tests each rule on one node of three, with scripted messages. The model checker covers the rules in
 //! combination.
 
 use super::*;
@@ -299,7 +299,7 @@ fn rule_outcome_a_value_that_was_sent_has_an_unknown_outcome() {
 }
 
 #[test]
-fn an_attempt_resends_and_then_gives_way_to_a_higher_ballot() {
+fn an_attempt_resends_and_then_retries_with_a_higher_ballot() {
     let mut instance = Instance::default();
     step(&mut instance, Input::Request(1, Request::Propose(value(7))));
     assert_eq!(step(&mut instance, Input::TimerFired)[0], prepare(1), "resent");

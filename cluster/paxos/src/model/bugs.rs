@@ -13,7 +13,7 @@ use std::fmt::Write;
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-/// Bugs of the storage and of the frames between nodes, which their own tests cover.
+/// Bugs in the storage and in the wire format, which separate tests cover.
 const OUTSIDE_THE_CORE: [Bug; 3] = [Bug::ReplaceNotAtomically, Bug::NoDirectorySync, Bug::RenamedField];
 
 const TRACES: &str = include_str!("traces.txt");
@@ -34,7 +34,7 @@ fn shortest_trace(bug: Bug) -> Option<String> {
     })
 }
 
-/// A description, if no client can get a decision while one of three nodes is isolated.
+/// Describes the liveness violation if no client can get a decision while one of three nodes is isolated.
 fn missing_decision(scenario: &Scenario) -> Option<String> {
     let scenario = Scenario {
         isolated: Some(2),
@@ -58,7 +58,7 @@ fn violation(scenario: &Scenario) -> Option<String> {
         .join();
     let mut discoveries = checker.discoveries();
     discoveries.remove(DECISION);
-    // Of equally short traces, the first property wins, so that the result is reproducible.
+    // Among equally short traces, the first property wins, so that the result is reproducible.
     let violations = properties::all().into_iter().filter_map(|property| {
         let path = discoveries.remove(property.name)?;
         Some((path.into_vec(), property.name))
@@ -79,7 +79,7 @@ fn violation(scenario: &Scenario) -> Option<String> {
     Some(text)
 }
 
-/// Number of bugs that are examined at the same time.
+/// Number of bugs that are checked in parallel.
 const WORKERS: usize = 2;
 
 /// Returns the [`shortest_trace`] of each bug. Each search uses a single thread, so that its result

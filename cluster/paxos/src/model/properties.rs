@@ -53,7 +53,7 @@ fn proposed_values(model: &Model) -> Vec<Value> {
         .collect()
 }
 
-/// The values that nodes have learned or clients have got.
+/// The values that nodes have learned or clients have received.
 fn decided_values<'a>(model: &Model, tables: &'a Tables, state: &'a SystemState) -> Vec<&'a Value> {
     let learned = tables
         .nodes_of(state, model.scenario.nodes)
@@ -69,8 +69,7 @@ fn decided_values<'a>(model: &Model, tables: &'a Tables, state: &'a SystemState)
     learned.chain(returned).collect()
 }
 
-/// Whether phase 1 with any majority, based on the states on disk, would find a value that was
-/// decided.
+/// Whether phase 1 with any majority, using only the durable states, would find the decided value.
 fn is_stable(model: &Model, tables: &Tables, state: &SystemState) -> bool {
     let decided = decided_values(model, tables, state);
     let Some(decided) = decided.first() else {

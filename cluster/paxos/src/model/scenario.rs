@@ -17,7 +17,7 @@ pub enum Op {
     Read(usize),
 }
 
-/// Messages that always get lost, to make a scenario smaller.
+/// Messages that are always dropped, to reduce a scenario's state space.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Dropped {
     /// None.
@@ -38,16 +38,16 @@ pub struct Scenario {
     pub nodes: usize,
     /// The operations of each client, in order.
     pub clients: &'static [&'static [Op]],
-    /// How often the timer of each node may fire.
+    /// How many times the timer of each node may fire.
     pub timeouts_max: [u32; 3],
-    /// How often an attempt resends its requests.
+    /// How many times an attempt resends its requests.
     pub resends_max: u32,
-    /// The maximum number of crashes of all nodes.
+    /// The maximum total number of crashes.
     pub crashes_max: u32,
     /// Whether the deadlines of operations may pass.
     pub has_deadlines: bool,
-    /// Whether a node handles its responses to itself at once. Otherwise they may be late like any
-    /// other.
+    /// Whether a node handles its responses to itself immediately. Otherwise they may be delayed like any
+    /// other message.
     pub own_responses_first: bool,
     /// Whether nodes query each other for decisions.
     pub has_queries: bool,
@@ -201,7 +201,7 @@ impl Scenario {
         }
     }
 
-    /// The next operation of a client, unless it waits for an outcome or has completed all.
+    /// The next operation of a client, unless the client is waiting for an outcome or has finished.
     pub fn next_op(&self, history: &[Operation], client: usize) -> Option<Op> {
         let invoked = history.iter().filter(|operation| operation.client == client);
         if invoked.clone().any(|operation| operation.outcome.is_none()) {

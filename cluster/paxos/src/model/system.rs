@@ -13,14 +13,14 @@ const NODES_MAX: usize = 5;
 /// The maximum number of different messages in a scenario.
 pub const MESSAGES_MAX: usize = 512;
 
-/// A state of the whole system. Refers to [`Tables`] by number.
+/// A state of the whole system. Refers to entries of [`Tables`] by number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct SystemState {
-    /// The number of each node.
+    /// The interned state of each node.
     pub nodes: [u32; NODES_MAX],
     /// The messages ever sent, one bit each.
     network: [u64; MESSAGES_MAX / 64],
-    /// The number of the client history.
+    /// The interned client history.
     pub history: u32,
     crashes: u32,
 }
@@ -149,7 +149,7 @@ impl Model {
     }
 }
 
-/// Changes a state by the effect of an input on a node.
+/// Applies the effect of an input on a node to the system state.
 fn apply_effect(tables: &mut Tables, state: &mut SystemState, node: usize, effect: &Effect) {
     state.nodes[node] = effect.node;
     effect.sent.iter().for_each(|message| state.send(*message));

@@ -1,7 +1,7 @@
-//! The nodes, messages and client histories of all states, each stored once.
+//! Interned node states, messages and client histories.
 //!
-//! There are few different ones, but many combinations. A [`SystemState`] therefore contains only
-//! their numbers, and the effect of an input on a node is computed once.
+//! There are few distinct values, but many combinations of them. A [`SystemState`] therefore contains only
+//! their numbers, and the effect of an input on a node is memoized.
 
 use super::properties;
 use super::scenario::{Dropped, Scenario, node_id, node_index};
@@ -14,7 +14,7 @@ use std::collections::VecDeque;
 use std::hash::Hash;
 use std::sync::Arc;
 
-/// A node.
+/// The state of one node.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub struct Node {
     /// The state in memory.
@@ -23,11 +23,11 @@ pub struct Node {
     pub durable: DurableState,
     /// A state that is written but not synced. A crash may lose it.
     pub unsynced: Option<DurableState>,
-    /// How often the node has been started.
+    /// How many times the node has been started.
     pub start: u64,
-    /// Whether its timer is set.
+    /// Whether the node's timer is set.
     pub has_timer: bool,
-    /// How often its timer has fired.
+    /// How many times the node's timer has fired.
     pub timeouts: u32,
 }
 
@@ -116,7 +116,7 @@ impl<T: Clone + Eq + Hash> Interner<T> {
     }
 }
 
-/// Everything that a [`SystemState`] refers to by number.
+/// All interned values that a [`SystemState`] refers to.
 #[derive(Debug)]
 pub struct Tables {
     pub nodes: Interner<Node>,
@@ -124,8 +124,8 @@ pub struct Tables {
     histories: Interner<History>,
     /// Effects by node index, node number and input.
     effects: FxHashMap<(usize, u32, Input), Effect>,
-    /// Effects of messages, by the number of the receiving node and of the message. Most steps
-    /// deliver a message, and do not have to build and hash its input.
+    /// Effects of messages, by the numbers of the receiving node and the message. Most steps deliver a
+    /// message, so this cache avoids building and hashing their input.
     deliveries: FxHashMap<(u32, usize), Arc<Effect>>,
     /// The numbers of nodes after a crash, by their number before and whether they lose unsynced
     /// state.
@@ -166,8 +166,8 @@ impl Tables {
         });
     }
 
-    /// Passes an input to node `index`, whose current number is `number`, and then the messages
-    /// that the node sends to itself.
+    /// Passes an input to node `index` in the interned state `number`, and then handles the messages that the
+    /// node sends to itself.
     pub fn effect(&mut self, scenario: &Scenario, index: usize, number: u32, input: &Input) -> Effect {
         let key = (index, number, input.clone());
         if let Some(effect) = self.effects.get(&key) {
@@ -185,8 +185,8 @@ impl Tables {
             let mut outputs = Vec::new();
             node.instance.step(&config, input, &mut outputs);
             if scenario.planted.is(Bug::AnswerBeforeDurable) {
-                // The log reports records as durable too early, so what should wait for them does
-                // not.
+                // With this bug, the log reports records as durable too early, so the response is sent before
+                // the state is persisted.
                 let persist = outputs
                     .iter()
                     .position(|output| matches!(output, Output::Persist(_)));
@@ -227,7 +227,7 @@ impl Tables {
         effect
     }
 
-    /// Passes a message to its receiver, whose current number is `node`.
+    /// Passes a message to its receiver, which is in the interned state `node`.
     pub fn deliver(&mut self, scenario: &Scenario, node: u32, message: usize) -> Arc<Effect> {
         if let Some(effect) = self.deliveries.get(&(node, message)) {
             return Arc::clone(effect);
@@ -239,10 +239,11 @@ impl Tables {
         effect
     }
 
-    /// Returns the number of a message for the network, or `None` if it does not get there.
+    /// Returns the number of a message that enters the network, or `None` if the message is handled locally
+    /// or dropped.
     ///
-    /// A node handles its own requests at once. Its responses to itself may be as late as any
-    /// other, unless the scenario excludes that.
+    /// A node handles its own requests immediately. Its responses to itself may be delayed like any other
+    /// message, unless the scenario excludes that.
     fn send(
         &mut self,
         scenario: &Scenario,

@@ -7,7 +7,7 @@ use crate::instance::Outcome;
 use crate::message::Message;
 
 impl Model {
-    /// Describes an action in the state before it.
+    /// Describes an action, given the state before the action.
     pub fn describe_action(&self, state: &SystemState, action: Action) -> String {
         let tables = self.tables();
         let operations = &tables.history_of(state).operations;

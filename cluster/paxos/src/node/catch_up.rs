@@ -1,12 +1,12 @@
-//! Catching up: how a node finds the decisions that it missed while it was down or cut off.
+//! Catch-up: how a node finds the decisions that it missed while it was down or partitioned.
 //!
-//! Every node numbers the decisions that it learns. At regular intervals a node asks the next peer
-//! for the names of the decrees decided from some number on, and queries those that it has not
-//! learned. Its next request starts at the first one still missing. Peers send only *learned*
-//! values, never merely accepted ones.
+//! Every node numbers the decisions that it learns. At regular intervals, a node asks the next peer for the
+//! names of the decided decrees, starting at some number, and queries the decrees that it has not learned.
+//! The next request starts at the first decision that is still missing. Peers send only *learned* values,
+//! never values that are merely accepted.
 //!
-//! A killed node may number its latest decisions anew after its restart. A number is therefore
-//! valid only together with the start in which it was assigned.
+//! A killed node may renumber its latest decisions after a restart. A number is therefore valid only together
+//! with the start count under which it was assigned.
 //!
 //! `driver/catch_up.rs` sends and handles the frames.
 
@@ -17,8 +17,7 @@ use crate::storage::table::{PeerProgress, Table};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The decisions of this node in the order of learning, and its progress with each peer's
-/// decisions.
+/// This node's decisions in learning order, and its catch-up progress with each peer.
 #[derive(Debug)]
 pub struct CatchUp {
     start: u64,
@@ -28,7 +27,7 @@ pub struct CatchUp {
     /// The number of decisions when this node started.
     at_start: u64,
     progress: BTreeMap<NodeId, PeerProgress>,
-    /// For each peer, the progress at which unknown decisions were last queried in this turn.
+    /// For each peer, the progress at the time of the last query in this turn.
     queried_at: BTreeMap<NodeId, PeerProgress>,
     turn: usize,
 }
@@ -62,7 +61,7 @@ impl CatchUp {
         self.recent.push(Arc::clone(decree));
     }
 
-    /// The decisions that are not in the table yet, after the number of the first.
+    /// The number of the first decision that is not in the table yet, and the names of all such decisions.
     pub fn recent(&self) -> (u64, Vec<Arc<str>>) {
         (self.in_table, self.recent.clone())
     }
@@ -81,7 +80,7 @@ impl CatchUp {
             .collect()
     }
 
-    /// Begins the turn of the next peer. Returns the peer and the progress from which to continue.
+    /// Begins the turn of the next peer. Returns the peer and the position to resume from.
     pub fn next_turn(&mut self) -> Option<(NodeId, PeerProgress)> {
         let (peer, progress) = self.progress.iter().nth(self.turn % self.progress.len().max(1))?;
         let next = (peer.clone(), *progress);
@@ -90,13 +89,13 @@ impl CatchUp {
         Some(next)
     }
 
-    /// Answers a peer's request for names from number `from` on, counted in `start`. Returns the
-    /// number of the first name, and at most [`NAMES_MAX`] names.
+    /// Serves a peer's request for names, starting at number `from` as assigned under the start count
+    /// `start`. Returns the number of the first name, and at most [`NAMES_MAX`] names.
     ///
     /// # Errors
     /// If the table cannot be read.
     pub fn names_from(&self, start: u64, from: u64, table: &Table) -> Result<(u64, Vec<Arc<str>>), Error> {
-        // Numbers of earlier starts are valid for the decisions recovered at this start.
+        // Numbers from before a restart are valid only for the decisions that were recovered at startup.
         let valid = if start == self.start {
             self.learned_count()
         } else {
@@ -116,16 +115,17 @@ impl CatchUp {
         Ok((from, names))
     }
 
-    /// Records a page of a peer's decisions. Returns the number from which to request the next page
-    /// at once, or `None` if the turn is over.
+    /// Records a page of a peer's decisions. Returns the number at which to request the next page
+    /// immediately, or `None` if the turn is over.
     ///
-    /// The caller queries the unknown decisions of the page. Progress stops before the first of
-    /// them until it is learned: the query or its response may get lost, and a later turn repeats
-    /// it. Every turn ends: it continues only after progress, and once without.
+    /// The caller queries the unknown decisions of the page. Progress stops before the first unknown decision
+    /// until it is learned, because the query or its response may get lost; a later turn then repeats the
+    /// query. Every turn terminates, because it continues at most once without progress.
     pub fn on_page(&mut self, peer: &NodeId, page: PageSummary) -> Option<u64> {
         let progress = self.progress.get_mut(peer)?;
         if page.from > progress.known {
-            // Late response to an earlier request. Decisions before it may be unknown.
+            // This is a late response to an earlier request, and the decisions before this page may be
+            // unknown.
             return None;
         }
         let mut known = page.from.saturating_add(page.known);
@@ -146,16 +146,16 @@ impl CatchUp {
     }
 }
 
-/// A page of a peer's decisions, compared with those of this node.
+/// A page of a peer's decisions, compared with this node's decisions.
 #[derive(Clone, Copy, Debug)]
 pub struct PageSummary {
-    /// The start of the peer.
+    /// The peer's start count.
     pub start: u64,
     /// The number of the first decision.
     pub from: u64,
     /// The number of decisions in the page.
     pub count: u64,
-    /// How many of them this node has learned, up to the first unknown one.
+    /// The number of decisions at the start of the page that this node has already learned.
     pub known: u64,
 }
 

@@ -1,12 +1,12 @@
-//! The task that drives a node: events, timers and loopback messages in; log records, messages and
-//! responses out.
+//! The task that drives a node. Its inputs are events, timers and loopback messages. Its outputs are log
+//! records, messages and responses.
 //!
-//! If the log or the table fails, the node *stops as an acceptor* until its restart: it accepts no
-//! request that would need durable state, and answers clients only from learned values, so its
-//! memory does not grow. It does the same while its disk falls behind or hangs.
+//! If the log or the table fails, the node *stops as an acceptor* until it is restarted: it rejects every
+//! request that would need durable state, and serves clients only from learned values, so that its memory use
+//! does not grow. It does the same while its disk falls behind or hangs.
 //!
-//! Read next: `decrees` for the outputs of instances, `flush` for the order of durability and
-//! messages, `checkpoints` and `catch_up` for the background work.
+//! Read next: `decrees` for the outputs of instances, `flush` for the order of durability and messages,
+//! `checkpoints` and `catch_up` for the background work.
 
 mod catch_up;
 mod checkpoints;
@@ -37,7 +37,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, mpsc, oneshot};
 use tokio::time::Instant;
 
-/// The interval at which the node requests new decisions from a peer.
+/// The interval between requests for a peer's new decisions.
 const CATCH_UP_INTERVAL: Duration = Duration::from_millis(500);
 /// The maximum number of events handled before their records are written and their messages sent.
 const EVENT_BATCH_MAX: usize = 256;
@@ -45,8 +45,7 @@ const EVENT_BATCH_MAX: usize = 256;
 const RECORDS_BYTES_MAX: usize = 8 << 20;
 /// The maximum time to sync the log when the node stops.
 const STOP_TIMEOUT: Duration = Duration::from_secs(1);
-/// With more log files than this, earlier starts have left much to move: the first checkpoint
-/// begins at once.
+/// If earlier starts left more log files than this, the first checkpoint begins immediately.
 const LOG_FILES_MAX: usize = 4;
 
 /// The state of the task that drives a node.
@@ -68,17 +67,17 @@ pub struct Driver {
     catch_up: CatchUp,
     /// Inputs for instances, by decree.
     inputs: VecDeque<(Arc<str>, Input)>,
-    /// A buffer, kept for its capacity.
+    /// A reusable buffer.
     outputs: Vec<Output>,
     /// Encoded records that have not been handed to the log yet.
     records: Vec<u8>,
     /// Effects that wait until `records` are durable.
     deferred: Vec<Deferred>,
-    /// The time at which `records` are written even if no effect waits for them.
+    /// The deadline for writing `records`, even if no effect waits for them.
     flush_by: Option<Instant>,
     /// Notified when the log has finished a batch.
     log_progress: Arc<Notify>,
-    /// Sends messages of this node to itself once they may be handled.
+    /// Delivers this node's messages to itself, once the state that they depend on is durable.
     loopback: mpsc::UnboundedSender<(Arc<str>, Input)>,
     log_bytes_since_checkpoint: usize,
     checkpoint: Option<PendingCheckpoint>,
@@ -192,7 +191,7 @@ impl Driver {
         }
     }
 
-    /// The time of the next timer, or of the next flush if the log can take it.
+    /// The time of the next timer, or of the next flush if the log has room.
     fn next_wake(&self) -> Instant {
         let flush_by = self.flush_by.filter(|_| self.storage.log.has_room());
         let next = self.timers.next_at().into_iter().chain(flush_by).min();
@@ -250,7 +249,8 @@ impl Driver {
         self.has_stopped() || self.records.len() > RECORDS_BYTES_MAX
     }
 
-    /// Whether a message needs neither new promises or acceptances nor another decree in memory.
+    /// Whether a message can be handled without a new promise or acceptance, and without loading another
+    /// decree into memory.
     fn can_handle_without_log(&self, decree: &str, message: &Message) -> bool {
         !matches!(message, Message::Prepare { .. } | Message::Accept { .. })
             && self.decrees.contains_key(decree)

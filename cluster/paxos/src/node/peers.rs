@@ -1,13 +1,13 @@
-//! Connections between nodes: one TCP connection in each direction, with one JSON text per line.
+//! Connections between nodes: one TCP connection in each direction, with one JSON document per line.
 //!
-//! The first line names the sender. Messages may get lost, and are never repeated here: the
-//! protocol resends. Messages to a node that is down, slow or cut off are dropped, so that it
-//! delays no one and memory stays bounded. A connection without acknowledgements is closed soon:
-//! after a partition heals, a new one works at once, while TCP would wait for its next
-//! retransmission.
+//! The first line identifies the sender. Messages may get lost, and this layer never retransmits them,
+//! because the protocol resends. Messages to a node that is down, slow or partitioned are dropped, so that
+//! other nodes are not delayed and memory stays bounded. A connection that gets no TCP acknowledgements is
+//! closed quickly. After a partition heals, a new connection works immediately, whereas the old connection
+//! would wait for its next retransmission.
 //!
-//! When a node reconnects, its messages on older connections are still delivered, even those of an
-//! earlier start: the protocol tolerates late messages.
+//! When a node reconnects, its messages on older connections are still delivered, even messages from before a
+//! restart, because the protocol tolerates late messages.
 
 pub mod frame;
 
@@ -30,17 +30,18 @@ use tokio::time::timeout;
 use tokio_util::codec::{FramedRead, LinesCodec};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_millis(200);
-/// The maximum time without an acknowledgement. Then the connection is closed.
+/// A connection is closed after this long without a TCP acknowledgement.
 const UNACKNOWLEDGED_MAX: Duration = Duration::from_millis(400);
 /// The pause between attempts to connect.
 const RECONNECT_PAUSE: Duration = Duration::from_millis(20);
 /// The maximum time for a connecting node to send its [`Hello`].
 const HELLO_TIMEOUT: Duration = Duration::from_secs(1);
-/// The maximum size of the messages queued for one node. Further ones are dropped.
+/// The maximum size of the messages queued for one node. Additional messages are dropped.
 const QUEUE_BYTES_MAX: usize = 8 << 20;
-/// The maximum number of incoming connections per node. The oldest is closed.
+/// The maximum number of incoming connections per node. Beyond this limit, the oldest connection is closed.
 const CONNECTIONS_PER_PEER_MAX: usize = 8;
-/// The maximum number of incoming connections without a [`Hello`]. Further ones are closed at once.
+/// The maximum number of incoming connections that have not sent a [`Hello`]. Additional connections are
+/// closed immediately.
 const UNIDENTIFIED_MAX: usize = 64;
 
 /// The outgoing connections to all other nodes.
@@ -145,8 +146,8 @@ impl PeerConnection {
                     }
                     timeout(UNACKNOWLEDGED_MAX, write.write_all(&buffer)).await??;
                 }
-                // The peer never sends on this connection, so a completed read means that it has
-                // ended.
+                // The peer never sends on this connection, so a completed read means that the connection is
+                // closed.
                 _ = read.read(&mut unexpected) => return Ok(()),
             }
         }
@@ -171,7 +172,7 @@ pub async fn listen(
     let unidentified = Arc::new(Semaphore::new(UNIDENTIFIED_MAX));
     loop {
         let Ok((stream, address)) = listener.accept().await else {
-            // Perhaps out of file descriptors: wait until others are closed.
+            // Probably out of file descriptors, so wait for connections to close.
             tokio::time::sleep(RECONNECT_PAUSE).await;
             continue;
         };

@@ -7,7 +7,7 @@ use crate::storage::log::Log;
 use crate::value::Value;
 use tokio::time::timeout;
 
-/// A node that has not answered by then counts as hanging.
+/// A node that has not responded within this time counts as hung.
 const WAIT_MAX: Duration = Duration::from_secs(30);
 
 /// A running node whose two peers are down.

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 /// The purpose of a timer. Each timer belongs to a decree.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Timer {
-    /// The timer of an instance. Void if the instance has set a later one.
+    /// The timer of an instance. Ignored if the instance has set a later timer.
     Instance {
         /// The number of the timer.
         number: u64,
@@ -35,7 +35,7 @@ impl Timers {
             .push(Reverse((Instant::now() + after, timer, Arc::clone(decree))));
     }
 
-    /// The time at which the next timer fires.
+    /// The expiry time of the next timer.
     pub fn next_at(&self) -> Option<Instant> {
         self.heap.peek().map(|Reverse((at, _, _))| *at)
     }

@@ -4,12 +4,12 @@
 //! length: u32   number: u64   CRC-32 of the records: u32   CRC-32 of these 16 bytes: u32   records
 //! ```
 //!
-//! in little endian. The number counts the batches of a file from 0.
+//! Integers are little endian. The batches of a file are numbered from 0.
 //!
-//! The log writes a batch only when the previous one is durable. After a power failure all batches
-//! are therefore complete except perhaps the last. Any part of that one may be missing, even its
-//! beginning, because disks reorder writes; nothing in it was acknowledged. An incomplete batch
-//! before a complete one is corruption.
+//! The log writes a batch only when the previous batch is durable. After a power failure, all batches are
+//! therefore complete except perhaps the last. Any part of the last batch may be missing, even its beginning,
+//! because disks reorder writes; nothing in that batch was acknowledged. An incomplete batch before a
+//! complete batch is corruption.
 
 use super::record::{self, Record};
 use crate::Error;
@@ -29,14 +29,13 @@ pub fn header(number: u64, records: &[u8]) -> [u8; HEADER_BYTES] {
     header
 }
 
-/// Reads a log file, passes each record to `on_record` and returns the end of the last complete
-/// batch.
+/// Reads a log file, passes each record to `on_record` and returns the end of the last complete batch.
 ///
-/// With `may_be_torn`, an incomplete batch may follow: the one being written during a power
+/// With `may_be_torn`, the file may end with an incomplete batch, which was being written during a power
 /// failure.
 ///
 /// # Errors
-/// Names the offset of the damage.
+/// If the file is corrupt. The error gives the offset.
 pub fn read(
     bytes: &[u8],
     path: &Path,

@@ -1,10 +1,10 @@
-//! The log: changes that have to survive a crash, appended and synced before the node acknowledges
-//! them.
+//! The write-ahead log: changes that have to survive a crash are appended and synced before the node
+//! acknowledges them.
 //!
-//! One thread writes. It takes all waiting records, writes and syncs them together, and then runs
-//! their callbacks (group commit). The log consists of numbered files, such as
-//! `paxos-00000001.log`. Every start and every checkpoint begins a new one; a checkpoint deletes
-//! the old ones once the [`super::table`] has their contents.
+//! A single writer thread takes all waiting records, writes and syncs them together, and then runs their
+//! callbacks (group commit). The log consists of numbered files, such as `paxos-00000001.log`. Every start
+//! and every checkpoint begins a new file. A checkpoint deletes the old files once the [`super::table`] has
+//! their contents.
 
 use super::{batch, sync_directory};
 use crate::Error;
@@ -17,17 +17,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
-/// The number of unfinished appends at which [`Log::has_room`] returns false.
+/// [`Log::has_room`] returns false once this many appends are unfinished.
 const PENDING_MAX: usize = 64;
 
-/// Called on the writer's thread when records are durable, or have failed to become so.
+/// Called on the writer thread when the records are durable, or when writing them has failed.
 type Callback = Box<dyn FnOnce(Result<(), Error>) + Send>;
 
 /// A handle to the log's writer thread.
 #[derive(Debug)]
 pub struct Log {
     commands: mpsc::Sender<Command>,
-    /// The number of appends whose callback has not been called yet.
+    /// The number of unfinished appends.
     pending: Arc<AtomicUsize>,
 }
 
@@ -42,8 +42,8 @@ enum Command {
 
 /// Observes the writer, for metrics.
 pub trait LogObserver: Send + 'static {
-    /// `appends` appends of `bytes` bytes in all were written and synced together, which took
-    /// `took`.
+    /// Called after `appends` appends, with `bytes` bytes in total, were written and synced together in the
+    /// time `took`.
     fn synced(&self, appends: usize, bytes: usize, took: Duration);
     /// The log has failed.
     fn failed(&self, error: &Error);
@@ -99,8 +99,7 @@ impl Log {
         self.pending.load(Ordering::Relaxed) < PENDING_MAX
     }
 
-    /// Appends encoded records. They become durable in the order of the calls; `callback` gets the
-    /// result.
+    /// Appends encoded records. They become durable in call order, and `callback` receives the result.
     pub fn append(&self, records: Vec<u8>, callback: impl FnOnce(Result<(), Error>) + Send + 'static) {
         self.pending.fetch_add(1, Ordering::Relaxed);
         let pending = Arc::clone(&self.pending);
@@ -136,7 +135,7 @@ struct Writer {
     file: File,
     /// The number of batches in the file.
     batches: u64,
-    /// A buffer for the current batch, kept for its capacity.
+    /// A reusable buffer for the current batch.
     buffer: Vec<u8>,
     directory: PathBuf,
     number: u64,
@@ -177,7 +176,7 @@ fn run_writer(sink: &mut impl Sink, commands: &mpsc::Receiver<Command>, observer
             Command::Append { records, callback } => {
                 batch.extend_from_slice(&records);
                 callbacks.push(callback);
-                // Collect further appends up to the next rotation, which must keep its place.
+                // Collect further appends up to the next rotation, which must not be reordered.
                 while let Ok(command) = commands.try_recv() {
                     match command {
                         Command::Append { records, callback } => {
@@ -191,8 +190,7 @@ fn run_writer(sink: &mut impl Sink, commands: &mpsc::Receiver<Command>, observer
                     }
                 }
                 let start = Instant::now();
-                // After a failure the contents of the file are unknown, so nothing is written any
-                // more.
+                // After a failure the contents of the file are unknown, so write nothing more.
                 if failure.is_none()
                     && let Err(error) = sink.write_durably(&batch)
                 {

@@ -4,7 +4,7 @@
 //! length: u32   payload: JSON
 //! ```
 //!
-//! in little endian. The checksum is in the header of the record's batch, see `batch.rs`.
+//! The length is little endian. The checksum is in the header of the record's batch; see `batch.rs`.
 
 use crate::instance::DurableState;
 use serde::{Deserialize, Serialize};
@@ -14,8 +14,8 @@ use std::borrow::Cow;
 const PAYLOAD_BYTES_MAX: usize = 256 * 1024;
 const HEADER_BYTES: usize = 4;
 
-/// The format of the records that a node writes: one for each version. Nodes read both, so that an upgrade can be
-/// undone.
+/// The format of the records that a node writes. Each version has one format. Nodes read both formats, so
+/// that an upgrade can be rolled back.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
     /// Version 1.
@@ -29,15 +29,15 @@ pub enum Format {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Record<'a> {
-    /// The new state of a decree. Replaces earlier ones.
+    /// The new state of a decree, which replaces earlier states.
     Decree {
         /// The name of the decree.
         #[serde(borrow)]
         name: Cow<'a, str>,
-        /// Its complete state.
+        /// The decree's complete state.
         state: Cow<'a, DurableState>,
     },
-    /// The same in [`Format::Two`].
+    /// The new state of a decree, in [`Format::Two`].
     #[serde(rename = "d")]
     ShortDecree(#[serde(borrow)] Cow<'a, str>, Cow<'a, DurableState>),
     /// The number of times that the node has been started. The first record of every log file.

@@ -1,11 +1,10 @@
-//! Rewrites files whose contents may not be on disk.
+//! Rewrites files whose contents may not be durable.
 //!
-//! What a node reads at start comes from the page cache. It includes data that a killed process
-//! wrote but did not sync. After a failed sync it even includes data that will never reach the
-//! disk, because the operating system then considers it written ("fsyncgate": Rebello et al., "Can
-//! Applications Recover from fsync Failures?", USENIX ATC 2020); another sync does not help. So
-//! before a node relies on such data, it writes them to a new file, syncs that and renames it over
-//! the old one.
+//! The data that a node reads at startup may come from the page cache, so it includes data that a killed
+//! process wrote but did not sync. After a failed sync, it even includes data that will never reach the disk,
+//! because the operating system then considers it written ("fsyncgate": Rebello et al., "Can Applications
+//! Recover from fsync Failures?", USENIX ATC 2020). Another sync does not help. Before a node relies on such
+//! data, it therefore writes the data to a new file, syncs that file and renames it over the old file.
 
 use super::sync_directory;
 use crate::Error;
@@ -13,7 +12,7 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
-/// Exists in the data directory while a checkpoint changes the table.
+/// A marker file that exists in the data directory while a checkpoint changes the table.
 const MARK: &str = "paxos.table.changing";
 
 /// Durably replaces the contents of a file.
@@ -24,7 +23,7 @@ pub fn rewrite(path: &Path, bytes: &[u8]) -> Result<(), Error> {
     replace(path, |file| file.write_all(bytes))
 }
 
-/// Replaces a file by a durable copy of itself.
+/// Replaces a file with a durable copy of itself.
 fn renew(path: &Path) -> Result<(), Error> {
     let mut old = File::open(path).map_err(Error::at("open", path))?;
     replace(path, |file| io::copy(&mut old, file).map(drop))
@@ -67,7 +66,7 @@ pub fn unmark(directory: &Path) -> Result<(), Error> {
     }
 }
 
-/// Rewrites the table if the node ended while changing it.
+/// Rewrites the table if the node stopped while it was changing the table.
 ///
 /// # Errors
 /// If the table cannot be rewritten.

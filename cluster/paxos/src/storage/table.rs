@@ -1,7 +1,6 @@
-//! The table: states that checkpoints have moved out of the log, on disk and of any size.
+//! The table: on-disk storage, of any size, for the states that checkpoints have moved out of the log.
 //!
-//! An embedded B-tree (redb) with checksums. It copies pages on write, and so survives a crash at
-//! any time.
+//! It is an embedded copy-on-write B-tree (redb) with checksums, so it survives a crash at any time.
 
 use crate::Error;
 use crate::instance::DurableState;
@@ -16,7 +15,7 @@ pub const FILE: &str = "paxos.table";
 
 /// The state of each decree, as JSON, by name.
 const DECREES: TableDefinition<&str, &[u8]> = TableDefinition::new("decrees");
-/// The names of decided decrees, numbered in the order in which this node learned their values.
+/// The names of decided decrees, numbered in learning order.
 const LEARNED: TableDefinition<u64, &str> = TableDefinition::new("learned");
 /// The [`PeerProgress`] with each peer, as `(start, known)`.
 const PEER_PROGRESS: TableDefinition<&str, (u64, u64)> = TableDefinition::new("caught up");
@@ -24,9 +23,9 @@ const PEER_PROGRESS: TableDefinition<&str, (u64, u64)> = TableDefinition::new("c
 /// How far a node has caught up with the decisions of a peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct PeerProgress {
-    /// The start of the peer in which it numbered the decisions.
+    /// The peer's start count under which it numbered the decisions.
     pub start: u64,
-    /// The number of decisions known, from the peer's first one on without a gap.
+    /// The number of consecutive known decisions, counted from the peer's first decision.
     pub known: u64,
 }
 
@@ -48,7 +47,7 @@ pub struct Checkpoint {
     pub decrees: Vec<(Arc<str>, DurableState)>,
     /// The number of the first decision in `learned`.
     pub first_learned: u64,
-    /// The names of newly decided decrees, in the order of learning.
+    /// The names of newly decided decrees, in learning order.
     pub learned: Vec<Arc<str>>,
     /// How far this node has caught up with each peer.
     pub peer_progress: Vec<(String, PeerProgress)>,
@@ -186,11 +185,11 @@ impl TableWriter {
     fn write_all(&self, checkpoint: &Checkpoint) -> Result<(), redb::Error> {
         let mut transaction = self.database.begin_write()?;
         transaction.set_durability(Durability::Immediate)?;
-        // After a kill, the table opens without a scan of the whole file.
+        // Lets the table open after a kill without scanning the whole file.
         transaction.set_quick_repair(true);
         {
             let mut decrees = transaction.open_table(DECREES)?;
-            // In key order, neighbours find their page in the cache and already copied.
+            // Insert in key order, so that adjacent keys find their page already cached and copied.
             let mut changed: Vec<_> = checkpoint.decrees.iter().collect();
             changed.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
             for (name, state) in changed {

@@ -1,7 +1,7 @@
-//! The client of Maelstrom's `kafka` workload. It remembers which logs it polls, and their offsets.
+//! The client for Maelstrom's `kafka` workload. It tracks which logs it polls, and their offsets.
 //!
-//! One operation may need two requests. Arguments and results have the form that
-//! `checker::anomalies` expects in a history.
+//! One operation may need two requests. Arguments and results have the form that `checker::anomalies` expects
+//! in a history.
 
 use super::object;
 use super::workload::Workload;
@@ -16,7 +16,8 @@ pub struct Consumer {
 }
 
 impl Consumer {
-    /// The first request of an operation. `None` if it needs no node: assigning given offsets.
+    /// The first request of an operation. `None` for an assignment of explicit offsets, which needs no
+    /// request.
     pub fn request(&self, function: &str, argument: &Value) -> Option<Map<String, Value>> {
         Some(object(match (function, argument) {
             ("send", _) => json!({"type": "send", "key": argument[0][1], "msg": argument[0][2]}),
@@ -26,8 +27,8 @@ impl Consumer {
         }))
     }
 
-    /// Interprets the answer to the first request and advances the offsets. An answer that is not as
-    /// expected changes nothing.
+    /// Interprets the response to the first request and advances the offsets. An unexpected response leaves
+    /// the offsets unchanged.
     pub fn complete(&mut self, function: &str, argument: &Value, body: &Map<String, Value>) -> Completion {
         let kind = body.get("type").and_then(Value::as_str).unwrap_or_default();
         if kind == "error" {
@@ -42,7 +43,7 @@ impl Consumer {
         completion.unwrap_or_else(|| {
             let body = Value::Object(body.clone()).to_string();
             Completion::unknown(format!(
-                "unexpected answer to `{function}`: {}",
+                "unexpected response to `{function}`: {}",
                 history::text::visible(&body, 200)
             ))
         })
@@ -75,7 +76,7 @@ impl Consumer {
                     return None;
                 };
                 let after = offset.as_u64()?.checked_add(1)?;
-                // Logs that the request did not name are accepted here. The checker judges them.
+                // Accept logs that the request did not name. The checker decides whether they are valid.
                 let next = offsets.entry(log.clone()).or_default();
                 *next = after.max(*next);
             }
@@ -139,13 +140,13 @@ mod tests {
     }
 
     #[test]
-    fn a_malformed_answer_leaves_the_offsets_as_they_were() {
+    fn a_malformed_response_leaves_the_offsets_unchanged() {
         let mut consumer = Consumer::default();
         consumer.seek(&object(json!({"a": 3, "b": 7})));
         let before = consumer.clone();
         let logs = json!(["a", "c", "d"]);
         for (function, answer) in [
-            // The messages of log a are as they should be.
+            // The messages of log a are well-formed.
             (
                 "poll",
                 json!({"type": "poll_ok", "msgs": {"a": [[5, "x"]], "b": [[7]]}}),
@@ -174,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn the_answer_to_a_send_must_have_an_offset() {
+    fn the_response_to_a_send_must_have_an_offset() {
         let mut consumer = Consumer::default();
         let argument = json!([["send", "a", 5]]);
         let body = consumer.request("send", &argument).unwrap();

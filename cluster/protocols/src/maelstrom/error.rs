@@ -1,7 +1,6 @@
-//! Error codes of Maelstrom's protocol, in answers of type `error`.
+//! Error codes of Maelstrom's protocol, in responses of type `error`.
 //!
-//! A *definite* error means that the operation had no effect and never will. Unknown codes are not
-//! definite.
+//! A *definite* error means that the operation had no effect and never will. Unknown codes are not definite.
 
 /// The codes that the services and the network return, by their names in the protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -1,4 +1,4 @@
-//! Requests to the key-value services, and their effect on one key. All three stores share this.
+//! Requests to the key-value services, and their effect on one key. All three stores share this code.
 
 use super::error::ErrorCode;
 use super::object;
@@ -15,18 +15,18 @@ pub enum Request {
         from: Value,
         /// The new value.
         to: Value,
-        /// Whether to create a missing key, whatever `from` is.
+        /// Whether to create a missing key, regardless of `from`.
         create: bool,
     },
 }
 
-/// The body of the answer, or the code of an `error`.
+/// The body of the response, or the code of an `error`.
 pub type Response = Result<Map<String, Value>, ErrorCode>;
 
 /// Parses a request. Returns the key, as JSON text, and the operation on it.
 ///
 /// # Errors
-/// The error code of the answer.
+/// The error code for the response.
 pub fn parse(body: &Map<String, Value>) -> Result<(String, Request), ErrorCode> {
     let field = |name: &str| body.get(name).cloned().ok_or(ErrorCode::MalformedRequest);
     let request = match body.get("type").and_then(Value::as_str) {
@@ -42,11 +42,11 @@ pub fn parse(body: &Map<String, Value>) -> Result<(String, Request), ErrorCode> 
     Ok((field("key")?.to_string(), request))
 }
 
-/// Applies a request to a key with the value `current`. Returns the new value, or `None` if it does
-/// not change, and the body of the answer.
+/// Applies a request to a key with the value `current`. Returns the new value (`None` if it is unchanged) and
+/// the body of the response.
 ///
 /// # Errors
-/// The error code of the answer.
+/// The error code for the response.
 pub fn apply(
     current: Option<&Value>,
     request: &Request,

@@ -1,9 +1,9 @@
 //! The service `lww-kv`: an eventually consistent store in which the last write wins.
 //!
-//! Two replicas answer independently, as in Maelstrom (`Eventual` and `LWWKV` in its
-//! `service.clj`). Before each request, a random replica merges the state of a random one, and the
-//! value with the later timestamp wins. Each replica counts only its own writes, so a later write
-//! may have an earlier timestamp and get lost. That is the purpose of this store.
+//! Two replicas serve requests independently, as in Maelstrom (`Eventual` and `LWWKV` in its `service.clj`).
+//! Before each request, a random replica merges the state of a random replica, and the value with the later
+//! timestamp wins. A replica's clock counts only its own writes, so a later write may have an earlier
+//! timestamp and get lost. Such lost writes are intentional.
 
 use super::key_value::{self, Request, Response};
 use rand::RngExt;
@@ -36,7 +36,7 @@ struct Update {
 }
 
 impl LastWriteWins {
-    /// An empty store. `rng` chooses the replicas that merge and the one that answers.
+    /// An empty store. `rng` chooses the replicas that merge and the replica that responds.
     pub fn new(rng: ChaCha8Rng) -> LastWriteWins {
         LastWriteWins {
             replicas: Default::default(),
@@ -72,7 +72,7 @@ impl Replica {
         }
     }
 
-    /// Takes over the values whose timestamps are not earlier than its own.
+    /// Adopts each value whose timestamp is not earlier than the local timestamp.
     fn merge(&mut self, update: Update) {
         self.clock = self.clock.max(update.clock);
         for (key, (timestamp, value)) in update.keys {

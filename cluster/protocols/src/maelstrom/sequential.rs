@@ -1,14 +1,14 @@
-//! The service `seq-kv`: a sequentially consistent store, as weak as Maelstrom's (`Sequential` in
-//! its `service.clj`).
+//! The service `seq-kv`: a sequentially consistent store, as weak as Maelstrom's (`Sequential` in its
+//! `service.clj`).
 //!
-//! A request is first tried on a past state. If it changes nothing there, that is its answer. This
-//! applies to reads, failed compare-and-sets, and writes of the value that the key already had. All
-//! other requests take effect on the newest state. No client goes back behind a state that it has
+//! A request is first tried on a past state. If it changes nothing there, that result is the response. This
+//! applies to reads, failed compare-and-sets, and writes of the value that the key already had. All other
+//! requests take effect on the newest state. A client never sees a state older than one that it has already
 //! seen.
 //!
-//! The past state is random: from the last one that the client saw up to the newest, *excluding*
-//! the newest. A client that only reads therefore approaches the newest state but never reaches it.
-//! Writing a new value takes it there.
+//! The past state is chosen at random between the client's last seen state and the newest state, *excluding*
+//! the newest. A client that only reads therefore approaches the newest state but never reaches it. Writing a
+//! new value moves the client to the newest state.
 
 use super::key_value::{self, Request, Response};
 use rand::RngExt;
@@ -65,7 +65,7 @@ impl Sequential {
         if let Some(value) = new_value {
             let values = self.keys.entry(key.to_owned()).or_default();
             values.push_back((self.newest, value));
-            // Drop values that no state to choose from has any more.
+            // Drop values that are no longer visible in any selectable state.
             while values
                 .get(1)
                 .is_some_and(|(since, _)| since + STATES_MAX <= self.newest)
@@ -162,7 +162,8 @@ mod tests {
         store.execute("n2", "x", &cas(1, 2)).unwrap();
         store.execute("n1", "y", &write(1)).unwrap();
         assert_eq!(value(store.execute("n1", "x", &Request::Read)), 2);
-        // This succeeds on a state that n3 may see, but not on the newest, so no update is lost.
+        // This would succeed on a past state that n3 may see, but it fails on the newest state, so no update
+        // is lost.
         let response = store.execute("n3", "x", &cas(1, 3));
         assert!(response.is_err());
         store.execute("n1", "y", &write(2)).unwrap();

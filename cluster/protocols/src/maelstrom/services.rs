@@ -1,8 +1,8 @@
-//! Maelstrom's services: key-value stores with different consistency models, and a timestamp
-//! oracle. Nodes send them requests like to any other node.
+//! Maelstrom's services: key-value stores with different consistency models, and a timestamp oracle. Nodes
+//! send requests to a service in the same way as to another node.
 //!
-//! Services answer at once. Their random choices derive from the run's seed. Read next:
-//! `sequential` and `last_write_wins`.
+//! Services respond immediately. Their random choices derive from the run's seed. Read next: `sequential` and
+//! `last_write_wins`.
 
 use super::error::ErrorCode;
 use super::key_value::{self, Response};
@@ -47,7 +47,7 @@ impl Services {
         }
     }
 
-    /// Answers a message to a service. `None` if the receiver is not a service.
+    /// Responds to a message to a service. Returns `None` if the receiver is not a service.
     pub fn answer(&mut self, request: &Message) -> Option<Message> {
         let response = match request.dest.as_str() {
             "lin-kv" => self.linearizable(&request.body),
@@ -88,7 +88,7 @@ impl Services {
     }
 }
 
-/// The error that the network returns for a node without a process.
+/// The error that the network returns for a node that is not running.
 pub fn node_not_found(node: &str, request: Value) -> Map<String, Value> {
     let text = format!("{node} has no process");
     let code = ErrorCode::NodeNotFound as u64;
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn timestamps_grow_and_unknown_services_do_not_answer() {
+    fn timestamps_increase_and_unknown_services_do_not_respond() {
         let mut services = Services::new(1);
         let first = ask(&mut services, "lin-tso", json!({"type": "ts"}));
         let second = ask(&mut services, "lin-tso", json!({"type": "ts"}));
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn every_service_answers() {
+    fn every_service_responds() {
         let mut services = Services::new(1);
         for name in SERVICES {
             assert_eq!(ask(&mut services, name, json!({"type": "no"}))["code"], 10);

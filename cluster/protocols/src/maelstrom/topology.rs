@@ -5,14 +5,14 @@ use serde_json::{Map, Value, json};
 /// Arrangement of the nodes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Topology {
-    /// A square grid, perhaps incomplete: up to four neighbours.
+    /// A square grid, possibly incomplete: up to four neighbours.
     #[default]
     Grid,
     /// A line: up to two neighbours.
     Line,
     /// Every node is a neighbour of all others.
     Total,
-    /// A tree whose nodes have at most this many children.
+    /// A tree with at most this many children per node.
     Tree(usize),
 }
 
@@ -42,7 +42,7 @@ impl Topology {
         result
     }
 
-    /// The neighbours of one of `count` nodes. Some may not exist.
+    /// The neighbours of one of `count` nodes. Some indices may be out of range.
     fn neighbour_indices(self, index: usize, count: usize) -> Vec<usize> {
         match self {
             Topology::Grid => {

@@ -1,6 +1,6 @@
-//! Maelstrom's workloads: the request for each function, and the meaning of its answers.
+//! Maelstrom's workloads: the request for each function, and the outcomes of its responses.
 //!
-//! The client of `kafka` needs more; see `consumer`.
+//! The `kafka` client is stateful; see `consumer`.
 
 use super::{Topology, is_definite, object};
 use crate::{Completion, CompletionKind, ParseError, parse_error};
@@ -8,10 +8,10 @@ use history::text::visible;
 use serde_json::{Map, Value, json};
 use std::str::FromStr;
 
-/// A workload of Maelstrom for which there is a checker.
+/// A Maelstrom workload that has a checker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Workload {
-    /// Nodes return what the request contains.
+    /// Nodes echo the request's payload.
     Echo,
     /// Linearizable registers with compare-and-set.
     LinKv,
@@ -19,11 +19,11 @@ pub enum Workload {
     UniqueIds,
     /// Elements that spread to all nodes, from neighbour to neighbour.
     Broadcast,
-    /// A set that grows.
+    /// A grow-only set.
     GSet,
-    /// A counter that grows.
+    /// A grow-only counter.
     GCounter,
-    /// A counter that grows and shrinks.
+    /// A counter with increments and decrements.
     PnCounter,
     /// Append-only logs, polled by offset.
     Kafka,
@@ -40,12 +40,12 @@ pub enum Isolation {
     ReadUncommitted,
     /// Reads return committed values.
     ReadCommitted,
-    /// Any other level. The checker gets it separately.
+    /// Any other level, which is passed to the checker separately.
     Other,
 }
 
 impl Isolation {
-    /// The levels that have a checker of their own, by their names in Maelstrom.
+    /// The levels that have a dedicated checker, by their names in Maelstrom.
     pub const ALL: [(&str, Isolation); 2] = [
         ("read-uncommitted", Isolation::ReadUncommitted),
         ("read-committed", Isolation::ReadCommitted),
@@ -111,7 +111,7 @@ impl Workload {
         Some(object(json!({"type": "topology", "topology": neighbours})))
     }
 
-    /// The body of a request, without `msg_id`. `argument` has the form of the history, such as
+    /// The body of a request, without `msg_id`. `argument` has the same form as in the history, such as
     /// `[old, new]` for a `cas`. For `kafka`, use [`super::Consumer`] instead.
     pub fn request(self, function: &str, key: &str, argument: &Value) -> Map<String, Value> {
         // Keys are numbers in Maelstrom.
@@ -150,8 +150,7 @@ impl Workload {
         }
     }
 
-    /// Interprets the body of an answer. Accepts any body; the size of the result is bounded by
-    /// that of the body.
+    /// Interprets the body of a response. Accepts any body; the result's size is bounded by the body's size.
     pub fn judge(self, function: &str, body: &Map<String, Value>) -> Completion {
         let kind = body.get("type").and_then(Value::as_str).unwrap_or_default();
         if kind == "error" {
@@ -163,7 +162,8 @@ impl Workload {
             return Completion::unknown(format!("a `{request}` was answered with `{kind}`"));
         }
         let (field, is_valid, expected): (_, fn(&Value) -> bool, _) = match (self, function) {
-            // An echo without its text is wrong, and not just unknown: the checker must see it.
+            // An echo without its payload is a wrong result rather than an unknown outcome, so the checker
+            // must see it.
             (Workload::Echo, _) => {
                 return Completion::ok(Some(body.get("echo").cloned().unwrap_or_default()));
             }
@@ -182,7 +182,7 @@ impl Workload {
         }
     }
 
-    /// Interprets an answer of type `error`.
+    /// Interprets a response of type `error`.
     pub(super) fn judge_error(self, function: &str, body: &Map<String, Value>) -> Completion {
         let Some(code) = body.get("code").and_then(Value::as_u64) else {
             return Completion::unknown("an error without a code".to_owned());
@@ -201,7 +201,7 @@ impl Workload {
     }
 }
 
-/// Whether a value is a list of reads, and of updates with this name.
+/// Whether a value is a list of steps that are all reads or updates named `update`.
 fn is_transaction(value: &Value, update: &str) -> bool {
     let is_step = |step: &Value| match step.as_array().map(Vec::as_slice) {
         Some([f, _, _]) => f == "r" || f == update,
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_expected_answer_is_ok() {
+    fn only_the_expected_response_is_ok() {
         let read = |body| judge(Workload::LinKv, "read", body);
         assert_eq!(
             read(json!({"type": "read_ok", "value": 3})),
@@ -263,7 +263,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_with_a_value_of_the_wrong_type_is_not_ok() {
+    fn a_response_with_a_value_of_the_wrong_type_is_not_ok() {
         let counter = |value| {
             judge(
                 Workload::PnCounter,
@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unknown_workload_is_refused_with_the_known_ones() {
+    fn an_unknown_workload_error_lists_the_known_workloads() {
         let error = "linkv".parse::<Workload>().unwrap_err();
         assert!(
             error.to_string().starts_with("unknown Maelstrom workload"),

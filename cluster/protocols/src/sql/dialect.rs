@@ -1,20 +1,19 @@
-//! The differences between the SQL of PostgreSQL and that of MySQL, as far as the harness writes SQL
-//! itself.
+//! The differences between PostgreSQL and MySQL that affect the SQL that the harness generates.
 
-/// The SQL and the protocol of a server.
+/// The SQL dialect and wire protocol of a server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Dialect {
-    /// PostgreSQL, and others with its protocol, such as CockroachDB.
+    /// PostgreSQL, and compatible servers such as CockroachDB.
     #[default]
     Postgres,
-    /// MySQL, and others with its protocol, such as MariaDB.
+    /// MySQL, and compatible servers such as MariaDB.
     MySql,
 }
 
 impl Dialect {
-    /// Quotes a text as an SQL literal. Its type is that of its context, as for a bound parameter.
+    /// Quotes text as an SQL literal. As with a bound parameter, the server infers the type from the context.
     pub fn quote(self, text: &str) -> String {
-        // Whether a backslash is special in a plain literal depends on a setting of either server.
+        // On both servers, a setting determines whether a backslash is special in a plain literal.
         match self {
             _ if !text.contains('\\') => format!("'{}'", text.replace('\'', "''")),
             Dialect::Postgres => format!(" E'{}'", text.replace('\'', "''").replace('\\', "\\\\")),
@@ -31,7 +30,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_literal_cannot_be_left() {
+    fn quoting_prevents_sql_injection() {
         for (text, postgres, mysql) in [
             ("17", "'17'", "'17'"),
             ("it's", "'it''s'", "'it''s'"),

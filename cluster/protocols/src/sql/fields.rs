@@ -1,5 +1,5 @@
-//! What both protocols do with the bytes of a server: read them within a budget, and split them into fields
-//! and rows. Each protocol adds the kinds of fields of its own.
+//! Parsing helpers for both protocols: read bytes within a size budget, and split them into fields and rows.
+//! Each protocol adds methods for its own field types.
 
 use super::{SqlError, to_json};
 use serde_json::{Map, Value};
@@ -10,7 +10,7 @@ pub trait Stream: AsyncRead + AsyncWrite + Unpin {}
 
 impl<S: AsyncRead + AsyncWrite + Unpin> Stream for S {}
 
-/// The fields that have not been read yet. All functions return `None` at the end.
+/// A cursor over the unread fields. All methods return `None` at the end of the input.
 pub struct Fields<'a>(pub &'a [u8]);
 
 impl<'a> Fields<'a> {
@@ -20,8 +20,8 @@ impl<'a> Fields<'a> {
         Some(bytes)
     }
 
-    /// Reads a text that ends with a zero byte.
-    pub fn text_until_zero(&mut self) -> Option<&'a [u8]> {
+    /// Reads a NUL-terminated string.
+    pub fn null_terminated(&mut self) -> Option<&'a [u8]> {
         let length = memchr::memchr(0, self.0)?;
         let text = self.bytes(length);
         self.bytes(1)?;
@@ -33,7 +33,7 @@ pub async fn read_into(stream: &mut impl Stream, buffer: &mut [u8]) -> Result<()
     stream.read_exact(buffer).await.map(drop).map_err(SqlError::lost)
 }
 
-/// Reduces the number of bytes that an answer may still have.
+/// Subtracts `bytes` from the remaining size budget of a response.
 pub fn spend(budget: &mut usize, bytes: usize) -> Result<(), SqlError> {
     *budget = budget.checked_sub(bytes).ok_or_else(SqlError::too_long)?;
     Ok(())
@@ -47,7 +47,7 @@ pub fn row_to_object<'a>(
 ) -> Result<Value, SqlError> {
     let mut object = Map::new();
     for name in names {
-        // A server may send a long name once, and repeat it by short rows.
+        // Count the column name too. A server sends a long name only once, but every row stores a copy.
         spend(budget, name.len())?;
         let value = match next_value()? {
             None => Value::Null,

@@ -1,10 +1,9 @@
-//! A connection over the MySQL protocol, whose text form returns every value as text.
+//! A connection that uses the MySQL text protocol, which returns every value as text.
 //!
-//! Lacks what tests do not need: TLS, compression, prepared statements. Existing clients have these,
-//! but would bring more than twenty other crates.
+//! It omits features that tests do not need: TLS, compression and prepared statements. Existing clients have
+//! these, but would add more than twenty crates.
 //!
-//! Read next: `packet` for the framing, `login` for the start of a connection, `result` for the
-//! answers to statements.
+//! Read next: `packet` for the framing, `login` for the handshake, `result` for the responses to statements.
 
 mod login;
 mod packet;
@@ -13,13 +12,13 @@ mod result;
 mod tests;
 
 use super::url::ServerUrl;
-use super::{Answer, SqlError};
+use super::{Response, SqlError};
 use crate::unsolicited::Unsolicited;
 use packet::PacketStream;
 use std::time::Duration;
 use tokio::net::TcpStream;
 
-/// First byte of a packet that sends a statement.
+/// `COM_QUERY`, the first byte of a packet that sends a statement.
 const QUERY: u8 = 3;
 
 #[derive(Debug)]
@@ -34,12 +33,12 @@ impl Connection {
         Ok(Connection(packets))
     }
 
-    /// What has arrived since the last answer, or arrives within this time.
+    /// Polls for unsolicited data since the last response, waiting up to `wait`.
     pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
         self.0.unasked(wait).await
     }
 
-    pub async fn query(&mut self, statement: &str) -> Result<Answer, SqlError> {
+    pub async fn query(&mut self, statement: &str) -> Result<Response, SqlError> {
         let mut command = vec![QUERY];
         command.extend_from_slice(statement.as_bytes());
         self.0.begin_exchange();

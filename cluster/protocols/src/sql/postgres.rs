@@ -1,12 +1,11 @@
-//! A connection over the PostgreSQL protocol. Statements use its *simple* form, in which every value
-//! is text.
+//! A connection that uses PostgreSQL's *simple query* protocol, in which every value is text.
 //!
-//! Existing clients hide what the server says it has done, so a `COMMIT` that it answers with
-//! `ROLLBACK` would look like a success. They also read messages of any length, and take an extra
-//! answer for that to the next statement. Only the proof of a password comes from a library.
+//! Existing clients hide the command tag, so a `COMMIT` that the server completes as `ROLLBACK` would look
+//! like a success. They also read messages of any length, and mistake an extra response for the response to
+//! the next statement. Only password authentication comes from a library.
 //!
-//! Read next: `message` for the framing, `login` for the start of a connection, `result` for the
-//! answers to statements.
+//! Read next: `message` for the framing, `login` for startup and authentication, `result` for the responses
+//! to statements.
 
 mod login;
 mod message;
@@ -16,13 +15,13 @@ mod tests;
 
 use super::fields::Fields;
 use super::url::ServerUrl;
-use super::{Answer, ServerError, SqlError};
+use super::{Response, ServerError, SqlError};
 use crate::unsolicited::Unsolicited;
 use message::MessageStream;
 use std::time::Duration;
 use tokio::net::TcpStream;
 
-/// The state in which PostgreSQL refuses further statements of a transaction that has failed.
+/// The SQLSTATE `in_failed_sql_transaction`, which PostgreSQL reports for statements in a failed transaction.
 const FAILED_TRANSACTION: &str = "25P02";
 
 #[derive(Debug)]
@@ -37,30 +36,31 @@ impl Connection {
         Ok(Connection(messages))
     }
 
-    /// What has arrived since the last answer, or arrives within this time.
+    /// Polls for unsolicited data since the last response, waiting up to `wait`.
     pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
         self.0.unasked(wait).await
     }
 
-    pub async fn query(&mut self, statement: &str) -> Result<Answer, SqlError> {
+    pub async fn query(&mut self, statement: &str) -> Result<Response, SqlError> {
         result::query(&mut self.0, statement).await
     }
 
-    /// Executes statements such as `LISTEN`. The notifications that they ask for are kept.
-    pub async fn listen(&mut self, statement: &str) -> Result<Answer, SqlError> {
+    /// Executes a statement such as `LISTEN`, and buffers notifications from now on.
+    pub async fn listen(&mut self, statement: &str) -> Result<Response, SqlError> {
         self.0.keep_notifications();
         self.query(statement).await
     }
 
-    /// Waits for the next notification, and returns its text. Some is lost if this future is dropped.
+    /// Waits for the next notification, and returns its payload. Not cancel-safe: data may be lost if this
+    /// future is dropped.
     pub async fn notification(&mut self) -> Result<String, SqlError> {
         let message = self.0.notification().await?;
-        // The process that sent it, and the channel.
+        // Skip the sender's process ID and the channel name.
         let mut fields = Fields(&message.payload);
         let text = fields
             .long()
-            .and_then(|_| fields.text_until_zero())
-            .and_then(|_| fields.text_until_zero());
+            .and_then(|_| fields.null_terminated())
+            .and_then(|_| fields.null_terminated());
         let text = text.ok_or_else(message::malformed)?;
         Ok(String::from_utf8_lossy(text).into_owned())
     }
@@ -68,7 +68,7 @@ impl Connection {
     /// Commits the transaction.
     ///
     /// # Errors
-    /// Also if the server has rolled it back instead, which it reports like a success.
+    /// If the commit fails. This includes a rollback, which the server reports like a success.
     pub async fn commit(&mut self) -> Result<(), SqlError> {
         let answer = self.query("COMMIT").await?;
         match answer.tag == "ROLLBACK" {

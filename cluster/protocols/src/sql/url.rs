@@ -7,7 +7,7 @@ use percent_encoding::percent_decode_str;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use url::Url;
 
-/// Options of PostgreSQL's URLs that say nothing about the login.
+/// PostgreSQL URL options that do not affect the login.
 const IGNORED: [&str; 11] = [
     "connect_timeout",
     "hostaddr",
@@ -30,16 +30,16 @@ pub struct ServerUrl {
     pub login: Login,
 }
 
-/// Who logs in to which database.
+/// The user, credentials and database of a connection.
 #[derive(Debug, Default)]
 pub struct Login {
     pub user: String,
     pub password: Option<String>,
     pub database: Option<String>,
-    /// Settings of the session, and the name of the client. Only PostgreSQL has them.
+    /// Session settings (PostgreSQL only, like `application_name`).
     pub options: Option<String>,
     pub application_name: Option<String>,
-    /// Whether the URL demands TLS.
+    /// Whether the URL requires TLS.
     pub encrypted: bool,
 }
 
@@ -47,7 +47,7 @@ impl ServerUrl {
     /// Parses a URL.
     ///
     /// # Errors
-    /// What is wrong with it, and an example.
+    /// If the URL is invalid. The error includes an example.
     pub fn parse(url: &str) -> Result<ServerUrl, ParseError> {
         let (dialect, default_port) = match url.split_once("://").unwrap_or_default().0 {
             "postgres" | "postgresql" => (Dialect::Postgres, 5432),
@@ -98,7 +98,7 @@ impl Login {
         }
     }
 
-    /// Takes an option such as `sslmode=disable`.
+    /// Applies a URL option such as `sslmode=disable`.
     fn set(&mut self, option: &str) -> Result<(), ParseError> {
         let (name, value) = option.split_once('=').unwrap_or((option, ""));
         let value = decode(value)?;
@@ -117,7 +117,7 @@ impl Login {
     }
 }
 
-/// Encodes `/`, `?` and `#` in the user and the password, which would end them.
+/// Percent-encodes `/`, `?` and `#` in the user and the password, where they would end the authority.
 fn encode_login(url: &str) -> String {
     let (scheme, rest) = url.split_once("://").unwrap_or_default();
     let Some((login, server)) = rest.split_once('@') else {
@@ -144,7 +144,7 @@ fn example(dialect: Dialect) -> &'static str {
 /// Checks the URL of a server, and returns its dialect.
 ///
 /// # Errors
-/// What is wrong with it.
+/// If the URL is invalid.
 pub fn check_url(url: &str) -> Result<Dialect, ParseError> {
     ServerUrl::parse(url).map(|url| url.dialect)
 }
@@ -154,8 +154,8 @@ pub fn address(url: &str) -> String {
     ServerUrl::parse(url).map_or_else(|_| String::new(), |url| url.address.to_string())
 }
 
-/// A command for the shell that sends a statement to a server which another address leads to. `None`
-/// if the URL has an unusual form.
+/// A `psql` or `mysql` command that sends a statement to the URL's server through `address`. `None` if the
+/// URL is invalid, or is a PostgreSQL URL without an explicit port.
 pub fn shell_command(url: &str, address: SocketAddrV4, statement: &str) -> Option<Vec<String>> {
     let parsed = ServerUrl::parse(url).ok()?;
     let words = match parsed.dialect {

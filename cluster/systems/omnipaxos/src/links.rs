@@ -1,8 +1,8 @@
-//! The links between nodes: one TCP connection for each pair, with a line of JSON for each message.
+//! The links between nodes: one TCP connection for each pair, with one line of JSON for each message.
 //!
-//! A connection is a session, which delivers messages in order, once and without gaps. Only its end
-//! may lose messages, so both nodes call the library's `reconnected` before the next one begins. A
-//! link has one session at a time, and never sends a message again: a forwarded command that arrived
+//! A connection is a session, which delivers messages in order, once and without gaps. Messages can only be
+//! lost when a session ends, so both nodes call the library's `reconnected` before the next session begins. A
+//! link has one session at a time, and never resends a message, because a forwarded command that arrived
 //! twice would take effect twice.
 
 use std::collections::HashMap;
@@ -19,7 +19,7 @@ use omnipaxos::util::NodeId;
 use crate::replica::Event;
 use crate::store::Command;
 
-/// Silence that ends a session: four heartbeats. TCP alone would wait for minutes.
+/// A session ends after this much silence, which is four heartbeats. TCP alone would wait for minutes.
 const TIMEOUT: Duration = Duration::from_secs(1);
 const RETRY: Duration = Duration::from_millis(100);
 
@@ -100,8 +100,8 @@ impl Link {
         }
     }
 
-    /// The node with the lower ID dials, and both send their IDs. The dialling node waits for the
-    /// answer, so a connection that it gave up cannot deliver messages after a later one.
+    /// The node with the lower ID dials, and both nodes send their IDs. The dialling node waits for the
+    /// response, so an abandoned connection cannot deliver messages after a newer connection.
     fn connect(&self) -> Result<TcpStream> {
         let dials = self.id < self.peer;
         let mut stream = if dials {
@@ -119,7 +119,7 @@ impl Link {
         Ok(stream)
     }
 
-    /// Ends only when the receiving thread has ended, so that sessions do not overlap.
+    /// Returns only after the receiving thread has exited, so that sessions do not overlap.
     fn session(&self, mut stream: &TcpStream) -> Result<()> {
         let events = &self.events;
         events.send(Event::Connected(self.peer))?;

@@ -27,13 +27,13 @@ use crate::storage::FileStorage;
 #[derive(Parser)]
 #[command(version)]
 struct Options {
-    /// Position of this node in --peers, from 1
+    /// Position of this node in --peers, starting at 1
     #[arg(long)]
     id: NodeId,
     /// Address for clients
     #[arg(long)]
     listen: SocketAddr,
-    /// Addresses at which the nodes reach each other, this one included
+    /// Peer addresses of all nodes, including this node
     #[arg(long, required = true, value_delimiter = ',')]
     peers: Vec<SocketAddr>,
     /// Existing directory for the log

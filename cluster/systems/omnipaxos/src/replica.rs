@@ -1,5 +1,5 @@
-//! The loop that drives OmniPaxos: it passes events in, sends messages out and applies the decided
-//! commands. It has a thread of its own, because the library waits for the disk.
+//! The loop that drives OmniPaxos: it passes events in, sends messages out and applies the decided commands.
+//! It runs on a dedicated thread, because the library blocks on the disk.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, RandomState};
@@ -27,12 +27,13 @@ const BATCH: usize = 8;
 pub enum Event {
     Request(Request, Reply),
     Message(Message<Command>),
-    /// A session with this node begins. Messages of the previous one may be lost.
+    /// A new session with this node begins. Messages from the previous session may have been lost.
     Connected(NodeId),
 }
 
 pub enum Request {
-    /// Goes through the log, even a read: only a majority knows that a value is the latest.
+    /// Every operation goes through the log, even a read, because only a majority can confirm that a value is
+    /// the latest.
     Propose(String, Operation),
     /// Returns the value that this node has applied, which may be stale.
     ReadLocal(String),
@@ -54,7 +55,8 @@ pub struct Replica {
     /// Number of log entries that `store` reflects. A restart applies the log again.
     applied: usize,
     waiting: HashMap<u64, Reply>,
-    /// Starts at random, so that no command of another node or an earlier process answers a client.
+    /// Starts at a random value, so that a command from another node or an earlier process does not complete
+    /// a client's request.
     last_id: u64,
     logged: (Ballot, bool),
 }
@@ -108,7 +110,7 @@ impl Replica {
         }
     }
 
-    /// Prints each change, for the report and for the triggers of schedules.
+    /// Logs each ballot change, for the report and for schedule triggers.
     fn log_ballot(&mut self) {
         let (ballot, accepting) = (self.paxos.get_promise(), self.leader().is_some());
         if self.logged != (ballot, accepting) {
@@ -138,7 +140,8 @@ impl Replica {
             Request::ReadLocal(key) => Ok(self.store.get(&key)),
             Request::Propose(..) if self.leader().is_none() => Err(Refusal::NoLeader),
             Request::Propose(key, operation) => {
-                // From here on, no error is certain. A later leader may still decide the command.
+                // From here on, every error is indefinite, because a later leader may still decide the
+                // command.
                 let id = self.last_id.wrapping_add(1);
                 self.last_id = id;
                 self.waiting.insert(id, reply);
@@ -146,7 +149,7 @@ impl Replica {
                 return proposed.expect("only a reconfiguration refuses entries");
             }
         };
-        // The client may have left.
+        // The client may have disconnected.
         let _ = reply.send(result);
     }
 

@@ -1,7 +1,8 @@
-//! The library's `Storage` in one file, which grows until the next start.
+//! Implements the library's `Storage` with one file, which grows until the next restart.
 //!
-//! Each line has a checksum and JSON: the first the whole state, each further one an atomic list of
-//! changes. Every line is synced before the next, so a power failure can tear only the last.
+//! Each line has a checksum and JSON. The first line holds the whole state, and each later line holds an
+//! atomic list of changes. Every line is synced before the next is written, so a power failure can tear only
+//! the last line.
 
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
@@ -23,7 +24,7 @@ pub struct FileStorage {
 impl FileStorage {
     /// Recovers the state and writes it to a fresh file.
     ///
-    /// That drops a torn line. It also saves a line whose sync failed before a restart: the page
+    /// Rewriting drops a torn line. It also makes a line durable whose sync failed before a restart: the page
     /// cache still returns such a line, but no later sync of the old file would write it.
     pub fn open(directory: &Path) -> Result<Self> {
         let (path, fresh) = (directory.join("log"), directory.join("log.new"));
@@ -60,7 +61,7 @@ fn recover(bytes: &[u8]) -> Result<State> {
         match parse_line::<Vec<Change>>(line) {
             Some(changes) => changes.into_iter().for_each(|change| state.apply(change)),
             None if lines.peek().is_none() => eprintln!("dropped the torn line {number} of the log"),
-            // A node that went on would forget promises or entries that it has acknowledged.
+            // If the node continued, it would forget promises or entries that it has acknowledged.
             None => bail!("line {number} is damaged"),
         }
     }
@@ -113,7 +114,7 @@ impl State {
 #[derive(Serialize, Deserialize)]
 struct Change(#[serde(with = "StorageOpFormat")] StorageOp<Command>);
 
-/// The variants of `StorageOp`, for which the library derives no serialisation.
+/// A serde mirror of `StorageOp`, which the library does not make serialisable.
 #[derive(Serialize, Deserialize)]
 #[serde(remote = "StorageOp<Command>")]
 enum StorageOpFormat {
@@ -130,8 +131,8 @@ enum StorageOpFormat {
 }
 
 impl Storage<Command> for FileStorage {
-    /// Leaves the line in doubt after an error. That is safe because the library then panics before
-    /// it sends a message, and `open` recovers all of the line or none.
+    /// After an error, the line may or may not be durable. That is safe because the library then panics
+    /// before it sends a message, and `open` recovers either the whole line or none of it.
     fn write_atomically(&mut self, ops: Vec<StorageOp<Command>>) -> StorageResult<()> {
         let changes: Vec<_> = ops.into_iter().map(Change).collect();
         write_line(&mut self.file, &changes)?;

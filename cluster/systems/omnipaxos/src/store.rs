@@ -7,7 +7,7 @@ use omnipaxos::storage::{self, Entry};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-/// The value of `--snapshots`. It is global because the library asks a type, not an instance.
+/// The value of `--snapshots`. It is global because the library's `use_snapshots` has no `self`.
 pub static USE_SNAPSHOTS: AtomicBool = AtomicBool::new(false);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -69,10 +69,10 @@ impl From<Snapshot> for Store {
     }
 }
 
-/// The updates of each key, from its last write on.
+/// The updates of each key since its last write.
 ///
-/// Values would not do: the library also makes snapshots of a middle part of the log, where the
-/// result of a compare-and-set is unknown.
+/// Storing values would not work, because the library also snapshots ranges in the middle of the log, where
+/// the result of a compare-and-set is unknown.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Snapshot(HashMap<String, Vec<Operation>>);
 

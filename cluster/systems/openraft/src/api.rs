@@ -52,9 +52,9 @@ async fn status(State(node): State<Node>) -> Json<Value> {
 enum Consistency {
     /// A quorum confirms that this node still leads.
     Linearizable,
-    /// The leader relies on its lease, and so on the rates of the clocks.
+    /// The leader relies on its lease, and therefore on bounded clock drift.
     Lease,
-    /// Any node answers, perhaps with a stale value.
+    /// Any node responds, possibly with a stale value.
     Local,
 }
 
@@ -83,8 +83,8 @@ async fn update(State(node): State<Node>, Json(command): Json<Command>) -> Answe
             "failed",
             "the key has another value".to_owned(),
         )),
-        // Only this error means that the entry never reached a log. An entry that this node has
-        // discarded (`LogEntryDiscarded`) may still be committed by another.
+        // Only this error means that the entry never reached a log. An entry that this node has discarded
+        // (`LogEntryDiscarded`) may still be committed by another node.
         Err(RaftError::APIError(ClientWriteError::ForwardToLeader(_))) => {
             Err(Error::failed("not the leader"))
         }
@@ -135,7 +135,7 @@ impl Error {
         Self(StatusCode::SERVICE_UNAVAILABLE, "failed", cause.to_string())
     }
 
-    /// An error after which the request may have taken effect, or may do so later.
+    /// An indefinite error: the request may have taken effect, or may do so later.
     pub fn unknown(cause: impl Display) -> Self {
         Self(StatusCode::INTERNAL_SERVER_ERROR, "unknown", cause.to_string())
     }

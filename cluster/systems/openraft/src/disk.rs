@@ -25,16 +25,16 @@ pub fn replace(directory: &Path, name: &str, value: &impl Serialize) -> io::Resu
         let mut file = File::create(&temporary)?;
         append(&mut file, value)?;
         fs::rename(temporary, directory.join(name))?;
-        // A power failure can undo the renaming until the directory is synced.
+        // A power failure can undo the rename until the directory is synced.
         File::open(directory)?.sync_all()?;
         Ok(file)
     })
 }
 
-/// Reads the values of a file, or none if it does not exist.
+/// Reads the values in a file. Returns an empty list if the file does not exist.
 ///
-/// A crash can tear the last appended line, which is dropped: nothing depended on it yet. Any other
-/// line was durable, so damage to it is an error.
+/// A crash can tear the last appended line. That line is dropped, because nothing depended on it yet. Any
+/// other line was durable, so damage to it is an error.
 pub fn read<T: DeserializeOwned>(directory: &Path, name: &str) -> io::Result<Vec<T>> {
     let bytes = match fs::read(directory.join(name)) {
         Err(error) if error.kind() == ErrorKind::NotFound => return Ok(Vec::new()),

@@ -1,7 +1,7 @@
-//! The Raft log, the vote and the commit position: in memory, and as a file of changes.
+//! The Raft log, the vote and the commit position, kept in memory and in a file of changes.
 //!
-//! Every change is durable before it becomes visible. That is slower than the library allows, which
-//! can replicate entries while they are synced, but it is easy to get right.
+//! Every change is durable before it becomes visible. The library could replicate entries while they are
+//! being synced, which would be faster, but this approach is easier to get right.
 
 use std::collections::BTreeMap;
 use std::fs::File;
@@ -60,14 +60,14 @@ pub struct LogStore {
 }
 
 impl LogStore {
-    /// Recovers the log from `directory`, or starts an empty one.
+    /// Recovers the log from `directory`, or starts an empty log.
     pub fn open(directory: &Path) -> io::Result<Self> {
         let mut log = Log::default();
         for change in disk::read(directory, FILE)? {
             log.apply(change);
         }
-        // A new file has no torn tail. It also makes lines durable that were only in the page cache,
-        // which another sync of the old file would not do after a failed one.
+        // Rewriting the file removes a torn tail. It also makes lines durable that were only in the page
+        // cache; after a failed sync, syncing the old file again would not do that.
         let file = disk::replace(directory, FILE, &Change::Checkpoint(log.clone()))?;
         Ok(Self {
             directory: directory.to_owned(),

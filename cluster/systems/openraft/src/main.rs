@@ -35,7 +35,7 @@ type Raft = openraft::Raft<Types, StateMachine>;
 #[derive(Parser)]
 #[command(version)]
 struct Options {
-    /// ID of this node; a node that lost its data needs a new one
+    /// ID of this node; a node that lost its data needs a new ID
     #[arg(long)]
     id: u64,
     /// Address for clients and other nodes
@@ -44,7 +44,7 @@ struct Options {
     /// Existing directory for the log and the snapshot
     #[arg(long)]
     data: PathBuf,
-    /// First members of the cluster, the same list on all of them
+    /// Initial members of the cluster; use the same list on every node
     #[arg(long, value_name = "ID=ADDRESS", value_delimiter = ',', value_parser = parse_peer, required = true)]
     peers: Vec<(u64, BasicNode)>,
     /// Wait to be added to an existing cluster instead of forming one
@@ -56,7 +56,7 @@ struct Options {
     /// Number of log entries between snapshots
     #[arg(long, default_value_t = 5000)]
     snapshot_entries: u64,
-    /// Least severe level of the library's messages to print
+    /// Minimum level of the library's log messages
     #[arg(long, default_value = "warn")]
     log_level: LevelFilter,
 }
@@ -74,7 +74,7 @@ async fn main() -> anyhow::Result<()> {
         .with_max_level(options.log_level)
         .init();
 
-    // A panic ends only its own task. The harness notices a crash if the process ends.
+    // A panic ends only its own task, so exit the process to let the harness notice the crash.
     let print_panic = std::panic::take_hook();
     std::panic::set_hook(Box::new(move |panic| {
         print_panic(panic);
@@ -101,7 +101,8 @@ async fn main() -> anyhow::Result<()> {
 
     let routes = api::routes(raft.clone(), machine, network).merge(network::routes(options.id, raft.clone()));
     let listener = tokio::net::TcpListener::bind(options.listen).await?;
-    // The library stops at the first disk error. Only a restart establishes what the disk holds.
+    // The library stops at the first disk error. Exit, because only a restart can determine what the disk
+    // holds.
     let wait = raft.wait(None);
     tokio::select! {
         result = axum::serve(listener, routes) => Ok(result?),

@@ -20,8 +20,8 @@ use crate::api::Error;
 use crate::state_machine::Values;
 use crate::{Raft, Types};
 
-/// Limit for every message. The library suggests less than a heartbeat interval for entries, which a
-/// follower with a slow disk would never meet.
+/// Timeout for every message. For entries, the library suggests less than a heartbeat interval, which a
+/// follower with a slow disk could never meet.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A request from one node to another.
@@ -54,7 +54,8 @@ async fn answer(raft: Raft, message: Message) -> anyhow::Result<Value> {
             json!(raft.install_full_snapshot(vote, snapshot).await?)
         }
         Message::ChangeMembers(change) => {
-            // A change can take two log entries. Its own task continues if the sender disconnects.
+            // A change can take two log entries. Run it in a separate task, so that it completes even if the
+            // sender disconnects.
             tokio::spawn(async move { raft.change_membership(change, false).await }).await??;
             json!({})
         }

@@ -95,8 +95,8 @@ impl StateMachine {
 
     async fn save(&self, state: &State) -> io::Result<()> {
         let mut saved = self.saved.lock().await;
-        // A snapshot from the leader can overtake one that this node is building. The log may already
-        // be purged up to the newer one.
+        // A snapshot from the leader can overtake a snapshot that this node is building. The log may already
+        // be purged up to the newer snapshot.
         if saved
             .as_ref()
             .is_none_or(|saved| saved.meta.last_log_id < state.meta.last_log_id)

@@ -1,4 +1,4 @@
-//! Rules for responses that are text: the body of an HTTP response, a text over TCP or UDP, the output of a command.
+//! Rules for textual responses: an HTTP body, raw text over TCP or UDP, or the output of a command.
 
 use super::{AnswerRule, AnswerRules, AnswerSet, MatchedRule, unambiguous};
 use crate::workload::condition::Body;
@@ -11,7 +11,7 @@ use serde_json::Value;
 pub(crate) struct Response<'a> {
     status: Status,
     body: &'a [u8],
-    /// `match` searches it after the body.
+    /// `match` searches stderr after the body.
     stderr: &'a str,
 }
 
@@ -54,7 +54,7 @@ impl<'a> Response<'a> {
         }
     }
 
-    /// The text in which `match` searches, without the white space around it.
+    /// The text that `match` searches: the trimmed body, followed by stderr.
     fn searched(&self) -> Vec<u8> {
         [self.body.trim_ascii(), self.stderr.as_bytes()]
             .join(&b'\n')
@@ -86,7 +86,8 @@ impl AnswerRule {
         response.is_in(&self.matches) && self.conditions.hold(document) && has_text()
     }
 
-    /// The first group of `match`: JSON if possible, else a string. Null if the group took no part in the match.
+    /// The first capture group of `match`, parsed as JSON if possible and otherwise as a string. Null if the
+    /// group did not participate in the match.
     fn captured(&self, response: Response<'_>) -> Option<Value> {
         let text = response.searched();
         let groups = self

@@ -1,4 +1,4 @@
-//! Interpretation of SQL results and errors. Errors that no rule matches have an outcome by default.
+//! Interprets SQL results and errors. An error that matches no rule gets a default outcome.
 
 use super::{AnswerRule, AnswerRules, AnswerSet};
 use crate::MatchedRule;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 const ROWS_CHARS_MAX: usize = 120;
 
 impl AnswerRules {
-    /// The rules of an operation that has none: it is ok if its statements succeed.
+    /// The default rules: an operation is ok if its statements succeed.
     pub(crate) fn any_rows() -> AnswerRules {
         AnswerRules(vec![AnswerRule {
             pattern: None,
@@ -37,7 +37,7 @@ impl AnswerRules {
             _ => format!("{count} rows"),
         };
         let summary = match index.map(|index| self.0[index].outcome) {
-            // Only errors quote the rows, of which there may be many.
+            // Quote the rows only in errors, because there may be many.
             Some(CompletionKind::Ok) => rows,
             _ => format!("{rows}: {}", visible(&document.to_string(), ROWS_CHARS_MAX)),
         };
@@ -47,7 +47,7 @@ impl AnswerRules {
         }
     }
 
-    /// Interprets an error. Without a rule, it is a failure only if nothing can have been committed.
+    /// Interprets an error. If no rule matches, the outcome is fail only if nothing can have been committed.
     pub(crate) fn judge_sql_error(&self, error: &ServerError, argument: &Value) -> Completion {
         let (index, document) = self.rule_for_error(error);
         match index {
@@ -91,7 +91,7 @@ impl AnswerRules {
         self.first_match(matches, document)
     }
 
-    /// Also returns the error as a document, for `where` and `error`.
+    /// The index of the matching rule, and the error as a JSON document for `where` and `error`.
     fn rule_for_error(&self, error: &ServerError) -> (Option<usize>, Value) {
         let mut document = json!({"sqlstate": error.sqlstate, "message": error.message});
         if let Some(number) = error.number {

@@ -1,4 +1,5 @@
-//! The meaning of a message: which events it has, and where their keys, values and revisions are.
+//! The rules in `events`: which events a message contains, and where to find their keys, values and
+//! revisions.
 
 use super::{ERROR_CHARS_MAX, ReceivedEvent};
 use crate::Invalid;
@@ -12,7 +13,7 @@ use schemars::JsonSchema;
 use serde_json::Value;
 use std::collections::BTreeMap;
 
-/// What an event tells.
+/// The kind of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum EventMeaning {
@@ -24,9 +25,9 @@ pub enum EventMeaning {
     Delete,
     /// All changes up to this revision have been sent.
     Progress,
-    /// The system ends the subscription, or refuses it.
+    /// The system ends or rejects the subscription.
     End,
-    /// Nothing, such as a heartbeat.
+    /// A message to ignore, such as a heartbeat.
     Ignore,
 }
 
@@ -42,20 +43,20 @@ pub struct EventRule {
     error: Option<Pointer>,
 }
 
-/// The meaning of messages that satisfy the conditions.
+/// A rule that interprets the messages that satisfy its conditions.
 #[derive(serde::Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, expecting = "a table")]
 #[schemars(rename = "EventRule")]
 struct RawRule {
-    /// For messages with several events: a JSON pointer to their list. The other pointers then begin at an
-    /// element.
+    /// For messages with several events: a JSON pointer to the list of events. The other pointers are then
+    /// relative to a list element.
     each: Option<Pointer>,
     /// Conditions: JSON pointers with the expected values, or { same_as = "/other" }.
     #[serde(default, rename = "where")]
     conditions: BTreeMap<Pointer, Value>,
-    /// What the event tells.
+    /// The kind of the event.
     event: EventMeaning,
-    /// Location of the changed key. Without it, it is the key of the subscription.
+    /// Location of the changed key. Default: the key of the subscription.
     key: Option<ResultLocation>,
     /// Location of the new value.
     value: Option<ResultLocation>,
@@ -63,7 +64,7 @@ struct RawRule {
     previous: Option<ResultLocation>,
     /// Location of the revision, offset or sequence number.
     revision: Option<ResultLocation>,
-    /// Location of the reason for the end: a JSON pointer.
+    /// Location of the reason why the subscription ended: a JSON pointer.
     error: Option<Pointer>,
 }
 
@@ -102,7 +103,7 @@ impl TryFrom<RawRule> for EventRule {
     }
 }
 
-/// What a rule found.
+/// The result of applying a rule.
 pub enum Read {
     Event(ReceivedEvent),
     End(String),
@@ -110,10 +111,10 @@ pub enum Read {
 }
 
 impl EventRule {
-    /// Reads the event from a message, or from an element of its list.
+    /// Reads the event from a message, or from an element of the message's event list.
     ///
     /// # Errors
-    /// If something is missing there.
+    /// If a required field is missing or invalid.
     pub fn read(&self, document: &Value) -> Result<Read, Invalid> {
         let kind = match self.event {
             EventMeaning::Ignore => return Ok(Read::Nothing),

@@ -1,18 +1,18 @@
-//! Splits the answer to a subscription into messages.
+//! Splits the HTTP response of a subscription into messages.
 
 use super::StreamFormat;
 use crate::Invalid;
 use crate::error::invalid;
 
-/// Maximum length of a message. Servers send many events together after a slow client has paused.
+/// Maximum length of a message. Servers batch many events after a slow client has paused.
 const MESSAGE_BYTES_MAX: usize = 16 << 20;
 
-/// The messages of a stream, as its bytes arrive.
+/// An incremental splitter of a byte stream into messages.
 #[derive(Debug)]
 pub struct Frames {
     format: StreamFormat,
     buffer: Vec<u8>,
-    /// Bytes at the beginning of the buffer that belong to no later message.
+    /// The number of bytes at the start of the buffer that have been consumed.
     read: usize,
 }
 
@@ -25,7 +25,7 @@ impl Frames {
         }
     }
 
-    /// Adds bytes of the answer.
+    /// Appends bytes of the response.
     ///
     /// # Errors
     /// If a message is too long.
@@ -39,7 +39,7 @@ impl Frames {
         Ok(())
     }
 
-    /// The next complete message. Call it until there is none.
+    /// Returns the next complete message. Call it until it returns `None`.
     pub fn next_message(&mut self) -> Option<Vec<u8>> {
         match self.format {
             StreamFormat::JsonLines => loop {
@@ -52,7 +52,7 @@ impl Frames {
         }
     }
 
-    /// The next line, without white space around it.
+    /// The next line, trimmed.
     fn line(&mut self) -> Option<Vec<u8>> {
         let rest = &self.buffer[self.read..];
         let length = rest.iter().position(|byte| *byte == b'\n')?;
@@ -61,7 +61,7 @@ impl Frames {
         Some(line)
     }
 
-    /// The data of the next event that has any. An event ends with an empty line.
+    /// The data of the next event that has data. An empty line ends an event.
     fn server_sent_event(&mut self) -> Option<Vec<u8>> {
         let start = self.read;
         let mut data: Option<Vec<u8>> = None;
@@ -72,7 +72,7 @@ impl Frames {
                     None => continue,
                 }
             }
-            // Other fields are names of events, ids and comments.
+            // Ignore the other fields: event names, IDs and comments.
             if let Some(value) = line.strip_prefix(b"data:") {
                 let data = data.get_or_insert_default();
                 if !data.is_empty() {

@@ -1,5 +1,5 @@
-//! How a subscription begins: an HTTP request whose answer does not end, a RESP command with many replies, or SQL
-//! statements after which notifications come.
+//! The request that starts a subscription: a streaming HTTP request, a RESP command with many replies, or SQL
+//! statements that enable notifications.
 
 use super::{RawSubscription, StreamFormat};
 use crate::Invalid;
@@ -13,18 +13,18 @@ use crate::workload::sql_operation::SqlTemplate;
 use protocols::resp;
 use protocols::sql::Dialect;
 
-/// What a client sends to subscribe.
+/// The request that a client sends to subscribe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum SubscriptionRequest {
-    /// An HTTP request. Its answer consists of messages.
+    /// An HTTP request. The response is a stream of messages.
     Http(HttpRequest),
     /// An encoded RESP command to this port. Every reply is a message.
     Resp(u16, Vec<u8>),
-    /// SQL statements. The rows of each, and every notification, are a message.
+    /// SQL statements. The rows of each statement form a message, and so does each notification.
     Sql(Vec<String>),
 }
 
-/// The same with variables.
+/// The template of a subscription request.
 #[derive(Debug, Clone)]
 pub enum RequestRecipe {
     Http(Box<HttpCall>, StreamFormat),
@@ -33,7 +33,7 @@ pub enum RequestRecipe {
 }
 
 impl RequestRecipe {
-    /// Takes the fields of the request from those of the descriptor.
+    /// Moves the request fields out of the descriptor's subscription table.
     pub fn new(raw: &mut RawSubscription) -> Result<RequestRecipe, Invalid> {
         let has_http = raw.method.is_some()
             || raw.url.is_some()
@@ -61,7 +61,7 @@ impl RequestRecipe {
             })?;
             let port = raw.port.take();
             RequestRecipe::Resp(
-                port.ok_or_else(|| invalid!("`port` is missing, to which the command is sent"))?,
+                port.ok_or_else(|| invalid!("`port` is missing; set the port that receives the command"))?,
                 command,
             )
         } else {
@@ -109,10 +109,10 @@ impl RequestRecipe {
         }
     }
 
-    /// Checks that the nodes can be asked, given their database.
+    /// Checks that the nodes' database supports the request.
     ///
     /// # Errors
-    /// Why they cannot.
+    /// If the request uses SQL and the database is missing or is not PostgreSQL.
     pub fn check(&self, database: Option<&Database>) -> Result<(), Invalid> {
         match (self, database) {
             (RequestRecipe::Sql(_), None) => Err(invalid!("`sql` needs the `url` of [node.database]")),

@@ -1,6 +1,6 @@
 //! Random steps, applied to the volume and to its model.
 
-use super::super::{Scene, name, owner};
+use super::super::{Fixture, name, owner};
 use super::state::{Model, ModelChange, ModelFile, NAMES};
 use crate::journal::Id;
 use crate::undo::UndoLimits;
@@ -53,9 +53,9 @@ pub fn steps() -> impl Strategy<Value = Vec<Step>> {
 
 /// The volume and its model during a test.
 pub struct Run {
-    pub scene: Scene,
+    pub fixture: Fixture,
     pub model: Model,
-    /// Everything ever looked up, the root first, and how often.
+    /// All directories created so far, starting with the root.
     pub dirs: Vec<Id>,
     pub files: Vec<Id>,
     pub lookups: HashMap<Id, u64>,
@@ -64,7 +64,7 @@ pub struct Run {
 impl Run {
     pub fn new() -> Run {
         Run {
-            scene: Scene::new(UndoLimits::default()),
+            fixture: Fixture::new(UndoLimits::default()),
             model: Model::default(),
             dirs: vec![ROOT],
             files: Vec::new(),
@@ -93,13 +93,13 @@ impl Run {
 
     /// Looks up a name, as the kernel does before other requests.
     pub fn look_up(&mut self, dir: Id, at: usize) -> Result<Id, Errno> {
-        let id = self.scene.volume.lookup(dir, name(NAMES[at]))?.id;
+        let id = self.fixture.volume.lookup(dir, name(NAMES[at]))?.id;
         *self.lookups.entry(id).or_default() += 1;
         Ok(id)
     }
 
     pub fn step(&mut self, step: &Step) {
-        let volume = &self.scene.volume;
+        let volume = &self.fixture.volume;
         match *step {
             Step::Create(dir, at) | Step::MakeDir(dir, at) => {
                 let is_dir = matches!(step, Step::MakeDir(..));
@@ -120,7 +120,7 @@ impl Run {
                 if is_dir {
                     self.dirs.push(entry.id);
                 } else {
-                    self.scene.volume.release(entry.id);
+                    self.fixture.volume.release(entry.id);
                     self.files.push(entry.id);
                     self.model.files.insert(entry.id, ModelFile::default());
                 }
@@ -137,7 +137,7 @@ impl Run {
                     return;
                 };
                 let full = self.model.dirs.get(&inode).is_some_and(|names| !names.is_empty());
-                let removed = self.scene.volume.remove(dir, name(NAMES[at]), is_dir);
+                let removed = self.fixture.volume.remove(dir, name(NAMES[at]), is_dir);
                 assert_eq!(removed.is_err(), is_dir && full, "{removed:?}");
                 if removed.is_ok() {
                     self.model.record(ModelChange::Take {
@@ -159,7 +159,7 @@ impl Run {
                     return;
                 }
                 let (from, to) = ((one.0, name(NAMES[one.1])), (other.0, name(NAMES[other.1])));
-                self.scene
+                self.fixture
                     .volume
                     .rename(from, to, RenameFlags::RENAME_EXCHANGE)
                     .unwrap();
@@ -172,7 +172,7 @@ impl Run {
                 };
                 let id = self.look_up(dir, at).unwrap();
                 assert_eq!(id, inode);
-                let linked = self.scene.volume.link(id, to, name(NAMES[to_at]));
+                let linked = self.fixture.volume.link(id, to, name(NAMES[to_at]));
                 assert_eq!(
                     linked.is_err(),
                     self.entry_at(to, to_at).is_some() || !self.is_below(to, ROOT),
@@ -192,13 +192,13 @@ impl Run {
             Step::SyncDir(dir) => {
                 let dir = self.dir(dir);
                 // Fails for a removed directory that was forgotten.
-                if self.scene.volume.sync_dir(dir).is_ok() {
+                if self.fixture.volume.sync_dir(dir).is_ok() {
                     self.model.sync_dir(dir);
                 }
             }
             Step::Forget => {
                 for (id, lookups) in std::mem::take(&mut self.lookups) {
-                    self.scene.volume.forget(id, lookups);
+                    self.fixture.volume.forget(id, lookups);
                 }
             }
         }
@@ -209,7 +209,7 @@ impl Run {
             return;
         };
         let over = self.entry_at(to.0, to.1);
-        // The kernel itself refuses this.
+        // The kernel rejects such a rename before it reaches the file system.
         if self.is_below(to.0, inode) || !self.is_below(to.0, ROOT) {
             return;
         }
@@ -218,7 +218,7 @@ impl Run {
         let fits = over.is_none_or(|(_, over_is_dir)| over_is_dir == is_dir);
         let locations = ((from.0, name(NAMES[from.1])), (to.0, name(NAMES[to.1])));
         let renamed = self
-            .scene
+            .fixture
             .volume
             .rename(locations.0, locations.1, RenameFlags::empty());
         let same = over == Some((inode, is_dir));
@@ -241,14 +241,14 @@ impl Run {
             return;
         };
         let Some(&id) = self.files.get(file) else { return };
-        // Looked up by name, as after it was closed and forgotten.
+        // Look the file up by name, as the kernel would after closing and forgetting it.
         let location = self.model.dirs.iter().find_map(|(dir, names)| {
             let at = names.iter().find(|(_, child)| **child == (id, false))?;
             self.is_below(*dir, ROOT).then_some((*dir, *at.0))
         });
         let Some((dir, at)) = location else { return };
         assert_eq!(self.look_up(dir, at).unwrap(), id);
-        let volume = &self.scene.volume;
+        let volume = &self.fixture.volume;
         let model = self.model.files.get_mut(&id).unwrap();
         match *step {
             Step::Write(_, offset, byte, len) => {

@@ -86,7 +86,7 @@ pub type Dirs = BTreeMap<Id, BTreeMap<usize, (Id, bool)>>;
 #[derive(Debug, Default)]
 pub struct Model {
     pub files: HashMap<Id, ModelFile>,
-    /// All directory changes, each with whether it is durable.
+    /// All directory changes, each with a flag that is true if the change is durable.
     pub changes: Vec<(ModelChange, bool)>,
     /// The directories before each change.
     pub before: Vec<Dirs>,
@@ -164,7 +164,7 @@ impl Model {
         })
     }
 
-    /// The directories that received something from another one.
+    /// The directories that received an entry from another directory.
     pub fn receiving_dirs(change: &ModelChange) -> Vec<Id> {
         match *change {
             ModelChange::Move { from, to, .. } if from.0 != to.0 => vec![to.0],
@@ -173,7 +173,7 @@ impl Model {
         }
     }
 
-    /// Location of a directory; `None` for the root and for removed ones.
+    /// Location of a directory. `None` for the root and for removed directories.
     pub fn location_of(dirs: &Dirs, dir: Id) -> Option<(Id, usize)> {
         dirs.iter().find_map(|(above, names)| {
             let (name, _) = names.iter().find(|(_, child)| **child == (dir, true))?;
@@ -181,8 +181,8 @@ impl Model {
         })
     }
 
-    /// The changes before number `entry_at` that determine the current location of a directory and of
-    /// each of its parents.
+    /// The changes before number `at` that determine the location of a directory and of each of its
+    /// ancestors.
     pub fn location_changes(&self, dir: Id, at: usize) -> Vec<usize> {
         let mut makers = Vec::new();
         let mut location = Some((dir, 0));
@@ -193,8 +193,8 @@ impl Model {
         makers
     }
 
-    /// Makes durable: the changes of the directory, the earlier changes of all directories they
-    /// touch, and the locations of directories that received something.
+    /// Makes these changes durable: the changes of the directory, the earlier changes of all directories that
+    /// they touch, and the locations of directories that received an entry.
     pub fn sync_dir(&mut self, dir: Id) {
         let touches = |i: usize, dirs: &[Id]| {
             let touched = Model::changed_dirs(&self.changes[i].0);
@@ -218,7 +218,7 @@ impl Model {
         }
     }
 
-    /// The tree after all durable changes and the first `kept` others.
+    /// The tree after all durable changes and the first `kept` unsynced changes.
     pub fn tree(&self, kept: usize) -> BTreeMap<PathBuf, Option<Id>> {
         let mut dirs = BTreeMap::new();
         let mut others = 0;

@@ -1,6 +1,6 @@
-//! Requests to one registry: logs in when asked to, and tries again after temporary failures.
+//! HTTP client for one registry. It authenticates when challenged, and retries after temporary failures.
 //!
-//! This is our own code because `oci-client` is async, and because retries after a rate limit and resumed
+//! This crate does not use `oci-client`, because that is async, and because rate-limit retries and resumed
 //! downloads need the raw responses.
 
 use std::error::Error;
@@ -23,16 +23,16 @@ use history::text::visible;
 
 const TRIES: u32 = 4;
 
-/// A server that asks for a longer pause is not waited for.
+/// The client gives up if a server requests a longer delay.
 const PAUSE_MAX: Duration = Duration::from_secs(60);
 
-/// Answers to requests for a token, and messages of errors.
+/// Maximum size of a token response or an error body, in bytes.
 const TEXT_MAX: u64 = 64 << 10;
 
-/// A failed try.
+/// A failed attempt.
 pub enum Failure {
     Final(Problem),
-    /// Another try may succeed, after a pause that the server may have asked for.
+    /// A retry may succeed. Holds the delay that the server requested, if any.
     Temporary(Problem, Option<Duration>),
 }
 
@@ -42,13 +42,13 @@ impl From<Problem> for Failure {
     }
 }
 
-/// Talks to the registry of one image. Several threads may use it.
+/// The client for the registry of one image. It can be shared between threads.
 pub struct Client<'a> {
     pub name: &'a Name,
     pub progress: &'a dyn Progress,
     options: &'a Options,
     pub(super) http: blocking::Client,
-    /// Value of the header that the registry accepted last.
+    /// The most recent value for the `Authorization` header.
     authorization: Mutex<Option<String>>,
 }
 
@@ -64,7 +64,7 @@ impl<'a> Client<'a> {
     }
 
     /// Downloads a manifest, an index or a config, and verifies its digest if one is expected.
-    pub fn small(
+    pub fn read_document(
         &self,
         path: &str,
         accept: Option<&str>,
@@ -82,7 +82,7 @@ impl<'a> Client<'a> {
         Ok(content)
     }
 
-    /// Repeats `attempt` after temporary failures, with growing pauses.
+    /// Retries `attempt` after temporary failures, with exponential backoff.
     pub fn with_retries<T>(&self, mut attempt: impl FnMut() -> Result<T, Failure>) -> Result<T, Problem> {
         let mut pause = self.options.first_pause;
         for tries_left in (0..TRIES).rev() {
@@ -103,15 +103,15 @@ impl<'a> Client<'a> {
         unreachable!("the last try returns")
     }
 
-    /// Sends a request for a part of the image, with a login if the registry asks for one. Besides
-    /// success, only an unsatisfiable range is an `Ok`.
+    /// Requests a part of the image, and authenticates if the registry requires it. Returns `Ok` only for a
+    /// success status or 416 (range not satisfiable).
     pub fn get(&self, path: &str, headers: &[(&str, &str)]) -> Result<Response, Failure> {
         let url = format!("{}/v2/{}/{path}", self.name.server(), self.name.repository);
         let response = self.send(&url, headers)?;
         if response.status() != StatusCode::UNAUTHORIZED {
             return self.checked(response);
         }
-        // A login is for the registry alone, not for a server to which it redirects.
+        // Send credentials only to the registry itself, not to a redirect target.
         let asked: Url = url.parse().map_err(|_| self.broken("invalid address"))?;
         let is_own = response.url().authority() == asked.authority();
         let login = is_own
@@ -143,7 +143,7 @@ impl<'a> Client<'a> {
         request.send().map_err(|error| self.failed(&error))
     }
 
-    /// Turns statuses of errors into failures.
+    /// Converts error statuses to failures.
     pub(super) fn checked(&self, response: Response) -> Result<Response, Failure> {
         let status = response.status();
         if status.is_success() || status == StatusCode::RANGE_NOT_SATISFIABLE {
@@ -168,7 +168,7 @@ impl<'a> Client<'a> {
             }
             _ => {
                 let (status, message) = (status.as_u16(), message(response));
-                let text = format!("{registry} answered with status {status}{message}; try again later");
+                let text = format!("{registry} responded with status {status}{message}; try again later");
                 let problem = Problem::Other(text);
                 if status >= 500 {
                     Failure::Temporary(problem, wait)
@@ -179,7 +179,7 @@ impl<'a> Client<'a> {
         })
     }
 
-    /// Docker Hub does not tell private images from missing ones.
+    /// The error for a denied request. Docker Hub does not distinguish private images from missing images.
     fn denied(&self, logged_in: bool) -> Problem {
         let registry = self.name.registry.clone();
         match registry == "docker.io" && !logged_in {
@@ -188,7 +188,8 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// No answer. Only a connection that existed is worth another try.
+    /// Classifies a request that got no response. Only timeouts and errors on an established connection are
+    /// retried.
     pub(super) fn failed(&self, error: &reqwest::Error) -> Failure {
         let temporary = error.is_timeout() || error.is_request() && !error.is_connect();
         match (temporary, self.broken(&cause(error))) {
@@ -197,15 +198,15 @@ impl<'a> Client<'a> {
         }
     }
 
-    /// A connection that broke.
+    /// A temporary failure for a broken connection.
     pub fn broken(&self, reason: &str) -> Failure {
         let (registry, reason) = (self.name.registry.clone(), visible(reason, 200));
         Failure::Temporary(Problem::Unreachable { registry, reason }, None)
     }
 }
 
-/// Plain HTTP without a proxy for this machine, otherwise HTTPS with the machine's certificates and the
-/// proxy of the environment.
+/// For a registry on this machine, allows plain HTTP and uses no proxy. Otherwise requires HTTPS, with the
+/// system's certificates and the proxy from the environment.
 fn http_client(is_local: bool) -> blocking::Client {
     // Fails only if a provider is installed already.
     #[expect(
@@ -218,7 +219,7 @@ fn http_client(is_local: bool) -> blocking::Client {
             .https_only(!is_local)
             .user_agent("harness")
             .connect_timeout(Duration::from_secs(20))
-            // For the response, and then for each read of its body.
+            // Applies to the response headers, and then to each read of the body.
             .timeout(Duration::from_secs(60));
         if is_local { builder.no_proxy() } else { builder }
     };
@@ -229,7 +230,7 @@ fn http_client(is_local: bool) -> blocking::Client {
     client.expect("the configuration is valid")
 }
 
-/// The innermost cause of an error. The outer ones only say that a request failed.
+/// The root cause of an error. The outer errors only say that a request failed.
 pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
     let causes = std::iter::successors(Some(error), |&error| error.source());
     causes.last().unwrap_or(error).to_string()
@@ -243,17 +244,17 @@ fn later(wait: Option<Duration>) -> String {
     }
 }
 
-/// The text of a small answer.
+/// The body of a small response, as text.
 pub(super) fn text(response: Response) -> String {
     let mut text = Vec::new();
     let _ = response.take(TEXT_MAX).read_to_end(&mut text);
     String::from_utf8_lossy(&text).into_owned()
 }
 
-/// The explanation of an error, as `{"errors": [{"message": …}]}`.
+/// The message in an error body of the form `{"errors": [{"message": …}]}`.
 fn message(response: Response) -> String {
-    let answer: serde_json::Value = serde_json::from_str(&text(response)).unwrap_or_default();
-    match answer["errors"][0]["message"].as_str() {
+    let body: serde_json::Value = serde_json::from_str(&text(response)).unwrap_or_default();
+    match body["errors"][0]["message"].as_str() {
         Some(message) => format!(" ({})", visible(message, 200)),
         None => String::new(),
     }
@@ -266,7 +267,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn other_machines_are_asked_over_https_only() {
+    fn remote_registries_require_https() {
         let server = TcpListener::bind("127.0.0.1:0").unwrap();
         let address = server.local_addr().unwrap();
         let get = |scheme| {
@@ -276,14 +277,14 @@ mod tests {
                 .unwrap_err()
         };
         assert!(get("http").is_builder());
-        // The server hangs up instead of encrypting.
+        // The server closes the connection instead of starting TLS.
         let hang_up = thread::spawn(move || drop(server.accept()));
         assert!(get("https").is_connect());
         hang_up.join().unwrap();
     }
 
     #[test]
-    fn docker_hub_denies_what_does_not_exist() {
+    fn a_docker_hub_denial_without_login_means_not_found() {
         let options = Options::default();
         let denied =
             |name: &str, logged_in| Client::new(&name.parse().unwrap(), &options, &()).denied(logged_in);

@@ -1,4 +1,4 @@
-//! Downloads the layers that are missing, several at once, and continues interrupted downloads.
+//! Downloads missing layers in parallel, and resumes interrupted downloads.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};
@@ -18,7 +18,7 @@ use crate::progress::Step;
 use crate::store::lock;
 use crate::unpack::Limits;
 
-const AT_ONCE: usize = 3;
+const PARALLEL_DOWNLOADS: usize = 3;
 
 /// Returns the paths of all layers in `blobs`, the lowest first.
 pub fn download(
@@ -30,7 +30,7 @@ pub fn download(
     let is_missing = |layer: &&Descriptor| {
         fs::metadata(blobs.join(layer.digest.hex())).map_or(true, |blob| blob.len() != layer.size)
     };
-    // An image may have a layer twice.
+    // An image may list the same layer twice.
     let missing: BTreeMap<&Digest, &Descriptor> = layers
         .iter()
         .filter(is_missing)
@@ -50,7 +50,7 @@ pub fn download(
     let work = || {
         while let Some(layer) = next() {
             if let Err(problem) = download_layer(client, layer, blobs) {
-                // The others need not begin another layer.
+                // Stop the other workers from starting more layers.
                 waiting.lock().unwrap_or_else(PoisonError::into_inner).clear();
                 return Err(problem.needing(bytes));
             }
@@ -58,7 +58,7 @@ pub fn download(
         Ok(())
     };
     thread::scope(|scope| {
-        let workers: Vec<_> = (0..AT_ONCE).map(|_| scope.spawn(work)).collect();
+        let workers: Vec<_> = (0..PARALLEL_DOWNLOADS).map(|_| scope.spawn(work)).collect();
         let results = workers
             .into_iter()
             .map(|worker| worker.join().expect("a download does not panic"));
@@ -82,7 +82,7 @@ fn download_layer(client: &Client, layer: &Descriptor, blobs: &Path) -> Result<(
     fs::rename(&partial, &complete).map_err(Problem::at(&complete))
 }
 
-/// Requests the bytes that the file lacks, and verifies the whole.
+/// Requests the bytes that the file lacks, and verifies the digest of the complete file.
 fn continue_download(
     client: &Client,
     layer: &Descriptor,
@@ -107,7 +107,7 @@ fn continue_download(
         if continued && !continues(&response, length) {
             file.set_len(0).map_err(disk)?;
             if response.status() != StatusCode::OK {
-                return Err(client.broken("it sent another part of a layer than requested"));
+                return Err(client.broken("it sent the wrong range of a layer"));
             }
             length = 0;
         }
@@ -134,7 +134,7 @@ fn continue_download(
         return Ok(());
     };
     file.set_len(0).map_err(disk)?;
-    // The earlier part may have been the wrong one.
+    // The previously downloaded part may have been corrupt, so retry from the start.
     Err(if continued {
         Failure::Temporary(problem, None)
     } else {
@@ -142,7 +142,7 @@ fn continue_download(
     })
 }
 
-/// Whether the answer begins at this byte.
+/// Whether the response is partial content that starts at byte `length`.
 fn continues(response: &Response, length: u64) -> bool {
     let range = response
         .headers()

@@ -1,4 +1,4 @@
-//! Logins to registries, as `docker login` and `podman login` store them.
+//! Registry credentials, as stored by `docker login` and `podman login`.
 
 use std::collections::HashMap;
 use std::env;
@@ -13,20 +13,20 @@ use serde::Deserialize;
 use crate::program;
 use crate::source::Name;
 
-/// What Docker calls its own registry in these files.
+/// The key for Docker Hub in the credential files.
 const DOCKER_HUB: &str = "https://index.docker.io/v1/";
 
-/// A program for passwords may have to ask its user.
-const HELPER_TIME: Duration = Duration::from_secs(60);
+/// A credential helper may have to prompt the user.
+const HELPER_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// The login of a user.
+/// A user's credentials for a registry.
 #[derive(Debug, PartialEq)]
 pub enum Login {
     Password {
         user: String,
         password: String,
     },
-    /// Exchanged for a token.
+    /// An identity token, which is exchanged for an access token.
     Identity(String),
 }
 
@@ -48,12 +48,12 @@ struct Entry {
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct HelperAnswer {
+struct HelperOutput {
     username: String,
     secret: String,
 }
 
-/// Docker's file and Podman's, whether they exist or not.
+/// The paths of Docker's and Podman's credential files, which may not exist.
 pub fn default_files() -> Vec<PathBuf> {
     let docker = env::var_os("DOCKER_CONFIG").map(PathBuf::from);
     let docker = docker.or_else(|| Some(env::home_dir()?.join(".docker")));
@@ -65,7 +65,7 @@ pub fn default_files() -> Vec<PathBuf> {
         .collect()
 }
 
-/// The first login that one of the files has for an image.
+/// The credentials for an image, from the first file that has any.
 pub fn find(files: &[PathBuf], name: &Name) -> Option<Login> {
     files.iter().find_map(|path| {
         let mut text = String::new();
@@ -91,16 +91,16 @@ impl LoginFile {
             .iter()
             .find(|(key, _)| place(key) == name.registry);
         if let Some((_, helper)) = helper {
-            return ask(helper, server);
+            return run_credential_helper(helper, server);
         }
-        // Podman may have several for one registry: the closest counts.
+        // Podman may have several entries for one registry. The most specific entry wins.
         let whole = format!("{}/{}/", name.registry, name.repository);
         let suits = |key: &str| whole.starts_with(&format!("{}/", place(key)));
         let entries = self.auths.iter().filter(|(key, _)| suits(key));
         let entry = entries
             .max_by_key(|(key, _)| place(key).len())
             .and_then(|(_, entry)| entry.login());
-        entry.or_else(|| ask(self.creds_store.as_ref()?, server))
+        entry.or_else(|| run_credential_helper(self.creds_store.as_ref()?, server))
     }
 }
 
@@ -131,8 +131,8 @@ fn place(key: &str) -> &str {
     }
 }
 
-/// Asks `docker-credential-HELPER`.
-fn ask(helper: &str, server: &str) -> Option<Login> {
+/// Gets credentials from the `docker-credential-HELPER` program.
+fn run_credential_helper(helper: &str, server: &str) -> Option<Login> {
     if !helper
         .bytes()
         .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'-' | b'_' | b'.'))
@@ -140,8 +140,8 @@ fn ask(helper: &str, server: &str) -> Option<Login> {
         return None;
     }
     let program = format!("docker-credential-{helper}");
-    let answer = program::ask(Path::new(&program), &["get"], server, HELPER_TIME)?;
-    let HelperAnswer { username, secret } = serde_json::from_str(&answer).ok()?;
+    let output = program::capture_output(Path::new(&program), &["get"], server, HELPER_TIMEOUT)?;
+    let HelperOutput { username, secret } = serde_json::from_str(&output).ok()?;
     Some(match username.as_str() {
         "<token>" => Login::Identity(secret),
         _ => Login::Password {
@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn the_closest_login_counts() {
+    fn the_most_specific_login_wins() {
         let auth = |user: &str| {
             format!(
                 r#"{{"auth":"{}"}}"#,

@@ -1,7 +1,7 @@
-//! Obtains the permission to read an image, as the registry's challenge demands.
+//! Responds to a registry's authentication challenge to get pull access to an image.
 //!
 //! Follows the [token authentication](https://distribution.github.io/distribution/spec/auth/token/)
-//! of registries.
+//! specification.
 
 use base64::{Engine, prelude::BASE64_STANDARD};
 use reqwest::Url;
@@ -14,12 +14,12 @@ use crate::error::Problem;
 use crate::source::is_local;
 
 #[derive(Deserialize)]
-struct Answer {
+struct TokenResponse {
     token: Option<String>,
     access_token: Option<String>,
 }
 
-/// The value for the header `Authorization`.
+/// Returns the value for the `Authorization` header.
 pub fn authorize(client: &Client, challenge: &HeaderMap, login: Option<&Login>) -> Result<String, Failure> {
     let needed = || Problem::LoginNeeded {
         registry: client.name.registry.clone(),
@@ -55,9 +55,9 @@ fn token(client: &Client, parameters: &[(String, String)], login: Option<&Login>
     let uri: Url = realm
         .parse()
         .map_err(|_| client.broken("its login server has no valid address"))?;
-    // A password leaves this machine only encrypted.
+    // Never send a password to another machine unencrypted.
     if uri.scheme() != "https" && !uri.host_str().is_some_and(is_local) {
-        return Err(client.broken("its login server has no encrypted address"));
+        return Err(client.broken("its login server does not use HTTPS"));
     }
     let scope = format!("repository:{}:pull", client.name.repository);
     let mut query = vec![("scope", parameter("scope").unwrap_or(&scope))];
@@ -80,8 +80,8 @@ fn token(client: &Client, parameters: &[(String, String)], login: Option<&Login>
         None => client.http.get(realm).query(&query).send(),
     };
     let response = client.checked(response.map_err(|error| client.failed(&error))?)?;
-    let answer: Option<Answer> = serde_json::from_str(&text(response)).ok();
-    let token = answer.and_then(|answer| answer.token.or(answer.access_token));
+    let body: Option<TokenResponse> = serde_json::from_str(&text(response)).ok();
+    let token = body.and_then(|body| body.token.or(body.access_token));
     token.ok_or_else(|| client.broken("its login server sent no token"))
 }
 

@@ -73,7 +73,7 @@ impl Pair {
         }
     }
 
-    /// The number from which the next turn continues.
+    /// The starting number of the next turn.
     fn next_from(&mut self) -> u64 {
         next_from(&mut self.catch_up)
     }

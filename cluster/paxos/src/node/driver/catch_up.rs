@@ -69,7 +69,8 @@ impl Driver {
             tracing::info!("catching up with {peer}: {count} decisions, from number {first}");
             self.peers.send(peer, Frame::Query { names: unknown }.encode());
         }
-        // Sent after the query, so that the next page shows whether its responses have arrived.
+        // Request the next page after sending the query, so that the page shows whether the query's responses
+        // have arrived.
         if let Some(from) = next_from {
             self.request_page(peer, start, from);
         }

@@ -16,19 +16,19 @@ use rand::RngExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// The maximum first pause of an overtaken proposer. It doubles with every retry.
+/// The maximum initial backoff of an overtaken proposer. It doubles with every retry.
 const BACK_OFF_FIRST: Duration = Duration::from_millis(4);
 const BACK_OFF_MAX: Duration = Duration::from_millis(128);
 
 /// A decree in memory.
 pub struct Decree {
     pub instance: Instance,
-    /// The latest timer of the instance. Earlier ones are void.
+    /// The number of the instance's latest timer. Earlier timers are ignored.
     pub timer: u64,
     pub stored_in: StoredIn,
 }
 
-/// The place of a decree's latest durable state.
+/// Where a decree's latest durable state is stored.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum StoredIn {
     /// The table, or nowhere if there is no durable state. The decree may leave memory.
@@ -40,7 +40,7 @@ pub enum StoredIn {
 }
 
 impl Driver {
-    /// Handles all pending inputs, including those that result from them.
+    /// Handles all pending inputs, including any inputs that they produce.
     pub(super) fn handle_inputs(&mut self) {
         while let Some((name, input)) = self.inputs.pop_front() {
             if let Err(error) = self.load(&name) {
@@ -66,7 +66,7 @@ impl Driver {
         self.metrics.in_memory.set(self.decrees.len() as i64);
     }
 
-    /// Loads a decree into memory unless it is there.
+    /// Loads a decree into memory if it is not loaded yet.
     fn load(&mut self, name: &Arc<str>) -> Result<(), Error> {
         if !self.decrees.contains_key(name) {
             let state = self.storage.table.get(name)?;

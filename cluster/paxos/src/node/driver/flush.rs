@@ -15,7 +15,7 @@ use tokio::sync::{mpsc, oneshot};
 
 /// The maximum time that records without a deferred effect wait for the next sync.
 const FLUSH_WITHIN: Duration = Duration::from_millis(10);
-/// The maximum size of such records.
+/// Records without a deferred effect are also flushed when they reach this size.
 const FLUSH_BYTES: usize = 256 << 10;
 
 /// An effect that may have to wait until records are durable.
@@ -46,9 +46,9 @@ impl Driver {
         }
     }
 
-    /// Writes the pending records if it is time and the log has room.
+    /// Writes the pending records if a flush is due and the log has room.
     ///
-    /// Records without a deferred effect wait for others, so that they cost no sync of their own.
+    /// Records without a deferred effect wait for other records, so that they do not need a separate sync.
     pub(super) fn flush(&mut self) {
         if self.has_stopped() {
             // Nothing may become durable or leave the node any more, even if the log still works.

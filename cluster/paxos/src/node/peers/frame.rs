@@ -1,4 +1,4 @@
-//! The wire format between nodes: one JSON text per line.
+//! The wire format between nodes: one JSON document per line.
 
 use crate::ballot::NodeId;
 use crate::bug::{Bug, PlantedBug};
@@ -28,7 +28,7 @@ impl Hello {
     }
 }
 
-/// Every further line of a connection.
+/// A line of a connection after the first line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Frame {
@@ -40,11 +40,10 @@ pub enum Frame {
         /// The message.
         message: Message,
     },
-    /// Requests the names of the decrees that the receiver has learned to be decided, from a number
-    /// on.
+    /// Requests the names of the decided decrees that the receiver has learned, starting at a given number.
     #[serde(rename = "what_is_new")]
     ListLearned {
-        /// The start of the receiver in which it assigned the number.
+        /// The receiver's start count under which it assigned the number.
         start: u64,
         /// The number of the first name.
         from: u64,
@@ -52,7 +51,7 @@ pub enum Frame {
     /// The response to [`Frame::ListLearned`], in the order of learning.
     #[serde(rename = "new")]
     Learned {
-        /// The current start of the sender.
+        /// The sender's current start count.
         start: u64,
         /// The number of the first name.
         from: u64,
@@ -67,13 +66,14 @@ pub enum Frame {
     },
 }
 
-/// The name that a field has between nodes.
+/// The field names in the wire format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Dialect {
-    /// The one that all versions know.
+    /// The names that all versions understand.
     #[default]
     Common,
-    /// Another one for the accepted proposal in a promise. Only the planted bug `renamed-field` uses it.
+    /// Uses a different name for the accepted proposal in a promise. Only the planted bug `renamed-field`
+    /// uses this dialect.
     Renamed,
 }
 
@@ -86,10 +86,10 @@ impl Dialect {
         }
     }
 
-    /// Decodes a line after the first one.
+    /// Decodes a line after the first line.
     ///
     /// # Errors
-    /// If it is not a frame.
+    /// If the line is not a frame.
     pub fn decode(self, line: &str) -> serde_json::Result<Frame> {
         match self {
             Dialect::Common => serde_json::from_str(line),

@@ -1,9 +1,8 @@
-//! The start of a connection: the server's greeting, and the proof that the client knows the
-//! password.
+//! The MySQL handshake and authentication.
 //!
-//! Supports accounts without a password, and those with `mysql_native_password`. The successors of
-//! that method need TLS or RSA. The packets are those of
-//! [MariaDB's description](https://mariadb.com/kb/en/1-connecting-connecting/).
+//! Supports accounts without a password, and accounts with `mysql_native_password`. Newer authentication
+//! methods need TLS or RSA. The packets follow [MariaDB's
+//! documentation](https://mariadb.com/kb/en/1-connecting-connecting/).
 
 use super::packet::{END, ERROR, OK, PacketStream, malformed, server_error};
 use crate::sql::SqlError;
@@ -12,21 +11,21 @@ use crate::sql::url::Login;
 use history::text::visible;
 use sha1::{Digest, Sha1};
 
-/// Size limit of all packets from the server.
+/// Total size limit of the server's packets during the handshake.
 const BYTES_MAX: usize = 64 * 1024;
 
 const PROTOCOL_VERSION: u64 = 10;
 const NATIVE_PASSWORD: &[u8] = b"mysql_native_password";
 /// The character set of statements and values: utf8mb4_general_ci.
 const UTF8: u8 = 45;
-/// Largest packet that the client announces to accept.
+/// The maximum packet size that the client advertises.
 const PACKET_BYTES_MAX: u32 = 1 << 24;
 
 /// `CLIENT_PROTOCOL_41`, `CLIENT_SECURE_CONNECTION` and `CLIENT_PLUGIN_AUTH`: all servers since
 /// MySQL 5.5.7 have them.
 const REQUIRED: u64 = 0x200 | 0x8000 | 0x8_0000;
-/// `CLIENT_LONG_PASSWORD`, `CLIENT_TRANSACTIONS`, and `CLIENT_FOUND_ROWS`: an update counts the rows
-/// that match, not only those that change, as in PostgreSQL.
+/// `CLIENT_LONG_PASSWORD`, `CLIENT_TRANSACTIONS` and `CLIENT_FOUND_ROWS`. With the last flag, an update
+/// counts matched rows instead of changed rows, as in PostgreSQL.
 const DESIRED: u64 = 0x1 | 0x2000 | 0x2;
 /// `CLIENT_CONNECT_WITH_DB`.
 const WITH_DATABASE: u64 = 0x8;
@@ -34,7 +33,7 @@ const WITH_DATABASE: u64 = 0x8;
 /// Logs in as the user that the URL names.
 ///
 /// # Errors
-/// If the server refuses, or asks for another method than the client supports.
+/// If the server rejects the login, or requires an unsupported authentication method.
 pub async fn log_in(packets: &mut PacketStream<impl Stream>, login: &Login) -> Result<(), SqlError> {
     let password = login.password.as_deref().unwrap_or_default().as_bytes();
     let mut budget = BYTES_MAX;
@@ -42,16 +41,16 @@ pub async fn log_in(packets: &mut PacketStream<impl Stream>, login: &Login) -> R
     if greeting.first() == Some(&ERROR) {
         return Err(server_error(&greeting));
     }
-    let nonce = nonce_of_greeting(&greeting).ok_or_else(malformed)?;
-    packets.write(&response(login, &prove(password, &nonce))).await?;
+    let nonce = parse_greeting_nonce(&greeting).ok_or_else(malformed)?;
+    packets.write(&response(login, &scramble_password(password, &nonce))).await?;
     let mut answer = packets.read(&mut budget).await?;
     if answer.first() == Some(&END) {
-        // The account has another method than the one in the response.
-        let (method, nonce) = other_method(&answer).ok_or_else(malformed)?;
+        // An auth switch request: the account uses a different method than the handshake response did.
+        let (method, nonce) = parse_auth_switch(&answer).ok_or_else(malformed)?;
         if method != NATIVE_PASSWORD && !password.is_empty() {
             return Err(unsupported(method));
         }
-        let proof = prove(password, nonce);
+        let proof = scramble_password(password, nonce);
         packets.write(&proof).await?;
         answer = packets.read(&mut budget).await?;
     }
@@ -69,13 +68,13 @@ fn unsupported(method: &[u8]) -> SqlError {
     ))
 }
 
-/// The random bytes in a greeting, if the server has what the client requires.
-fn nonce_of_greeting(greeting: &[u8]) -> Option<Vec<u8>> {
+/// The nonce in the server's greeting. `None` if the greeting is malformed or lacks a required capability.
+fn parse_greeting_nonce(greeting: &[u8]) -> Option<Vec<u8>> {
     let mut fields = Fields(greeting);
     if fields.number(1)? != PROTOCOL_VERSION {
         return None;
     }
-    let _version = fields.text_until_zero()?;
+    let _version = fields.null_terminated()?;
     let _connection = fields.bytes(4)?;
     let begin = fields.bytes(8)?;
     let _filler = fields.bytes(1)?;
@@ -88,7 +87,7 @@ fn nonce_of_greeting(greeting: &[u8]) -> Option<Vec<u8>> {
     (capabilities & REQUIRED == REQUIRED).then(|| [begin, end].concat())
 }
 
-/// The answer to a greeting: who wants to log in, with which proof, to which database.
+/// The handshake response, with the user, the scrambled password and the database.
 fn response(login: &Login, proof: &[u8]) -> Vec<u8> {
     let database = login.database.as_deref();
     let capabilities = match database {
@@ -112,17 +111,17 @@ fn response(login: &Login, proof: &[u8]) -> Vec<u8> {
     response
 }
 
-/// The name and the random bytes in a request for another method.
-fn other_method(request: &[u8]) -> Option<(&[u8], &[u8])> {
+/// The method name and the nonce in an auth switch request.
+fn parse_auth_switch(request: &[u8]) -> Option<(&[u8], &[u8])> {
     let mut fields = Fields(request);
     fields.bytes(1)?;
-    let method = fields.text_until_zero()?;
-    // A zero byte follows.
+    let method = fields.null_terminated()?;
+    // The nonce is followed by a NUL byte.
     Some((method, fields.0.strip_suffix(&[0]).unwrap_or(fields.0)))
 }
 
-/// Proves that the client knows the password, without revealing it. Empty without a password.
-fn prove(password: &[u8], nonce: &[u8]) -> Vec<u8> {
+/// Computes the `mysql_native_password` scramble. Empty if there is no password.
+fn scramble_password(password: &[u8], nonce: &[u8]) -> Vec<u8> {
     if password.is_empty() {
         return Vec::new();
     }

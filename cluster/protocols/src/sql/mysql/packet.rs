@@ -1,7 +1,7 @@
-//! Packets of the MySQL protocol: their framing, their fields, and the errors in them.
+//! Packets of the MySQL protocol: framing, fields and error packets.
 //!
-//! Servers are under test and not trusted: a packet never gets more memory than is left of a budget,
-//! whatever length it announces.
+//! Servers are under test and untrusted: a packet never allocates more than the remaining budget, regardless
+//! of its declared length.
 
 use crate::sql::fields::{Fields, Stream, read_into, spend};
 use crate::sql::{MESSAGE_CHARS_MAX, ServerError, SqlError};
@@ -16,16 +16,16 @@ pub const OK: u8 = 0;
 pub const ERROR: u8 = 0xff;
 /// First byte of a packet that ends a list.
 pub const END: u8 = 0xfe;
-/// Byte that stands for a null.
+/// The byte that encodes NULL.
 const NULL: u8 = 0xfb;
 
 /// A payload of this size or more continues in the next packet, which is not supported.
 const PAYLOAD_BYTES_LIMIT: usize = 0xff_ffff;
 
-/// Errors after which the server closes the connection: shutdown, `KILL`, and a client that was idle.
+/// Errors after which the server closes the connection: shutdown, `KILL`, and idle timeout.
 const FATAL: [u16; 3] = [1053, 1927, 4031];
 
-/// A stream of packets. They are numbered within an exchange.
+/// A stream of packets, which have sequence numbers within each exchange.
 #[derive(Debug)]
 pub struct PacketStream<S> {
     stream: BufReader<S>,
@@ -45,10 +45,10 @@ impl<S: Stream> PacketStream<S> {
         self.next_number = 0;
     }
 
-    /// Reads the payload of a packet, which reduces the budget by all of its bytes.
+    /// Reads the payload of a packet, and charges the whole packet to the budget.
     ///
     /// # Errors
-    /// If the connection is lost, the budget is exceeded, or packets are missing.
+    /// If the connection is lost, the budget is exceeded, or the sequence number is wrong.
     pub async fn read(&mut self, budget: &mut usize) -> Result<Vec<u8>, SqlError> {
         let mut header = [0; 4];
         read_into(&mut self.stream, &mut header).await?;
@@ -79,11 +79,11 @@ impl<S: Stream> PacketStream<S> {
         self.stream.write_all(&packet).await.map_err(SqlError::lost)
     }
 
-    /// What has arrived since the last answer, or arrives within this time.
+    /// Polls for unsolicited data since the last response, waiting up to `wait`.
     pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
         match arrived(&mut self.stream, wait).await {
             None => Unsolicited::Nothing,
-            // An error that begins an exchange says why the server closes the connection.
+            // An error packet with sequence number 0 means that the server is closing the connection.
             Some([] | [_, _, _, 0, ERROR, ..]) => Unsolicited::End,
             Some(_) => Unsolicited::Answer,
         }
@@ -92,7 +92,7 @@ impl<S: Stream> PacketStream<S> {
 
 /// The error for bytes that are not the expected packet.
 pub fn malformed() -> SqlError {
-    SqlError::Lost("the answer is not in the MySQL protocol".to_owned())
+    SqlError::Lost("the response is not in the MySQL protocol".to_owned())
 }
 
 /// Reads the error in a packet that begins with [`ERROR`].
@@ -118,14 +118,14 @@ pub fn server_error(payload: &[u8]) -> SqlError {
 }
 
 impl<'a> Fields<'a> {
-    /// Reads a number of this many bytes, at most eight.
+    /// Reads a little-endian integer of `length` bytes, at most eight.
     pub fn number(&mut self, length: usize) -> Option<u64> {
         let bytes = self.bytes(length)?.iter().rev();
         Some(bytes.fold(0_u64, |number, byte| (number << 8) | u64::from(*byte)))
     }
 
-    /// Reads a number whose first byte determines its length.
-    pub fn compact_number(&mut self) -> Option<u64> {
+    /// Reads a length-encoded integer.
+    pub fn length_encoded_int(&mut self) -> Option<u64> {
         match self.number(1)? {
             0xfc => self.number(2),
             0xfd => self.number(3),
@@ -135,13 +135,13 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Reads a text with its length in front.
+    /// Reads a length-encoded string.
     pub fn text(&mut self) -> Option<&'a [u8]> {
-        let length = usize::try_from(self.compact_number()?).ok()?;
+        let length = usize::try_from(self.length_encoded_int()?).ok()?;
         self.bytes(length)
     }
 
-    /// Reads a value, which is a text or null. `Some(None)` is null.
+    /// Reads a column value, which is a string or NULL. `Some(None)` is NULL.
     pub fn value(&mut self) -> Option<Option<&'a [u8]>> {
         match self.0.strip_prefix(&[NULL]) {
             Some(rest) => {

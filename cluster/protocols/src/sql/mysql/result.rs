@@ -1,38 +1,36 @@
-//! The answer to a statement: its success, an error, or a table.
+//! The response to a statement: an OK packet, an error or a result set.
 //!
-//! A table consists of the number of its columns, a packet for each column, an end, a packet for
-//! each row, and another end.
+//! A result set consists of the column count, a packet for each column, an EOF packet, a packet for each row,
+//! and another EOF packet.
 
 use super::packet::{END, ERROR, OK, PacketStream, malformed, server_error};
 use crate::sql::fields::{Fields, Stream, row_to_object};
-use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError};
+use crate::sql::{Response, RESULT_BYTES_MAX, SqlError};
 use serde_json::Value;
 
 /// Packets that begin with [`END`] and are longer than this are rows.
 const END_BYTES_MAX: usize = 8;
 
-/// Reads the answer to a statement.
+/// Reads the response to a statement.
 ///
 /// # Errors
-/// If the server reports an error, the connection is lost, or the result exceeds
-/// [`RESULT_BYTES_MAX`].
-pub async fn read(packets: &mut PacketStream<impl Stream>) -> Result<Answer, SqlError> {
+/// If the server reports an error, the connection is lost, or the result exceeds [`RESULT_BYTES_MAX`].
+pub async fn read(packets: &mut PacketStream<impl Stream>) -> Result<Response, SqlError> {
     let mut budget = RESULT_BYTES_MAX;
     let first = packets.read(&mut budget).await?;
     match first.first() {
         Some(&OK) => {
-            let changed = Fields(&first[1..]).compact_number();
-            Ok(Answer::new(None, changed.ok_or_else(malformed)?, String::new()))
+            let changed = Fields(&first[1..]).length_encoded_int();
+            Ok(Response::new(None, changed.ok_or_else(malformed)?, String::new()))
         }
         Some(&ERROR) => Err(server_error(&first)),
-        // Instead of a number, the packet may ask for a local file, which is as malformed as anything
-        // else.
+        // A `LOCAL INFILE` request has no column count, so it is rejected as malformed.
         _ => {
-            let columns = Fields(&first).compact_number().ok_or_else(malformed)?;
+            let columns = Fields(&first).length_encoded_int().ok_or_else(malformed)?;
             let names = read_names(packets, columns, &mut budget).await?;
             let rows = read_rows(packets, &names, &mut budget).await?;
             let count = rows.len() as u64;
-            Ok(Answer::new(Some(rows), count, String::new()))
+            Ok(Response::new(Some(rows), count, String::new()))
         }
     }
 }
@@ -55,7 +53,7 @@ async fn read_names(
     }
 }
 
-/// The name of a column, after those of its catalog, schema, table, and table in the schema.
+/// The name of a column, which follows the catalog, schema, table alias and table name.
 fn column_name(column: &[u8]) -> Option<&[u8]> {
     let mut fields = Fields(column);
     for _ in 0..4 {

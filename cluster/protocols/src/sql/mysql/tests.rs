@@ -1,5 +1,4 @@
-//! Tests with a scripted server: it has sent everything that it will ever send before the client
-//! begins.
+//! Tests with a scripted server. The server's entire output is buffered before the client starts.
 
 use super::packet::PacketStream;
 use super::{login, result};
@@ -47,7 +46,7 @@ async fn log_in(password: &str, bytes: &[u8]) -> (Result<(), SqlError>, Vec<u8>)
     (result, sent)
 }
 
-/// Reads the answer to a statement, which has number 0.
+/// Sends a statement (sequence number 0) and reads the response.
 async fn read(bytes: &[u8]) -> Result<StatementResult, SqlError> {
     let (mut client, _server) = connect(bytes).await;
     client.write(b"\x03SELECT 1").await?;
@@ -63,10 +62,10 @@ fn column(name: &str) -> Vec<u8> {
 }
 
 #[tokio::test]
-async fn a_password_is_proven_but_not_sent() {
+async fn the_password_is_scrambled_and_not_sent() {
     const PROOF: &[u8] =
         b"\x14\xe1\x19\x49\x7e\x58\x88\x20\x43\x52\x09\x56\x23\x27\x5b\x78\x89\xbc\x02\xf9\x2a";
-    // Number 1 is the response of the client.
+    // Sequence number 1 is the client's response.
     let bytes = [packets(0, &[GREETING]), packets(2, &[DONE])].concat();
     let (result, sent) = log_in("p%40ss", &bytes).await;
     result.unwrap();
@@ -74,7 +73,7 @@ async fn a_password_is_proven_but_not_sent() {
     assert!(sent.ends_with(&end), "{sent:x?}");
     assert_eq!(&sent[4..8], 0x0008_a20b_u32.to_le_bytes());
 
-    // The server may ask for the proof again, with other random bytes.
+    // The server may request the scramble again, with a new nonce.
     let switch = b"\xfemysql_native_password\0,c2mR06_[-kTD7'ZqKc1\0";
     let bytes = [
         packets(0, &[GREETING]),
@@ -132,7 +131,7 @@ async fn rows_are_objects_and_updates_are_counted() {
 }
 
 #[tokio::test]
-async fn errors_have_a_number_and_a_state_also_after_rows() {
+async fn errors_have_a_number_and_sqlstate_even_after_rows() {
     let value = column("value");
     let deadlock = b"\xff\xbd\x04#40001Deadlock found";
     for bytes in [
@@ -151,9 +150,9 @@ async fn errors_have_a_number_and_a_state_also_after_rows() {
 }
 
 #[tokio::test]
-async fn malformed_and_excessive_answers_are_refused() {
+async fn malformed_and_oversized_responses_are_rejected() {
     let (long, value) = (column(&"x".repeat(250)), column("value"));
-    // Every row costs its name, too.
+    // Every row is also charged for its column name.
     let (begin, row): ([&[u8]; 3], &[u8]) = ([b"\x01", &long, END], b"\0");
     let many_rows = [&begin[..], &[row; 5000]].concat();
     for (bytes, reason) in [
@@ -190,7 +189,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
     runtime.unwrap().block_on(future)
 }
 
-/// Bytes that begin like a valid answer, or not at all.
+/// Generates a mutated valid response followed by garbage, or only garbage.
 fn hostile(valid: Vec<u8>) -> impl Strategy<Value = Vec<u8>> {
     let changes = proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..4);
     let garbage = proptest::collection::vec(any::<u8>(), 0..60);
@@ -214,7 +213,7 @@ proptest! {
     }
 
     #[test]
-    fn no_answer_panics_or_hangs(bytes in hostile(packets(
+    fn no_response_panics_or_hangs(bytes in hostile(packets(
         1,
         &[b"\x02", &column("a"), &column("b"), END, b"\x0217\xfb", b"\x01x\x012", END],
     ))) {

@@ -1,5 +1,4 @@
-//! The start of a connection: who logs in to which database, and the proof that the client knows the
-//! password.
+//! PostgreSQL startup and authentication (SCRAM, MD5, cleartext).
 
 use super::message::{
     AUTHENTICATION, ERROR, KEY_DATA, MessageStream, READY_FOR_QUERY, malformed, server_error,
@@ -11,7 +10,7 @@ use history::text::visible;
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
 
-/// Size limit of all messages from the server.
+/// Total size limit of the server's messages during startup.
 const BYTES_MAX: usize = 64 * 1024;
 
 /// Version 3.0.
@@ -29,7 +28,7 @@ const SASL_FINAL: i32 = 12;
 /// Logs in as the user that the URL names, and waits until the server accepts statements.
 ///
 /// # Errors
-/// If the server refuses, or asks for another method than the client supports.
+/// If the server rejects the login, or requires an unsupported authentication method.
 pub async fn log_in(messages: &mut MessageStream<impl Stream>, login: &Login) -> Result<(), SqlError> {
     if login.encrypted {
         return Err(SqlError::Lost("TLS is not supported".to_owned()));
@@ -48,7 +47,7 @@ pub async fn log_in(messages: &mut MessageStream<impl Stream>, login: &Login) ->
     }
 }
 
-/// The first message: names and values, each with a zero byte behind it, and another one.
+/// The startup message: NUL-terminated parameter names and values, followed by a final NUL byte.
 fn startup(login: &Login) -> Vec<u8> {
     let parameters = [
         ("client_encoding", Some("UTF8")),
@@ -67,7 +66,7 @@ fn startup(login: &Login) -> Vec<u8> {
     payload
 }
 
-/// Answers a request for a proof.
+/// Responds to an authentication request.
 async fn authenticate(
     messages: &mut MessageStream<impl Stream>,
     login: &Login,
@@ -94,22 +93,21 @@ async fn authenticate(
             )
             .into_bytes()
         }
-        SASL => return prove(messages, password.as_bytes(), fields, budget).await,
+        SASL => return authenticate_scram(messages, password.as_bytes(), fields, budget).await,
         _ => return Err(unsupported("its method of authentication")),
     };
     messages.write(Some(PASSWORD), &[&proof[..], &[0]].concat()).await
 }
 
-/// Proves that the client knows the password, without revealing it. `methods` are those of the
-/// server.
-async fn prove(
+/// Performs SCRAM-SHA-256 authentication. `methods` lists the mechanisms that the server offers.
+async fn authenticate_scram(
     messages: &mut MessageStream<impl Stream>,
     password: &[u8],
     mut methods: Fields<'_>,
     budget: &mut usize,
 ) -> Result<(), SqlError> {
     let is_known = |method: &[u8]| method == SCRAM_SHA_256.as_bytes();
-    if !std::iter::from_fn(|| methods.text_until_zero()).any(is_known) {
+    if !std::iter::from_fn(|| methods.null_terminated()).any(is_known) {
         return Err(unsupported("its methods of authentication"));
     }
     let mut proof = ScramSha256::new(password, ChannelBinding::unsupported());
@@ -124,7 +122,7 @@ async fn prove(
     proof.finish(&confirmation).map_err(refused)
 }
 
-/// Reads the next step of a proof.
+/// Reads the server's next SASL message.
 async fn read_step(
     messages: &mut MessageStream<impl Stream>,
     step: i32,

@@ -1,7 +1,7 @@
-//! Messages of the PostgreSQL protocol: their framing, their fields, and the errors in them.
+//! Messages of the PostgreSQL protocol: framing, fields and error messages.
 //!
-//! Servers are under test and not trusted: a message never gets more memory than is left of a
-//! budget, whatever length it announces.
+//! Servers are under test and untrusted: a message never allocates more than the remaining budget, regardless
+//! of its declared length.
 
 use crate::sql::fields::{Fields, Stream, read_into, spend};
 use crate::sql::{MESSAGE_CHARS_MAX, ServerError, SqlError};
@@ -21,15 +21,15 @@ pub const NOTIFICATION: u8 = b'A';
 pub const READY_FOR_QUERY: u8 = b'Z';
 pub const ROW_DESCRIPTION: u8 = b'T';
 
-/// Messages that a server may send at any time: notices, notifications and values of parameters.
+/// Messages that a server may send at any time: notices, notifications and parameter status.
 const ASYNCHRONOUS: [u8; 3] = [b'N', NOTIFICATION, b'S'];
 
-/// Messages of this size or more do not exist. An answer in another protocol looks like one.
+/// No real message is this large. Such a length indicates that the server speaks another protocol.
 const MESSAGE_BYTES_LIMIT: usize = 1 << 30;
 /// Size limit of messages between two statements.
 const ASYNCHRONOUS_BYTES_MAX: usize = 64 * 1024;
 
-/// A message of the server.
+/// A message from the server.
 #[derive(Debug)]
 pub struct Message {
     pub kind: u8,
@@ -39,7 +39,7 @@ pub struct Message {
 #[derive(Debug)]
 pub struct MessageStream<S> {
     stream: BufReader<S>,
-    /// The notifications that came with answers, for a connection that wants them.
+    /// Notifications that arrived during responses. `None` if the connection discards notifications.
     notifications: Option<VecDeque<Message>>,
 }
 
@@ -51,15 +51,15 @@ impl<S: Stream> MessageStream<S> {
         }
     }
 
-    /// Keeps the notifications that come with answers from now on.
+    /// From now on, buffers the notifications that arrive during responses.
     pub fn keep_notifications(&mut self) {
         self.notifications.get_or_insert_default();
     }
 
-    /// Waits for the next notification. Messages are lost if this future is dropped.
+    /// Waits for the next notification. Not cancel-safe: messages may be lost if this future is dropped.
     ///
     /// # Errors
-    /// If the connection is lost, or anything else comes than notifications and notices.
+    /// If the connection is lost, or a message other than a notification, notice or parameter status arrives.
     pub async fn notification(&mut self) -> Result<Message, SqlError> {
         if let Some(message) = self.notifications.as_mut().and_then(VecDeque::pop_front) {
             return Ok(message);
@@ -76,11 +76,11 @@ impl<S: Stream> MessageStream<S> {
         }
     }
 
-    /// Reads the next message that belongs to an answer. All messages reduce the budget by their
-    /// bytes.
+    /// Reads the next message of a response, skipping asynchronous messages. All messages are charged to the
+    /// budget.
     ///
     /// # Errors
-    /// If the connection is lost, the budget is exceeded, or the bytes are no message.
+    /// If the connection is lost, the budget is exceeded, or the bytes are not a message.
     pub async fn read(&mut self, budget: &mut usize) -> Result<Message, SqlError> {
         loop {
             let message = self.read_any(budget).await?;
@@ -108,7 +108,7 @@ impl<S: Stream> MessageStream<S> {
         Ok(Message { kind, payload })
     }
 
-    /// Writes a message. The first one of a connection has no kind.
+    /// Writes a message. The startup message has no type byte, so its `kind` is `None`.
     ///
     /// # Errors
     /// If the payload is too long, or the connection is lost.
@@ -121,7 +121,7 @@ impl<S: Stream> MessageStream<S> {
         self.stream.write_all(&message).await.map_err(SqlError::lost)
     }
 
-    /// What has arrived since the last answer, or arrives within this time.
+    /// Polls for unsolicited data since the last response, waiting up to `wait`.
     pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
         loop {
             let kind = match arrived(&mut self.stream, wait).await {
@@ -131,13 +131,13 @@ impl<S: Stream> MessageStream<S> {
             match kind {
                 Some(kind) if ASYNCHRONOUS.contains(&kind) => {
                     let mut budget = ASYNCHRONOUS_BYTES_MAX;
-                    // The rest of a message comes at once, or the connection is of no use.
+                    // If the rest of the message does not arrive promptly, the connection is unusable.
                     let message = tokio::time::timeout(Duration::from_secs(1), self.read_any(&mut budget));
                     if !matches!(message.await, Ok(Ok(_))) {
                         return Unsolicited::End;
                     }
                 }
-                // An error says why the server closes the connection.
+                // An unsolicited error means that the server is closing the connection.
                 None | Some(ERROR) => return Unsolicited::End,
                 Some(_) => return Unsolicited::Answer,
             }
@@ -147,7 +147,7 @@ impl<S: Stream> MessageStream<S> {
 
 /// The error for bytes that are not the expected message.
 pub fn malformed() -> SqlError {
-    SqlError::Lost("the answer is not in the PostgreSQL protocol".to_owned())
+    SqlError::Lost("the response is not in the PostgreSQL protocol".to_owned())
 }
 
 /// Reads the payload of an [`ERROR`].
@@ -155,10 +155,10 @@ pub fn server_error(payload: &[u8]) -> ServerError {
     let (mut severity, mut sqlstate, mut message) = (&b""[..], &b""[..], &b""[..]);
     let mut fields = Fields(payload);
     while let Some([kind]) = fields.bytes(1)
-        && let Some(text) = fields.text_until_zero()
+        && let Some(text) = fields.null_terminated()
     {
         match kind {
-            // Old servers only have the severity in their own language, which is the first field.
+            // Old servers send only the localized severity, `S`. Prefer the non-localized `V`.
             b'S' if severity.is_empty() => severity = text,
             b'V' => severity = text,
             b'C' => sqlstate = text,
@@ -175,19 +175,19 @@ pub fn server_error(payload: &[u8]) -> ServerError {
 }
 
 impl<'a> Fields<'a> {
-    /// Reads a number of two bytes.
+    /// Reads a big-endian 16-bit integer.
     pub fn short(&mut self) -> Option<u16> {
         let bytes = self.bytes(2)?.try_into().ok()?;
         Some(u16::from_be_bytes(bytes))
     }
 
-    /// Reads a number of four bytes.
+    /// Reads a big-endian 32-bit integer.
     pub fn long(&mut self) -> Option<i32> {
         let bytes = self.bytes(4)?.try_into().ok()?;
         Some(i32::from_be_bytes(bytes))
     }
 
-    /// Reads a value, which is a text or null. `Some(None)` is null.
+    /// Reads a column value, which is a string or NULL. `Some(None)` is NULL.
     pub fn text_or_null(&mut self) -> Option<Option<&'a [u8]>> {
         match self.long()? {
             -1 => Some(None),

@@ -1,27 +1,26 @@
-//! The answer to a statement: the columns and rows of its table if it has one, what the server has
-//! done, and the end, after which the connection is ready again.
+//! The response to a statement: the columns and rows of any result set, the command tag, and the final
+//! `ReadyForQuery` message.
 
 use super::message::{
     COMMAND_COMPLETE, DATA_ROW, EMPTY_QUERY, ERROR, MessageStream, READY_FOR_QUERY, ROW_DESCRIPTION,
     malformed, server_error,
 };
 use crate::sql::fields::{Fields, Stream, row_to_object};
-use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError};
+use crate::sql::{Response, RESULT_BYTES_MAX, SqlError};
 use history::text::visible;
 use serde_json::Value;
 
 const QUERY: u8 = b'Q';
-/// Number of bytes after the name of a column: its table, type and format.
+/// Number of bytes after a column's name, which describe its table, type and format.
 const COLUMN_BYTES: usize = 18;
-/// Length limit of the tag of a command, in characters.
+/// Length limit of a command tag, in characters.
 const TAG_CHARS_MAX: usize = 80;
 
 /// Executes a statement.
 ///
 /// # Errors
-/// If the server reports an error, the connection is lost, or the answer exceeds
-/// [`RESULT_BYTES_MAX`].
-pub async fn query(messages: &mut MessageStream<impl Stream>, statement: &str) -> Result<Answer, SqlError> {
+/// If the server reports an error, the connection is lost, or the response exceeds [`RESULT_BYTES_MAX`].
+pub async fn query(messages: &mut MessageStream<impl Stream>, statement: &str) -> Result<Response, SqlError> {
     if statement.contains('\0') {
         return Err(SqlError::Lost("the statement contains a zero byte".to_owned()));
     }
@@ -29,7 +28,7 @@ pub async fn query(messages: &mut MessageStream<impl Stream>, statement: &str) -
     messages.write(Some(QUERY), &text).await?;
     let mut budget = RESULT_BYTES_MAX;
     let (mut names, mut error) = (None, None);
-    // A text with several statements has the rows of the last one that returns any.
+    // If the query has several statements, keep the rows of the last result set.
     let (mut rows, mut tag) = (None, None);
     loop {
         let message = messages.read(&mut budget).await?;
@@ -45,7 +44,7 @@ pub async fn query(messages: &mut MessageStream<impl Stream>, statement: &str) -
                 rows.push(to_object(names, &message.payload, &mut budget)?);
             }
             COMMAND_COMPLETE => {
-                let text = Fields(&message.payload).text_until_zero().ok_or_else(malformed)?;
+                let text = Fields(&message.payload).null_terminated().ok_or_else(malformed)?;
                 tag = Some(visible(&String::from_utf8_lossy(text), TAG_CHARS_MAX));
             }
             EMPTY_QUERY => tag = Some(String::new()),
@@ -63,14 +62,14 @@ pub async fn query(messages: &mut MessageStream<impl Stream>, statement: &str) -
     }
     match (error, tag) {
         (Some(error), _) => Err(SqlError::Server(error)),
-        (None, Some(tag)) => Ok(Answer::new(rows, count(&tag), tag)),
+        (None, Some(tag)) => Ok(Response::new(rows, count(&tag), tag)),
         (None, None) => Err(SqlError::Mismatch(
             "the server reported neither success nor an error",
         )),
     }
 }
 
-/// The number of rows in a tag, such as `INSERT 0 1`; 0 if it has none.
+/// The row count in a command tag such as `INSERT 0 1`, or 0 if the tag has none.
 fn count(tag: &str) -> u64 {
     let last = tag.rsplit(' ').next().unwrap_or_default();
     last.parse().unwrap_or(0)
@@ -80,7 +79,7 @@ fn column_names(description: &[u8]) -> Option<Vec<String>> {
     let mut fields = Fields(description);
     let count = fields.short()?;
     let mut name = || {
-        let name = fields.text_until_zero()?;
+        let name = fields.null_terminated()?;
         fields.bytes(COLUMN_BYTES)?;
         Some(String::from_utf8_lossy(name).into_owned())
     };

@@ -1,10 +1,9 @@
-//! Tests with a scripted server: it has sent everything that it will ever send before the client
-//! begins.
+//! Tests with a scripted server. The server's entire output is buffered before the client starts.
 
 use super::message::MessageStream;
 use super::{login, result};
 use crate::sql::url::ServerUrl;
-use crate::sql::{Answer, RESULT_BYTES_MAX, SqlError};
+use crate::sql::{Response, RESULT_BYTES_MAX, SqlError};
 use crate::unsolicited::Unsolicited;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -20,12 +19,12 @@ fn message(kind: u8, payload: &[u8]) -> Vec<u8> {
     [&[kind], &length.to_be_bytes()[..], payload].concat()
 }
 
-/// A request for a proof, with its number.
+/// An authentication request with this method number.
 fn authentication(number: u8, payload: &[u8]) -> Vec<u8> {
     message(b'R', &[&[0, 0, 0, number], payload].concat())
 }
 
-/// Describes the columns of a table.
+/// A `RowDescription` message with these columns.
 fn columns(names: &[&str]) -> Vec<u8> {
     let mut payload = u16::try_from(names.len()).unwrap().to_be_bytes().to_vec();
     for name in names {
@@ -56,7 +55,7 @@ async fn connect(bytes: &[u8]) -> (MessageStream<DuplexStream>, DuplexStream) {
     (MessageStream::new(client), server)
 }
 
-/// Logs in as `me`. Returns the result, and the bytes that the client sent.
+/// Logs in as `user`. Returns the result, and the bytes that the client sent.
 async fn log_in(user: &str, bytes: &[u8]) -> (Result<(), SqlError>, Vec<u8>) {
     let url = ServerUrl::parse(&format!("postgres://{user}@10.0.0.1/db")).unwrap();
     let (mut client, mut server) = connect(bytes).await;
@@ -67,7 +66,7 @@ async fn log_in(user: &str, bytes: &[u8]) -> (Result<(), SqlError>, Vec<u8>) {
     (result, sent)
 }
 
-async fn query(bytes: &[u8]) -> Result<Answer, SqlError> {
+async fn query(bytes: &[u8]) -> Result<Response, SqlError> {
     let (mut client, _server) = connect(bytes).await;
     result::query(&mut client, "SELECT 1").await
 }
@@ -139,14 +138,14 @@ async fn rows_are_objects_and_updates_are_counted() {
     .concat();
     let table = [columns(&["value", "text"]), rows, done("SELECT 2")].concat();
     let answer = query(&table).await.unwrap();
-    assert!(answer.is_table && answer.result.count == 2);
+    assert!(answer.is_result_set && answer.result.count == 2);
     assert_eq!(
         json!(answer.result.rows),
         json!([{"value": 17, "text": null}, {"value": [1], "text": "it's"}])
     );
     for (tag, count) in [("INSERT 0 3", 3), ("UPDATE 1", 1), ("COMMIT", 0)] {
         let answer = query(&done(tag)).await.unwrap();
-        assert_eq!((answer.result.count, answer.is_table), (count, false), "{tag}");
+        assert_eq!((answer.result.count, answer.is_result_set), (count, false), "{tag}");
         assert_eq!(answer.tag, tag);
     }
 }
@@ -169,7 +168,7 @@ async fn after_an_error_the_connection_is_ready_again_unless_it_is_fatal() {
 }
 
 #[tokio::test]
-async fn malformed_and_excessive_answers_are_refused() {
+async fn malformed_and_oversized_responses_are_rejected() {
     let long = columns(&[&"x".repeat(500_000)]);
     let two_rows = [long, row(&[None]), row(&[None]), done("SELECT 2")].concat();
     let endless = [columns(&["x"]), row(&[None]).repeat(100_000)].concat();
@@ -195,7 +194,7 @@ async fn malformed_and_excessive_answers_are_refused() {
 }
 
 #[tokio::test]
-async fn an_extra_answer_is_told_from_notices_and_from_the_end_of_the_connection() {
+async fn an_extra_response_is_distinguished_from_notices_and_disconnects() {
     let notice = message(b'N', b"SNOTICE\0\0");
     let fatal = message(b'E', b"SFATAL\0C57P01\0Mshutting down\0\0");
     for (bytes, expected) in [
@@ -222,7 +221,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
     runtime.unwrap().block_on(future)
 }
 
-/// Bytes that begin like a valid answer, or not at all.
+/// Generates a mutated valid response followed by garbage, or only garbage.
 fn hostile(valid: Vec<u8>) -> impl Strategy<Value = Vec<u8>> {
     let changes = proptest::collection::vec((any::<prop::sample::Index>(), any::<u8>()), 0..4);
     let garbage = proptest::collection::vec(any::<u8>(), 0..60);
@@ -248,7 +247,7 @@ proptest! {
     }
 
     #[test]
-    fn no_answer_panics_or_hangs(bytes in hostile(
+    fn no_response_panics_or_hangs(bytes in hostile(
         [columns(&["a", "b"]), row(&[Some("17"), None]), row(&[Some("x"), Some("2")]), done("SELECT 2")].concat(),
     )) {
         if let Ok(answer) = block_on(query(&bytes)) {
@@ -262,7 +261,7 @@ proptest! {
 }
 
 #[tokio::test]
-async fn notifications_before_an_answer_are_kept_for_those_who_listen() {
+async fn notifications_before_a_response_are_kept_only_for_listeners() {
     let notification = |text: &str| {
         message(
             b'A',
@@ -278,7 +277,7 @@ async fn notifications_before_an_answer_are_kept_for_those_who_listen() {
         assert!(String::from_utf8_lossy(&payload).contains(expected));
     }
     assert!(client.notification().await.is_err(), "the server is gone");
-    // Nobody else needs memory for them.
+    // Other connections discard notifications, so that they use no memory.
     let (mut client, _server) = connect(&bytes).await;
     result::query(&mut client, "SELECT").await.unwrap();
     let payload = client.notification().await.unwrap().payload;
