@@ -280,7 +280,8 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
             )
         {
             return Err(A::Error::custom(
-                "`at_most_once` and `redelivery` contradict each other: an at-most-once queue never redelivers; remove one of them",
+                "`at_most_once` and `redelivery` contradict each other: an at-most-once queue never \
+                 redelivers; remove one of them",
             ));
         }
         match (&mut recipe.client, functions) {

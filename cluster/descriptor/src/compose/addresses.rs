@@ -85,7 +85,8 @@ pub fn check_fixed(nodes: &[Service]) -> Result<()> {
     {
         Some(node) => Err(at(
             node.line_of("networks"),
-            "nodes do not get the address in ipv4_address, which may be hard-coded in the image; remove ipv4_address if the program uses only host names",
+            "nodes do not get the address in ipv4_address, which may be hard-coded in the image; remove \
+             ipv4_address if the program uses only host names",
         )),
         None => Ok(()),
     }

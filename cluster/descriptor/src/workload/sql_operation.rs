@@ -87,7 +87,8 @@ impl SqlOperation {
         };
         if dialect == Dialect::MySql && is_call && !self.is_transaction() {
             return Err(invalid!(
-                "MySQL commits each statement of a procedure separately; set `isolation` to make it one transaction"
+                "MySQL commits each statement of a procedure separately; set `isolation` to make it one \
+                 transaction"
             ));
         }
         self.dialect = dialect;

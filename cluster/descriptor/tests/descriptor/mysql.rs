@@ -124,7 +124,8 @@ fn a_procedure_needs_a_transaction() {
         .operations("set");
     assert_eq!(
         refused.unwrap_err().to_string(),
-        "`add`: MySQL commits each statement of a procedure separately; set `isolation` to make it one transaction"
+        "`add`: MySQL commits each statement of a procedure separately; set `isolation` to make it one \
+         transaction"
     );
 }
 
