@@ -1,9 +1,8 @@
-//! Ends the build on other systems than Linux, and sets `HARNESS_COMMIT`, the commit that
-//! `results.json` names, for the compiler.
+//! Fails the build on systems other than Linux, and sets `HARNESS_COMMIT`, the commit recorded in
+//! `results.json`.
 //!
-//! The commit comes from the environment, or else from git, but only for release builds: other
-//! builds would have to run again after every commit. Without git or outside a checkout it stays
-//! unset.
+//! The commit comes from the environment or, in release builds only, from git: debug builds would otherwise
+//! be redone after every commit. Without git or outside a checkout, the variable stays unset.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -20,8 +19,8 @@ const SOURCES: [&str; 7] = [
 ];
 
 fn main() {
-    // Elsewhere, `cluster`, `nemesis`, `paxos` and `results` are empty crates. So this is the only
-    // error, not one of many from code that needs Linux.
+    // On other systems, `cluster`, `nemesis`, `paxos` and `results` are empty crates, so the user sees this
+    // one error instead of many from Linux-only code.
     if std::env::var("CARGO_CFG_TARGET_OS").as_deref() != Ok("linux") {
         println!(
             "cargo::error=harness needs Linux; on other systems, run it in a container: docs/how-to/installing.md"

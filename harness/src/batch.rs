@@ -1,6 +1,7 @@
-//! Commands that consist of many runs or measurements. Each run is a [`child`] process with its own command line.
+//! Commands that consist of many runs or measurements. Each run is a [`child`] process with a separate
+//! command line.
 //!
-//! [`series`] has what all of them share: tallies, parallel jobs and their display.
+//! [`series`] has the shared parts: tallies, parallel jobs and their display.
 
 pub mod bench;
 pub mod campaign;

@@ -41,7 +41,7 @@ pub fn run(cli: Cli) -> ExitCode {
         }
     }
     let is_quiet = cli.global.quiet;
-    // The exit code of these commands is their verdict, which stands even if their output is lost.
+    // The exit code of these commands is their verdict, which must be kept even if their output is lost.
     let has_verdict = matches!(
         cli.command,
         Command::Test(_)
@@ -98,7 +98,7 @@ fn has_color() -> bool {
     anstream::AutoStream::choice(&std::io::stdout()) != anstream::ColorChoice::Never
 }
 
-/// Prints an error about the arguments and returns the exit code for that.
+/// Prints a usage error and returns the exit code for bad arguments.
 fn refuse(message: impl std::fmt::Display) -> ExitCode {
     eprintln!("error: {message}");
     ExitCode::from(exit::BAD_ARGUMENTS)
@@ -139,9 +139,8 @@ fn find_history(what: &str, store: &Store) -> anyhow::Result<(PathBuf, Option<Ru
     Ok((run.file("history.jsonl"), Some(run)))
 }
 
-/// Returns the history file that a path names: the path itself, which may be a pipe; stdin for `-`;
-/// or the history in the directory of a Jepsen or Maelstrom run. Returns none for the harness's own
-/// runs.
+/// Returns the history file that a path names: the path itself, which may be a pipe; stdin for `-`; or the
+/// history in the directory of a Jepsen or Maelstrom run. Returns `None` for runs of the harness.
 fn history_file(path: &Path) -> Option<PathBuf> {
     if path == Path::new("-") {
         return Some(PathBuf::from("/dev/stdin"));

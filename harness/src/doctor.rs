@@ -1,12 +1,12 @@
 //! `harness doctor SYSTEM`: checks that a system is connected to the harness correctly.
 //!
-//! Starts the nodes, calls every function of every workload, disturbs one node, and reports each
-//! check. A failed check shows what was sent and received. This is no test of the system's
-//! guarantees: operations run one at a time, so a violation usually means a mistake in the
-//! descriptor. The expected results come from the checker; see `oracle`.
+//! Starts the nodes, calls every function of every workload, injects faults on one node, and reports each
+//! check. A failed check shows the data sent and received. This does not test the system's guarantees:
+//! operations run one at a time, so a violation usually means a mistake in the descriptor. The expected
+//! results come from the checker; see `oracle`.
 //!
-//! Read next: `script` for the operations, `operations` and `faults` for the checks, `report` and
-//! `hints` for the output.
+//! Read next: `script` for the operations, `operations` and `faults` for the checks, `report` and `hints` for
+//! the output.
 
 mod faults;
 mod follower;
@@ -36,7 +36,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 use testbed::Testbed;
 
-/// Time in which one of the nodes must be the primary, in addition to the failover time.
+/// Time limit for a node to become the primary, in addition to the failover time.
 const PRIMARY_MAX: Duration = Duration::from_secs(5);
 
 /// The values of `--with`.
@@ -46,7 +46,7 @@ pub enum Device {
     Clock,
 }
 
-/// What the user wants to have checked. The fields are named after the flags.
+/// The options of the check. The fields are named after the flags.
 pub struct Request {
     pub system: String,
     pub program: Option<String>,
@@ -58,13 +58,13 @@ pub struct Request {
     pub devices: Vec<Device>,
 }
 
-/// The system to check, with everything validated that can be before a node starts.
+/// The system to check, validated as far as possible without starting a node.
 pub struct Target {
     system: System,
     nodes: Vec<String>,
     layout: Vec<NodeInfo>,
     workloads: Vec<Workload>,
-    /// Errors of the workloads in the descriptor that cannot be used.
+    /// Errors for the descriptor's unusable workloads.
     invalid_workloads: Vec<String>,
     /// Workloads that are checked only if the user names them, each with the reason.
     skipped: Vec<(String, &'static str)>,
@@ -211,7 +211,8 @@ pub async fn check(target: &Target, report: &mut Report, dir: &Path, site: &Site
     Ok(())
 }
 
-/// With `localhost = true`, a port that the descriptor does not list is private to its node.
+/// Reports listening ports that the descriptor does not list. With `localhost = true`, other nodes cannot
+/// reach them.
 async fn report_unlisted_ports(testbed: &Testbed, report: &mut Report) {
     let cluster = &testbed.cluster;
     for node in cluster
@@ -234,7 +235,8 @@ async fn report_unlisted_ports(testbed: &Testbed, report: &mut Report) {
     }
 }
 
-/// Checks every workload. Returns the session of the first one that passed, or at least works.
+/// Checks every workload. Returns the session of the first workload that passed, or else of the first usable
+/// one.
 async fn check_workloads(
     target: &Target,
     testbed: &mut Testbed,
@@ -265,8 +267,8 @@ async fn check_workloads(
     Ok(working_session.or(usable_session))
 }
 
-/// Checks that one of the nodes takes itself for the primary. Some systems have one only once clients
-/// have used them.
+/// Checks that some node reports itself as the primary. Some systems have a primary only after clients have
+/// used them.
 async fn check_primary(testbed: &Testbed, report: &mut Report) {
     const PAUSE: Duration = Duration::from_millis(100);
     report.heading("primary");
@@ -290,7 +292,7 @@ async fn check_primary(testbed: &Testbed, report: &mut Report) {
     }
 }
 
-/// Time limit for a node that is started alone. Many need others before they are ready.
+/// Time limit for a node that is started alone. Many systems are not ready without the other nodes.
 const ALONE_MAX: Duration = Duration::from_secs(10);
 
 /// Starts a single node. Returns whether starting all of them makes sense.
@@ -312,7 +314,8 @@ async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, sit
         (testbed, result) = start_one_of(&target.nodes).await?;
     }
     let go_on = match &result {
-        // Some nodes answer only after they have found others. Starting all of them will tell.
+        // Some nodes respond only after they have found their peers. Starting all nodes will show whether
+        // that is the cause.
         Err(StartError::NotReady { after, .. }) => {
             report.note(&format!(
                 "{node} alone is not ready after {}; it may need the other nodes",

@@ -1,11 +1,11 @@
 //! `harness` tests the linearizability of distributed systems under faults.
 //!
-//! This file is the entry point: it parses the command line, runs the command and exits with its code. Read next:
-//! `run.rs` for the recipe of a test, `cli.rs` for the commands and flags.
+//! This file is the entry point: it parses the command line, runs the command and exits with its code. Read
+//! next: `run.rs` for the steps of a test, `cli.rs` for the commands and flags.
 //!
-//! The modules are layers, from the bottom up. Each uses only those before it.
+//! The modules are layers, declared from the bottom up. Each module uses only the modules declared before it.
 
-// First, because its macros are only visible from here on.
+// Declared first, because its macros are visible only to later modules.
 #[macro_use]
 mod process;
 

@@ -1,8 +1,9 @@
-//! The plan of a run: everything that is fixed before the run starts, as a function of the
-//! configuration and the seed.
+//! The plan of a run: everything that is fixed before the run starts, as a function of the configuration and
+//! the seed.
 //!
-//! Read next: `config` for the configuration, `systems` and `workload` for what is tested, `schedule` for the
-//! faults, `placement` for the machines, `info` for the description of the run in its files.
+//! Read next: `config` for the configuration, `systems` and `workload` for the system and its operations,
+//! `schedule` for the faults, `placement` for the machines, `info` for the description of the run in its
+//! files.
 
 pub mod config;
 pub mod final_limits;
@@ -37,19 +38,19 @@ use std::time::Duration;
 use workload::{Chosen, Workload};
 
 pub const SUBSCRIBERS_PER_NODE: usize = 2;
-/// Time in which a broker delivers its remaining messages, unless the descriptor says otherwise: if
-/// it delivers each once, and if it delivers some again.
+/// Default time in which a broker delivers its remaining messages, without and with redelivery. The
+/// descriptor can override it.
 const DELIVERED_WITHIN: Duration = Duration::from_secs(1);
 const REDELIVERED_WITHIN: Duration = Duration::from_secs(10);
 
-/// How to subscribe, by function.
+/// The subscription recipes, by function name.
 pub type Subscriptions = BTreeMap<String, Arc<SubscriptionRecipe>>;
-/// Workloads whose objects have fixed names, or concern all data of a cluster.
+/// Workloads whose objects have fixed names, or that involve all data of a cluster.
 const NEEDS_NEW_CLUSTER: [&str; 3] = ["bank", "guarded", "watch"];
 
-/// The system, the operations and the faults of a run. It is plain data, and never changes.
+/// The system, the operations and the faults of a run. A plan is immutable plain data.
 pub struct Plan {
-    /// The configuration. It has the seed, the network, and only the faults that are available.
+    /// The configuration, with the seed and the network resolved, and with only the available faults.
     pub config: RunConfig,
     pub seed: u64,
     pub system: System,
@@ -58,16 +59,17 @@ pub struct Plan {
     pub layout: Vec<NodeInfo>,
     /// The nodes to which clients send requests.
     pub servers: Vec<String>,
-    /// The versions that the cluster has one after another.
+    /// The versions that the cluster runs, in order.
     pub versions: Vec<String>,
     /// Number of clients in the main phase.
     pub workers: usize,
     pub readers: usize,
-    /// Number of all clients: at least one per node, for the final reads.
+    /// Total number of clients: at least one per node, for the final reads.
     pub clients: usize,
     /// Number of clients that only subscribe.
     pub subscribers: usize,
-    /// How to subscribe, by function. Client programs subscribe themselves.
+    /// The subscription recipes, by function name. Empty for client programs, which implement subscriptions
+    /// themselves.
     pub subscriptions: Subscriptions,
     pub workload_name: String,
     /// The section of the descriptor with the functions of the workload.
@@ -77,8 +79,7 @@ pub struct Plan {
     pub is_keyless: bool,
     /// Whether the nodes are reset for each decree; see [`crate::run`].
     pub has_rounds: bool,
-    /// Isolation level that the transactions of the workload have to satisfy, if they are checked at
-    /// one.
+    /// The isolation level that the workload's transactions must satisfy, if any.
     pub isolation: Option<isolation::Level>,
     pub workload: Arc<dyn Workload>,
     /// The workload's functions in the system's protocol.
@@ -87,7 +88,7 @@ pub struct Plan {
     /// Arguments that are added to each node's command, to plant a bug.
     pub extra_args: Vec<String>,
     pub placement: Placement,
-    /// Notes for the user, such as on faults that were left out.
+    /// Notes for the user, for example about omitted faults.
     pub notes: Vec<String>,
     fault_choice: FaultChoice,
 }
@@ -95,9 +96,10 @@ pub struct Plan {
 impl Plan {
     /// Finds the system, chooses the workload and draws the faults that `backend` supports.
     pub fn new(config: RunConfig, backend: Backend) -> Result<Plan> {
-        // Mistakes in the descriptor and the options come first: they are the same on every machine.
+        // Report mistakes in the descriptor and the options first, because they are the same on every
+        // machine.
         let plan = Plan::as_requested(config, backend)?;
-        // The line about the network names its limits, so they need no note.
+        // The status line about the network already lists its limits, so they need no note.
         let notes = plan.notes.clone();
         let plan = Plan {
             notes,
@@ -201,11 +203,11 @@ impl Plan {
         })
     }
 
-    /// The plan without the faults that the machines of this site turn out not to support. Must be called before
-    /// the process starts a thread or enters the sandbox.
+    /// The plan without the faults that probing shows the site's machines not to support. Must be called
+    /// before the process starts a thread or enters the sandbox.
     ///
     /// # Errors
-    /// If the user has asked for such a fault: what is missing, and how to get it.
+    /// If the user requested such a fault. The error names the missing capability and how to get it.
     pub fn fitted_to(self, site: &Site) -> Result<Plan> {
         let capabilities = site.probe(&self.system.node, self.sample_commands()?)?;
         self.restricted_to(&*capabilities)
@@ -246,7 +248,7 @@ impl Plan {
         }
     }
 
-    /// Checks that the schedule, the workload and the options need nothing else.
+    /// Checks that `capabilities` cover all needs of the schedule, the workload and the options.
     fn check_needs(&self, capabilities: &dyn Capabilities) -> Result<(), Unsupported> {
         availability::check_schedule(&self.schedule, capabilities)?;
         let require = |need, subject: &str, remedy| match capabilities.obstacle(need) {
@@ -276,8 +278,8 @@ impl Plan {
         Ok(())
     }
 
-    /// The command of the first node that serves clients, then those of its companions. Addresses and directories in them are
-    /// placeholders; only the programs are right.
+    /// The command of the first node that serves clients, followed by the commands of its companions. Their
+    /// addresses and directories are placeholders; only the programs are accurate.
     pub fn sample_commands(&self) -> Result<Vec<CommandLine>> {
         let harness = process::program()?;
         let hosts: Vec<_> = self
@@ -340,12 +342,12 @@ impl Plan {
         (self.clients + self.subscribers) as u64
     }
 
-    /// What the system promises about the queues or locks of the workload.
+    /// The system's guarantees for the queues or locks of the workload.
     pub fn promises(&self) -> WorkloadPromises {
         self.system.promises(&self.section)
     }
 
-    /// How long queues are polled at the end for messages that are missing.
+    /// How long queues are polled for missing messages at the end of the run.
     pub fn redelivered_within(&self) -> Duration {
         if self.kind.name != "queue" {
             return Duration::ZERO;
@@ -358,8 +360,8 @@ impl Plan {
         promises.redelivered_within.map_or(default, |within| within.0)
     }
 
-    /// How long the final operations on a key are repeated while no node serves them. If only the primary
-    /// serves, an election cannot be told from the usual refusals, so it gets the whole time of a recovery.
+    /// How long the final operations on a key are retried while no node serves them. If only the primary
+    /// serves requests, an election looks like the usual refusals, so the whole recovery time is added.
     pub fn election_time_max(&self) -> Duration {
         let failover = self.system.failover.map_or(Duration::ZERO, |failover| failover.0);
         match self.served_by() {
@@ -400,9 +402,9 @@ impl Plan {
         self.schedule.faults.iter().any(PlannedFault::needs_clocks)
     }
 
-    /// Time without updates before the final reads, in which nodes that may return old states catch up.
+    /// Quiet period before the final reads, in which nodes that may return stale state catch up.
     pub fn catch_up_time(&self) -> Duration {
-        /// More than the checker asks for, since clients may end late.
+        /// More than the checker requires, since clients may finish late.
         const SHORTEST: Duration = Duration::from_nanos(CATCH_UP_NS * 6 / 5);
         let model = self.kind.model;
         let may_be_stale = match self.isolation {
@@ -425,7 +427,7 @@ impl Plan {
     }
 }
 
-/// How to subscribe to changes, for the workload that does.
+/// The subscription recipes of the workload. Empty unless it is the watch workload.
 fn subscriptions(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<Subscriptions> {
     if chosen.kind.model != Model::Watch {
         if config.promises.is_some() {
@@ -466,8 +468,8 @@ fn subscriptions(config: &RunConfig, chosen: &Chosen, system: &System) -> Result
     checked.collect()
 }
 
-/// The level at which the transactions of a workload are checked: that of `--isolation`, else that of
-/// the descriptor. `None` for other workloads.
+/// The isolation level at which a workload's transactions are checked: from `--isolation` or
+/// `--consistency-models`, or else from the descriptor. `None` for workloads without transactions.
 fn isolation_level(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<Option<isolation::Level>> {
     if !chosen.kind.has_isolation() {
         if config.isolation.is_some() {
@@ -494,8 +496,8 @@ fn isolation_level(config: &RunConfig, chosen: &Chosen, system: &System) -> Resu
     Ok(Some(level))
 }
 
-/// The faults of a configuration that sets none, by option id: they depend on the system, the workload
-/// and the network. Empty if the configuration is invalid.
+/// The default fault options of a configuration, by option ID. They depend on the system, the workload and
+/// the network. Empty if the configuration is invalid.
 pub fn chosen_defaults(config: RunConfig) -> Vec<(&'static str, String)> {
     let plan = network::decide(config.network).and_then(|network| Plan::new(config.clone(), network.backend));
     let faults = |plan: Plan| {

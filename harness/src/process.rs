@@ -1,6 +1,6 @@
 //! This process: its standard streams, terminal, signals and exit code.
 
-// First, because its macros are only visible from here on.
+// Declared first, because its macros are visible only to later modules.
 #[macro_use]
 mod stderr;
 
@@ -15,13 +15,13 @@ pub mod terminal;
 use anyhow::{Context, Result};
 use std::path::PathBuf;
 
-/// The file of this program.
+/// The path of this executable.
 pub fn program() -> Result<PathBuf> {
     std::env::current_exe().context("cannot find the harness's own program file")
 }
 
-/// Joins an error and its causes to `outer: inner`. Causes that the text contains already are left
-/// out, because many errors quote their cause.
+/// Joins an error and its causes as `outer: inner`. Omits causes that the text already contains, because many
+/// errors quote their cause.
 pub fn error_text(error: &anyhow::Error) -> String {
     let mut text = String::new();
     for cause in error.chain().map(ToString::to_string) {

@@ -1,13 +1,14 @@
-//! Records every event of a run in its history file, stamped by the run's only clock.
+//! Records every event of a run in its history file, with timestamps from the run's single clock.
 //!
-//! Events are stamped and written under one lock, so the order of lines is the order of times.
-//! Clients call [`Recorder::invoke`] before the first byte leaves, and [`Recorder::complete`] after
-//! the last byte of the response has arrived.
+//! Events are timestamped and written under one lock, so lines are in time order. Clients call
+//! [`Recorder::invoke`] before sending the first byte, and [`Recorder::complete`] after the last byte of the
+//! response has arrived.
 //!
-//! After a failed write, as on a full disk, nothing more is written: the file stays a valid prefix
+//! After a failed write, for example on a full disk, nothing more is written: the file stays a valid prefix
 //! of the history, and [`Recorder::failed`] ends the run.
 //!
-//! Read next: `subscriptions` for what subscribers receive; `extra_answers` for systems that answer twice.
+//! Read next: `subscriptions` for the events that subscribers receive; `extra_answers` for systems that
+//! respond twice.
 
 mod extra_answers;
 mod subscriptions;
@@ -40,7 +41,7 @@ pub struct OperationCount {
     pub info: u64,
 }
 
-/// Stamps and writes the events of a run.
+/// Timestamps and writes the events of a run.
 #[derive(Debug)]
 pub struct Recorder {
     epoch: Instant,
@@ -56,13 +57,13 @@ pub struct Recorder {
 #[derive(Debug)]
 struct State {
     writer: Writer<File>,
-    /// The first failure to write.
+    /// The first write error.
     failure: Option<io::Error>,
-    /// Whether the history is complete. Clients may still end after that.
+    /// Whether the history is complete. Clients may still finish after that.
     is_finished: bool,
     phase: Phase,
     tally: Tally,
-    /// The node that became the primary last.
+    /// The node that most recently became the primary.
     primary: Option<String>,
     /// The steps of all disk faults, with their times.
     disk_faults: Vec<(u64, Note)>,
@@ -85,9 +86,9 @@ pub struct Tally {
 #[derive(Debug)]
 pub struct PendingOperation {
     invocation: Event,
-    /// Whether the broker announced that it had delivered this message before.
+    /// Whether the broker marked this message as redelivered.
     pub is_redelivery: bool,
-    /// The revision that it created or saw.
+    /// The revision that the operation created or saw.
     pub revision: Option<u64>,
 }
 
@@ -123,7 +124,7 @@ impl Recorder {
         })
     }
 
-    /// Zero of the run's clock.
+    /// The origin of the run's clock.
     pub fn epoch(&self) -> Instant {
         self.epoch
     }
@@ -138,7 +139,7 @@ impl Recorder {
         self.upgrades.subscribe()
     }
 
-    /// Records an invocation. Must be called before the first byte of the request leaves.
+    /// Records an invocation. Must be called before the first byte of the request is sent.
     pub fn invoke(&self, process: u64, f: &str, key: u64, value: &Value, node: &str) -> PendingOperation {
         let mut event = invocation(process, f, Some(key), value.clone(), node);
         let mut state = lock(&self.state);
@@ -305,8 +306,8 @@ impl nemesis::Journal for Recorder {
             state.primary.clone_from(primary);
         }
         self.write(&mut state, |writer| writer.note(time_ns, &note));
-        // Sent under the lock: whoever gets a time from `snapshot` can rely on having all notes
-        // until then. The display may be gone, but the file is what counts.
+        // Sent under the lock, so that a caller of `snapshot` can rely on having all notes up to the returned
+        // time. The send fails if the display is gone, which is harmless because the file has the note.
         let _ = self.notes.send((time_ns, note));
     }
 }

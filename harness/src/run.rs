@@ -1,9 +1,10 @@
 //! One test run, from start to verdict. Start reading here.
 //!
-//! [`record`] is the experiment, in ten steps. [`run`] stores its history and checks it, exactly as `harness check`
-//! does later.
+//! [`record`] is the experiment, in ten steps. [`run`] stores its history and checks it, exactly as `harness
+//! check` does later.
 //!
-//! Read next: [`crate::plan`] for what is fixed before the run, `testbed` for the phases, `analysis` for the verdict.
+//! Read next: [`crate::plan`] for the plan that is fixed before the run, `testbed` for the phases, `analysis`
+//! for the verdict.
 
 pub mod analysis;
 pub mod client;
@@ -61,7 +62,7 @@ pub async fn run(plan: &Plan, context: &RunContext<'_>) -> Result<FinishedRun, F
     files.close(plan, checked).await
 }
 
-/// Runs clients and faults against the system, and records what happens.
+/// Runs clients and faults against the system, and records the history.
 async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Result<Recording> {
     // 1. Save the faults, so that the run can be replayed however it ends.
     files.write_schedule(&plan.schedule)?;
@@ -69,7 +70,8 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
     let mut testbed = Testbed::set_up(plan, files, context).await?;
     // 3. Create the objects that the workload needs.
     testbed.run_setup_ops(plan).await;
-    // 4. Let the clients work while faults come and go. A single decree gets many rounds, which include steps 6 to 8.
+    // 4. Run the clients while faults are injected and healed. A system with a single decree gets many
+    // rounds, each of which includes steps 6 to 8.
     let executed = testbed.run_load_and_faults(plan).await?;
     context.site.check_connections()?;
     // 5. Save the faults as they happened.
@@ -122,7 +124,7 @@ async fn check(
     Ok((analysis?, cluster))
 }
 
-/// What a run needs besides its plan.
+/// The environment of a run, besides its plan.
 pub struct RunContext<'a> {
     pub options: RunOptions,
     pub site: &'a Site,
@@ -140,7 +142,7 @@ pub struct RunOptions {
     pub display: DisplayOptions,
 }
 
-/// What remains of an experiment besides its history.
+/// The outputs of an experiment, besides its history.
 struct Recording {
     /// The display, which also shows the check.
     progress: Progress,

@@ -1,4 +1,4 @@
-//! What users and their programs see: the live display, events, the log, tables, questions and reports for CI.
+//! Output for users and their programs: the live display, events, the log, tables, prompts and CI reports.
 
 pub mod browser;
 pub mod ci;

@@ -8,7 +8,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// What each crate may depend on among ours, tests and benches included.
+/// The workspace crates that each crate may depend on, including in tests and benches.
 const ALLOWED: [(&str, &[&str]); 18] = [
     ("workspace-hack", &[]),
     ("harness-client", &[]),
@@ -80,7 +80,7 @@ fn cargo(arguments: &[&str]) -> String {
     String::from_utf8(output.stdout).expect("cargo prints UTF-8")
 }
 
-/// The dependencies of each of our crates, as `Cargo.toml` has them.
+/// The dependencies of each workspace crate, as declared in `Cargo.toml`.
 fn manifests() -> BTreeMap<String, Vec<Value>> {
     let metadata: Value = serde_json::from_str(&cargo(&["metadata", "--no-deps", "--format-version=1"]))
         .expect("cargo prints JSON");
@@ -110,7 +110,7 @@ fn dependencies() -> BTreeMap<String, BTreeSet<String>> {
         .collect()
 }
 
-/// The edges among ours that `allowed` does not have.
+/// The dependencies between workspace crates that are not in `allowed`.
 fn forbidden(
     actual: &BTreeMap<String, BTreeSet<String>>,
     allowed: &BTreeMap<String, BTreeSet<String>>,
@@ -169,7 +169,7 @@ fn the_crates_that_check_histories_are_plain_libraries() {
     }
 }
 
-/// What everybody compiles who tests with `linearizable`. The last two have no dependencies.
+/// Limits the crates that users of `linearizable` have to compile. The last two have no dependencies.
 #[test]
 fn linearizable_is_cheap_to_depend_on() {
     let manifests = manifests();
@@ -183,7 +183,7 @@ fn linearizable_is_cheap_to_depend_on() {
     assert_eq!(needed("linearizable-core"), ["rustc-hash", "smallvec"]);
 }
 
-/// The README has two commands, and who types both waits for one build.
+/// The README has two commands, and a user who runs both should wait for only one build.
 #[test]
 fn running_and_testing_share_their_dependencies() {
     let built = |of: &str, edges: &str| -> BTreeSet<String> {
@@ -193,7 +193,8 @@ fn running_and_testing_share_their_dependencies() {
         let packages = lines.lines().map(|line| line.trim_end_matches(" (*)"));
         packages.map(ToOwned::to_owned).collect()
     };
-    // Macros have their own build of a crate, with other features. In one list, it would hide a difference.
+    // Proc macros get a separate build of a crate, with different features. A single list would hide a
+    // difference.
     let mut built_twice = BTreeSet::new();
     for (to_run, to_test) in [
         ("no-dev", "all"),
@@ -207,7 +208,7 @@ fn running_and_testing_share_their_dependencies() {
     );
 }
 
-/// The files of a crate's `src` directory, each with its path below it.
+/// The files of a crate's `src` directory, each with its relative path.
 type Sources = Vec<(PathBuf, String)>;
 
 fn sources(src: &Path) -> Sources {
@@ -321,7 +322,7 @@ fn cycles(sources: &Sources) -> Vec<BTreeSet<String>> {
         .collect()
 }
 
-/// The crates that still have a cycle, with the number of modules in it. A number may only fall.
+/// The crates that still have cycles, with the number of modules in them. These numbers may only decrease.
 const KNOWN_CYCLES: [(&str, usize); 7] = [
     ("checker", 26),
     ("evidence", 6),

@@ -1,5 +1,5 @@
-//! `harness bench`: a short one for real, of nodes and of the checker, what it refuses, and what is left behind when it
-//! ends early.
+//! `harness bench`: short real benchmarks of nodes and of the checker, invalid arguments, and cleanup after
+//! an early exit.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -25,7 +25,7 @@ fn err(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// The processes whose command line names `place`, which nodes do with their data.
+/// The processes whose command line has `--data` and the directory `place`: the benchmark's nodes.
 fn processes_of(place: &Path) -> Vec<String> {
     let names_it = |pid: fs::DirEntry| {
         let line = fs::read(pid.path().join("cmdline")).ok()?;
@@ -170,7 +170,8 @@ fn etcd_and_paxos_are_measured_in_turn() {
     assert!(compared["median"].as_f64() > Some(0.0), "{found:#}");
 }
 
-/// The document of `harness bench checker` with these arguments, which leaves no histories behind.
+/// The JSON output of `harness bench checker` with these arguments. Asserts that no histories are left
+/// behind.
 fn bench_checker(arguments: &str) -> Value {
     let place = tempfile::tempdir().unwrap();
     let arguments = format!("checker {arguments} --format json");
@@ -209,7 +210,7 @@ fn the_checker_finds_the_known_verdict_of_every_case() {
             case["verdict"] == "invalid",
             "{case:#}"
         );
-        // Whoever follows a history reads no further than to a violation.
+        // A streamed check stops reading at the first violation.
         let is_streamed = case["name"].as_str().unwrap().ends_with("-streamed");
         if !is_streamed || case["verdict"] == "valid" {
             assert_eq!(case["events"], EVENTS, "{case:#}");

@@ -1,4 +1,4 @@
-//! `harness scorecard`: small ones for real, the scenarios of its bugs, and what is left behind when one ends early.
+//! `harness scorecard`: small real scorecards, the scenarios of its bugs, and cleanup after an early exit.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
@@ -100,7 +100,7 @@ fn a_small_scorecard_finds_its_bugs_and_leaves_the_correct_system_alone() {
         runs.iter().any(|run| run["kind"] == "decree.two-decisions"),
         "{found:#}"
     );
-    // Of each bug the quickest run is there, and no other.
+    // Only the quickest run of each bug is kept.
     let kept: Vec<&str> = runs.iter().filter_map(|run| run["directory"].as_str()).collect();
     assert_eq!(kept.len(), 2, "{kept:?}");
     for directory in kept {
@@ -140,7 +140,7 @@ fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_th
         .unwrap();
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
-    // Whether so short a run finds the bug is a matter of luck; the next test looks for it until it shows.
+    // Whether so short a run finds the bug is a matter of luck; the next test retries until it does.
     let of = |bug: Option<&str>| {
         let runs = found["runs"].as_array().unwrap().iter();
         let mut scenarios: Vec<(u64, &str)> = runs
@@ -162,13 +162,13 @@ fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_th
     assert_eq!(of(Some("learn-from-one-accept")), [(5, learned), (6, learned)]);
 }
 
-/// Some scenarios depend on milliseconds. That is why this test is here, where it soon has the machine to itself.
-/// It looks for the first bug of each scenario, or for all with `SCENARIO_BUGS=9`.
+/// Some scenarios depend on milliseconds, so this test is in a binary where it soon has the machine to
+/// itself. It looks for the first bug of each scenario, or for all bugs with `SCENARIO_BUGS=9`.
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
 fn every_scenario_shows_what_it_is_there_for() {
     require(&[NAMESPACES, FUSE]);
-    /// So many runs have to show a bug.
+    /// Maximum number of runs to find a bug.
     const RUNS_MAX: usize = 12;
     let bugs_max = std::env::var("SCENARIO_BUGS").map_or(1, |count| count.parse().unwrap());
     let harness = |arguments: &str| {
@@ -181,7 +181,7 @@ fn every_scenario_shows_what_it_is_there_for() {
     for scenario in scenarios.iter().filter(|scenario| scenario["system"] == "paxos") {
         let name = scenario["name"].as_str().unwrap();
         for bug in scenario["bugs"].as_str().unwrap().split(' ').take(bugs_max) {
-            // This one is safe, and stands still: that is for the evidence to say.
+            // This bug is safe but makes no progress, which the evidence rules report as unknown.
             let expected = if bug == "need-all-acceptors" { 2 } else { 1 };
             let test = format!("test --schedule {name} --bug {bug} --fail-fast --time-limit 30 --rate 1500");
             let mut runs = std::iter::repeat_with(|| harness(&test)).take(RUNS_MAX);
@@ -218,7 +218,7 @@ fn what_was_mistyped_is_refused_with_a_suggestion_and_254() {
     assert!(!store.exists(), "nothing was started");
 }
 
-/// Starts a scorecard of long runs, and waits until its first run has ended and the next ones go on.
+/// Starts a scorecard of long runs, and waits until its first run has ended and later runs are in progress.
 fn under_way(store: &Path) -> Child {
     let mut child = scorecard(
         store,
@@ -246,7 +246,7 @@ fn under_way(store: &Path) -> Child {
     .unwrap();
     let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
     assert!(lines.any(|line| line.unwrap().contains("[1/6] ")));
-    // Nobody reads the rest, but the pipe stays open.
+    // Drain the rest, so that the pipe stays open.
     std::thread::spawn(move || lines.count());
     let deadline = Instant::now() + Duration::from_secs(20);
     while runs_of(child.id()).is_empty() {
@@ -256,7 +256,7 @@ fn under_way(store: &Path) -> Child {
     child
 }
 
-/// The processes that a scorecard started, and all that they started: they name it.
+/// The processes that a scorecard started, and their forks, which have its process ID after `--die-with`.
 fn runs_of(scorecard: u32) -> Vec<String> {
     let named = format!("--die-with\0{scorecard}\0");
     let processes = fs::read_dir("/proc").unwrap().flatten();

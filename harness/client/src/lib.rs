@@ -39,13 +39,13 @@ impl Start {
 /// An operation to perform.
 #[derive(Debug, Clone, PartialEq, Deserialize)]
 pub struct Operation {
-    /// Id of the operation; the answer repeats it.
+    /// ID of the operation, which the response repeats.
     pub id: u64,
     /// Name of the function: `read`, `write`, `cas`.
     pub f: String,
     /// The key. All current workloads use numbers.
     pub key: Value,
-    /// The argument, or null. That of a `cas` is a list of the old and the new value.
+    /// The argument, or null. For a `cas`, it is a list of the old and the new value.
     pub value: Value,
 }
 
@@ -57,33 +57,32 @@ pub enum Outcome {
     Ok(Option<Value>),
     /// The operation had no effect and never will. Contains the reason.
     Fail(String),
-    /// Unknown: no response, a lost connection, an error during the operation. Contains the reason.
-    /// Use this when in doubt, because a wrong `Fail` makes the verdict wrong.
+    /// The outcome is unknown: no response, a lost connection, or an error during the operation. Contains the
+    /// reason. Use this when in doubt, because a wrong `Fail` makes the verdict wrong.
     Info(String),
 }
 
 /// A client of one node, which performs one operation at a time.
 pub trait Client {
-    /// Performs one operation. After a panic, which ends the program, the outcome is unknown.
+    /// Performs one operation. A panic ends the program and makes the outcome unknown.
     fn invoke(&mut self, operation: &Operation) -> Outcome;
 
     /// Called before the first operation of each phase of the run: `set-up`, `run`, `recover`,
     /// `final`.
     fn enter(&mut self, _phase: &str) {}
 
-    /// Whether the dequeue that has just succeeded returned a message that the broker announced as
-    /// redelivered.
+    /// Whether the broker marked the message of the last successful dequeue as redelivered.
     fn was_redelivered(&self) -> bool {
         false
     }
 
-    /// Whether the release that has just failed came too late, because the lock had expired.
+    /// Whether the last release failed because the lock had already expired.
     fn was_expired(&self) -> bool {
         false
     }
 
-    /// The revision, offset or sequence number that the update that has just succeeded created, for
-    /// workloads with subscriptions.
+    /// The revision, offset or sequence number created by the last successful update, for workloads with
+    /// subscriptions.
     fn revision(&self) -> Option<u64> {
         None
     }
@@ -99,19 +98,19 @@ pub trait Client {
 /// An event of a subscription.
 #[derive(Debug, Clone, PartialEq, Serialize)]
 pub struct Event {
-    /// What it tells.
+    /// The kind of event.
     #[serde(rename = "f")]
     pub kind: EventKind,
-    /// The changed key. Without it, it is the key of the subscription.
+    /// The changed key. Defaults to the key of the subscription.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub key: Option<Value>,
     /// The new value.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub value: Option<Value>,
-    /// The value before the change, if the node names it.
+    /// The value before the change, if the node reports it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub previous: Option<Value>,
-    /// The revision. Only [`EventKind::Subscribed`] may have none.
+    /// The revision. Required except for [`EventKind::Subscribed`].
     #[serde(skip_serializing_if = "Option::is_none")]
     pub revision: Option<u64>,
     /// Whether the next event came in the same message.
@@ -120,7 +119,7 @@ pub struct Event {
 }
 
 impl Event {
-    /// An event without further fields.
+    /// Creates an event with only a kind and a revision.
     pub fn new(kind: EventKind, revision: u64) -> Event {
         Event {
             kind,
@@ -133,7 +132,7 @@ impl Event {
     }
 }
 
-/// What an event tells.
+/// The kind of an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum EventKind {
@@ -141,13 +140,13 @@ pub enum EventKind {
     Write,
     /// A key was deleted.
     Delete,
-    /// All events up to the revision have come.
+    /// All events up to the revision have been delivered.
     Progress,
-    /// All changes after the revision will come.
+    /// All changes after the revision will be delivered.
     Subscribed,
 }
 
-/// Passes the events of a subscription on to the harness.
+/// Sends the events of a subscription to the harness.
 pub struct Events<'a> {
     id: u64,
     to: &'a mut dyn Write,
@@ -157,7 +156,7 @@ impl Events<'_> {
     /// Sends an event.
     ///
     /// # Errors
-    /// When stdout is closed: the harness has ended.
+    /// If stdout is closed because the harness has exited.
     pub fn send(&mut self, event: &Event) -> Result<(), ServeError> {
         #[derive(Serialize)]
         struct Line<'a> {
@@ -237,17 +236,17 @@ impl<'a> Answer<'a> {
     }
 }
 
-/// Performs operations from stdin and answers them on stdout, until stdin closes. `open` creates
-/// the client for the node that the harness names.
+/// Reads operations from stdin, performs them and writes the responses to stdout, until stdin closes. `open`
+/// creates the client for the node that the harness names.
 ///
 /// # Errors
-/// When the client cannot be created, or the communication fails. Return the error from `main`: it
-/// then appears on stderr, which the harness shows.
+/// If the client cannot be created or communication fails. Return the error from `main`: it then appears on
+/// stderr, which the harness shows.
 pub fn serve<C: Client, E: Display>(open: impl FnOnce(&Start) -> Result<C, E>) -> Result<(), ServeError> {
     serve_on(BufReader::new(io::stdin()), io::stdout().lock(), open)
 }
 
-/// Does the same as [`serve`] on other streams, for tests.
+/// Like [`serve`], but on the given streams, for tests.
 ///
 /// # Errors
 /// See [`serve`].

@@ -1,4 +1,4 @@
-//! Answers of a client program to messages of the harness.
+//! Tests a client program's responses to the messages of the harness.
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -84,7 +84,7 @@ fn messages_outside_the_protocol_are_refused() {
     assert!(serve_lines(&[]).0.is_ok());
 }
 
-/// A queue whose broker delivers its only message again and again, and a lock that always expires.
+/// A queue whose broker keeps redelivering its only message, and a lock that always expires.
 #[derive(Default)]
 struct Broker(Vec<String>);
 
@@ -138,7 +138,7 @@ fn a_client_is_told_the_phase_and_tells_more_about_queues_and_locks() {
     );
 }
 
-/// Sends two events, and is refused.
+/// A client whose subscription sends two events and then fails.
 struct Subscriber;
 
 impl Client for Subscriber {

@@ -1,12 +1,12 @@
-//! `harness bench`: throughput and latency of the built-in Paxos, and what limits them.
+//! `harness bench`: throughput and latency of the built-in Paxos, and its bottleneck.
 //!
-//! Each measurement starts real node processes on loopback. Clients in closed loops propose values,
-//! each for its own decrees. The counters of the nodes, their CPU time, and the speed of the disk
-//! right afterwards show the bottleneck. Compared systems take turns, so that other load on the
+//! Each measurement starts real node processes on loopback. Closed-loop clients propose values, each for a
+//! separate set of decrees (consensus instances). The nodes' counters, their CPU time, and the disk speed
+//! measured right afterwards show the bottleneck. Compared systems take turns, so that other load on the
 //! machine affects all of them.
 //!
-//! Read next: [`nodes`] for the processes, [`load`] for the clients, [`disk`] and [`usage`] for the
-//! limits, [`document`] for the results. [`checker`] is a separate benchmark, of the checker.
+//! Read next: [`nodes`] for the processes, [`load`] for the clients, [`disk`] and [`usage`] for the limits,
+//! [`document`] for the results. [`checker`] is a separate benchmark of the checker.
 
 pub mod checker;
 mod disk;
@@ -95,8 +95,8 @@ async fn measure(
     let stats = load.finish(time).await?;
     nodes.check_alive()?;
     let version = nodes.version().await;
-    // The disk is measured after the nodes have stopped, in the same folder and with writes of the
-    // same size.
+    // The disk is measured after the nodes have stopped, in the same directory and with writes of the same
+    // size.
     let data = nodes.stop();
     let usage = after.since(&before);
     let sync_bytes = usage.sync_bytes().unwrap_or(disk::USUAL_BYTES);

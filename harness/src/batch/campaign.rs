@@ -1,13 +1,13 @@
-//! `harness campaign`: many runs over systems, workloads and faults, and one list of the distinct
+//! `harness campaign`: many runs across systems, workloads and faults, and one list of the distinct
 //! violations.
 //!
-//! Each run is a complete `harness test` in its own process. Its index alone determines its seed
-//! and its combination of system, workload and faults. So any machine can execute any part of a
-//! campaign, and an interrupted campaign continues where it stopped.
+//! Each run is a complete `harness test` in a separate process. A run's index alone determines its seed and
+//! its combination of system, workload and faults. Any machine can therefore execute any shard of a campaign,
+//! and an interrupted campaign can resume where it stopped.
 //!
-//! Read next: [`plan`] for the combinations, [`crate::plan::shard`] for parts and seeds, [`workers`] for the
-//! parallel runs, [`document`] for `campaign.json`, [`findings`] for the distinct violations,
-//! [`summary`] for the output, [`page`] for the web page.
+//! Read next: [`plan`] for the combinations, [`crate::plan::shard`] for shards and seeds, [`workers`] for the
+//! parallel runs, [`document`] for `campaign.json`, [`findings`] for the distinct violations, [`summary`] for
+//! the output, [`page`] for the web page.
 
 pub mod document;
 pub mod findings;

@@ -1,11 +1,11 @@
-//! Runs the harness itself as a child process, such as a complete `harness test` in its own sandbox.
+//! Runs the harness itself as a child process, such as a complete `harness test` in a separate sandbox.
 //!
-//! The child never outlives this process. It is killed when its handle is dropped, even by a panic,
-//! and the kernel kills it when its parent dies ([`crate::process::parent_death`]). That refers to the *thread*
-//! that started it, so the main thread must do this: see [`block_on`]. All processes that a run starts
-//! die with it.
+//! The child never outlives this process. It is killed when its handle is dropped, even by a panic, and the
+//! kernel kills it when its parent dies ([`crate::process::parent_death`]). For the kernel, the parent is the
+//! *thread* that started the child, so children must be started from the main thread: see [`block_on`]. All
+//! processes that a run starts die with the run.
 //!
-//! Each child has its own process group, so that Ctrl-C reaches it only through here.
+//! Each child has a separate process group, so that it gets Ctrl-C only when this module forwards it.
 
 use crate::batch::replay;
 use crate::cli::variables_set;
@@ -25,7 +25,7 @@ use tokio::process::{Child, Command};
 
 /// Time limit of a run in addition to its main phase: for the start, recovery, final reads and the check.
 pub const EXTRA_TIME: Duration = Duration::from_secs(180);
-/// Time in which a process must exit after SIGTERM.
+/// Time that a process gets to exit after SIGTERM.
 const TERMINATION_MAX: Duration = Duration::from_secs(5);
 
 /// Output and exit code of a process that has ended.
@@ -45,7 +45,7 @@ impl Output {
         })
     }
 
-    /// The results that a run printed; else an error with the last line on stderr.
+    /// Parses the results that a run printed. On failure, the error quotes the last line of stderr.
     pub fn results(&self) -> Result<Results> {
         serde_json::from_slice(&self.stdout).map_err(|_| {
             let last_line = self.stderr.lines().rev().find(|line| !line.trim().is_empty());
@@ -55,8 +55,8 @@ impl Output {
     }
 }
 
-/// Does work that starts child processes, on a runtime with a single thread. The kernel would kill a
-/// child when another thread that started it ends.
+/// Runs `work`, which starts child processes, on a single-threaded runtime. A child started from another
+/// thread would be killed by the kernel when that thread ends.
 pub fn block_on<T>(work: impl AsyncFnOnce(Stop) -> Result<T>) -> Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime.context("cannot start the runtime")?.block_on(async {
@@ -65,7 +65,8 @@ pub fn block_on<T>(work: impl AsyncFnOnce(Stop) -> Result<T>) -> Result<T> {
     })
 }
 
-/// A command that runs the harness with these arguments. `added` come before those of the nodes.
+/// A command that runs the harness with these arguments. `added` is inserted before the arguments for the
+/// nodes.
 pub fn harness(arguments: &[impl AsRef<OsStr>], added: &[impl AsRef<OsStr>]) -> Result<Command> {
     let program = process::program()?;
     let (own_args, node_args) = replay::split(arguments);
@@ -81,7 +82,7 @@ pub fn harness(arguments: &[impl AsRef<OsStr>], added: &[impl AsRef<OsStr>]) -> 
     Ok(command)
 }
 
-/// The same for complete arguments, to which neither the environment nor `harness.toml` may add any.
+/// Like `harness`, but ignores options from the environment and from `harness.toml`.
 pub fn harness_with_exact_args(arguments: &[String], added: &[&OsStr]) -> Result<Command> {
     let no_file = ["--config", ""].map(OsStr::new);
     let mut command = harness(arguments, &[added, &no_file].concat())?;
@@ -94,7 +95,7 @@ pub fn harness_with_exact_args(arguments: &[String], added: &[&OsStr]) -> Result
 /// Executes a run that shares this terminal, and returns its exit code. If the user stops this process,
 /// the run gets the same signal: after the first Ctrl-C, it still reports its results.
 pub async fn run_in_terminal(mut command: Command, mut stop: Stop) -> Result<u8> {
-    // Inherited by the run, whose process group is in the background of this terminal.
+    // The run inherits this setting. Its process group is in the background of this terminal.
     terminal::allow_background();
     let mut child = command.spawn().context("cannot start a run")?;
     let status = tokio::select! {
@@ -113,8 +114,8 @@ pub async fn run_in_terminal(mut command: Command, mut stop: Stop) -> Result<u8>
         .unwrap_or(exit::ERROR))
 }
 
-/// Executes a test, as [`run`] does, and returns its results. `folder` is created, and also becomes its
-/// store.
+/// Executes a test, as [`run`] does, and returns its results. `folder` is created and also serves as the
+/// test's store.
 pub async fn run_test(
     command_line: &[String],
     folder: &Path,
@@ -138,8 +139,8 @@ pub async fn run_test(
     Some(output.and_then(|output| output.results()))
 }
 
-/// Runs the harness with `arguments` alone, and stores its output in `folder`. Returns `None` if the
-/// user stops it. It is an error if it does not end within `time_max`.
+/// Runs the harness with exactly `arguments`, and stores its output in `folder`. Returns `None` if the user
+/// stops it, and an error if it does not exit within `time_max`.
 pub async fn run(
     arguments: &[String],
     folder: &Path,
@@ -177,20 +178,20 @@ pub async fn run(
 async fn terminate(child: &mut Child) {
     send(child, Signal::SIGTERM);
     if tokio::time::timeout(TERMINATION_MAX, child.wait()).await.is_err() {
-        // Fails only if the process has ended meanwhile.
+        // Fails only if the process has already exited.
         let _ = child.kill().await;
     }
 }
 
 fn send(child: &Child, signal: Signal) {
     if let Some(id) = child.id().and_then(|id| i32::try_from(id).ok()) {
-        // Fails only if the process has ended already.
+        // Fails only if the process has already exited.
         let _ = kill(Pid::from_raw(id), signal);
     }
 }
 
-/// Deletes the folder of a run, and its parent if that is empty then. Errors are ignored: the run
-/// only takes space.
+/// Deletes the directory of a run, and its parent if that becomes empty. Errors are ignored: a leftover run
+/// only takes up space.
 pub fn remove_run(folder: &Path) {
     let removed = std::fs::remove_dir_all(folder);
     if removed.is_ok()

@@ -1,8 +1,8 @@
 //! The command line that repeats a stored run: its options, its seed and its recorded faults.
 //!
-//! The faults come from `schedule.json` instead of the seed, because a later version of the harness
-//! may generate others. The options come from `options.json`, which somebody else may have written:
-//! they may configure the test, but not where files are written or which processes belong together.
+//! The faults come from `schedule.json` instead of the seed, because a later version of the harness may
+//! generate different ones. The options come from `options.json`, which is untrusted: they may configure the
+//! test, but not where files are written or which process is the parent.
 //!
 //! `commands/replay.rs` starts the replays.
 
@@ -14,7 +14,7 @@ use results::text::visible;
 use results::{RunDir, RunInfo};
 use std::ffi::OsStr;
 
-/// Options of a run that concern the time after its verdict. A replay must not have them.
+/// Options that control what happens after a run's verdict. They are not allowed in a replay.
 const AFTER_VERDICT: [&str; 2] = ["leave_db_running", "keep_data"];
 /// Flags that the recorded schedule replaces.
 const FAULT_FLAGS: [&str; 3] = ["--nemesis", "--nemesis-interval", "--schedule"];
@@ -48,7 +48,7 @@ pub fn arguments(run: &RunDir, info: &RunInfo, part: Part) -> Result<Vec<String>
     if part == Part::Faults {
         arguments = without(&arguments, &["--seed"]);
     } else if !arguments.iter().any(|word| word == "--seed") {
-        // Older runs have their seed only in its own field.
+        // Older runs store the seed only in the `seed` field, not in the command line.
         arguments.extend(["--seed".to_owned(), info.seed.to_string()]);
     }
     arguments.extend_from_slice(node_args);
@@ -83,14 +83,13 @@ pub fn system(arguments: &[String]) -> Option<(usize, &str)> {
     Some((INDEX, name))
 }
 
-/// Splits a command line into the harness's own arguments, and `--` with the arguments of the
-/// nodes.
+/// Splits a command line into the arguments of the harness, and `--` followed by the arguments of the nodes.
 pub fn split<S: AsRef<OsStr>>(arguments: &[S]) -> (&[S], &[S]) {
     let is_end = |word: &S| word.as_ref() == "--";
     arguments.split_at(arguments.iter().position(is_end).unwrap_or(arguments.len()))
 }
 
-/// Returns a stored command line if it belongs to a test and only configures that.
+/// Returns a stored command line if it is a `harness test` command with only options that define the run.
 pub fn validated(argv: &[String]) -> Result<&[String]> {
     let base = Cli::command();
     let words = std::iter::once("harness").chain(argv.iter().map(String::as_str));

@@ -1,12 +1,12 @@
-//! `harness scorecard`: how many of the planted bugs the harness finds, and how soon. The correct
-//! system must show no violation.
+//! `harness scorecard`: how many of the planted bugs the harness finds, and how soon. The correct system must
+//! show no violation.
 //!
-//! Each measurement is a complete `harness test` in its own process, with its own store. All bugs
-//! and schedules use the same seeds. The runs are ordered by seed, so a scorecard that is stopped
-//! early has results for every bug.
+//! Each measurement is a complete `harness test` in a separate process, with a separate store. All bugs and
+//! schedules use the same seeds. The runs are ordered by seed, so a scorecard that is stopped early has
+//! results for every bug.
 //!
-//! Read next: [`workers`] for the parallel runs, [`measure`] for the result of a run, [`retention`]
-//! for the runs that are kept, [`document`] for `scorecard.json`, [`table`] for the tables.
+//! Read next: [`workers`] for the parallel runs, [`measure`] for the result of a run, [`retention`] for the
+//! runs that are kept, [`document`] for `scorecard.json`, [`table`] for the tables.
 
 pub mod document;
 pub mod measure;
@@ -39,7 +39,7 @@ impl Job {
         self.bug.map_or("correct", Bug::name)
     }
 
-    /// Title for the progress: `own-value-always · classic · seed 12`.
+    /// Title for the progress display: `own-value-always · classic · seed 12`.
     pub fn title(&self) -> String {
         format!(
             "{} · {} · seed {}",
@@ -125,7 +125,7 @@ fn plan_jobs(
     Ok(jobs)
 }
 
-/// The scenarios that show these bugs, without duplicates.
+/// The scenarios that trigger these bugs, without duplicates.
 fn scenarios_for(bugs: &[Bug]) -> Vec<&'static Scenario> {
     let mut scenarios: Vec<&Scenario> = Vec::new();
     for scenario in bugs.iter().filter_map(|bug| scenarios::for_bug(bug.name())) {

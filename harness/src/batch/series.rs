@@ -1,6 +1,6 @@
-//! The rules for several runs in a row: when the series ends, and its exit code.
+//! The rules for a series of runs: when the series ends, and its exit code.
 //!
-//! `commands/test/series.rs` starts the runs. Read next: [`jobs`] for runs at the same time.
+//! `commands/test/series.rs` starts the runs. Read next: [`jobs`] for parallel runs.
 
 pub mod capacity;
 pub mod display;
@@ -11,7 +11,7 @@ use results::document::CrashRow;
 use results::text::{count, line};
 use std::fmt::Write;
 
-/// How many runs found something, in terms of the machine's time: `96 finds per hour`.
+/// Formats the number of runs that found a problem, per hour of wall-clock time: `96 finds per hour`.
 pub fn finds_per_hour(finds: usize, took_s: f64) -> String {
     let per_hour = finds as f64 * 3600.0 / took_s.max(1.0);
     match per_hour {
@@ -23,7 +23,7 @@ pub fn finds_per_hour(finds: usize, took_s: f64) -> String {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SeriesRules {
-    /// Maximum number of runs; none to continue until a violation.
+    /// Maximum number of runs; `None` to continue until a violation.
     pub count: Option<u32>,
     /// Whether to continue after a violation or an error.
     pub keep_going: bool,
@@ -117,14 +117,14 @@ impl SeriesRules {
     }
 }
 
-/// The crashes of a series. Those with the same cause are one, in however many runs they occurred.
+/// The crashes of a series, deduplicated by signature.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Crashes(Vec<DistinctCrash>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct DistinctCrash {
     signature: String,
-    /// The first one in a sentence.
+    /// Description of the first such crash.
     sentence: String,
     runs: usize,
 }
@@ -148,7 +148,7 @@ impl Crashes {
         }
     }
 
-    /// Lists the distinct crashes, the most frequent first. Empty without any.
+    /// Lists the distinct crashes, the most frequent first. Empty if there are none.
     pub fn summary(&self, runs: u32) -> String {
         let mut crashes: Vec<&DistinctCrash> = self.0.iter().collect();
         crashes.sort_by_key(|crash| std::cmp::Reverse(crash.runs));

@@ -1,14 +1,14 @@
 //! `harness shrink`: the smallest faults and load with which a run still fails.
 //!
-//! The core is pure. [`search`] tries ever smaller versions of a [`case`], which [`reduce`] and
-//! [`fault`] propose, and accepts those that fail often enough by the rule in [`rate`]. It does not
-//! know what a run is, so its tests use synthetic bugs.
+//! The core is pure. [`search`] tries ever smaller versions of a [`case`], which [`reduce`] and [`fault`]
+//! propose, and accepts the versions that fail often enough by the rule in [`rate`]. The core is independent
+//! of real runs, so its tests use synthetic bugs.
 //!
-//! The shell makes real runs: [`runs`] starts each one as a process, [`command_line`] has its
-//! arguments, and [`publish`] moves the last one into the store.
+//! The imperative shell executes real runs: [`runs`] starts each as a process, [`command_line`] builds its
+//! arguments, and [`publish`] moves the last run into the store.
 //!
-//! Read next: [`search`]. [`failure`] has what failing runs tell, [`document`] and [`sentence`] what
-//! the user sees in the end.
+//! Read next: [`search`]. [`failure`] derives hints from failing runs; [`document`] and [`sentence`] produce
+//! the final output.
 
 pub mod case;
 pub mod command_line;

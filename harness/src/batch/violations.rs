@@ -2,17 +2,17 @@
 
 use results::document::ViolationRow;
 
-/// Rules of evidence that fail if the system makes no progress although nothing prevents it, or
-/// does not recover after all faults are healed.
+/// Evidence rules that fail if the system makes no progress although nothing prevents it, or does not recover
+/// after all faults are healed.
 pub const LIVENESS_RULES: [&str; 2] = ["progress", "recovered"];
 
-/// The violation that was complete first. The results begin with the worst one instead.
+/// The violation that was complete first. The results are sorted by severity, not by time.
 pub fn first_violation(violations: &[ViolationRow]) -> Option<&ViolationRow> {
     violations.iter().min_by_key(|violation| completed_ns(violation))
 }
 
-/// The time at which a counterexample was complete: the last answer in it, or the start of the
-/// operation if its answer does not matter.
+/// The time at which a counterexample was complete: its latest response. For an operation whose response does
+/// not matter, the start counts instead.
 pub fn completed_ns(violation: &ViolationRow) -> u64 {
     let times = violation
         .core

@@ -1,5 +1,5 @@
-//! `harness campaign`: starts, continues or merges a campaign, and reports its distinct violations.
-//! Read next: `crate::batch::campaign`.
+//! `harness campaign`: starts, resumes or merges a campaign, and reports its distinct violations. Read next:
+//! `crate::batch::campaign`.
 
 use super::{json, print, refuse};
 use crate::batch::campaign::document::{Campaign, FILE};
@@ -22,7 +22,7 @@ use std::process::ExitCode;
 /// A campaign with its runs so far.
 struct Finished {
     campaign: Campaign,
-    /// Exit code of the signal that stopped it.
+    /// Exit code for the signal that stopped the campaign.
     stop_code: Option<u8>,
 }
 
@@ -61,7 +61,7 @@ fn start(options: &CampaignOptions, campaign: Campaign) -> Result<Finished> {
     execute(options, campaign, &directory)
 }
 
-/// Continues a campaign with its own options, except for new limits.
+/// Resumes a campaign with its stored options, except for new limits.
 fn resume(options: &CampaignOptions, name: &Path) -> Result<Finished> {
     let directory = find(&campaigns(options), name)?;
     let _lock = lock(&directory)?;
@@ -93,7 +93,7 @@ fn find(campaigns: &Path, name: &Path) -> Result<PathBuf> {
         .with_context(|| format!("{} is no campaign: it has no {FILE}", name.display()))
 }
 
-/// Prevents that two processes continue the same campaign.
+/// Prevents two processes from running the same campaign.
 fn lock(directory: &Path) -> Result<RunLock> {
     let run = RunDir::at(directory);
     ensure!(
@@ -161,7 +161,7 @@ fn publish(options: &CampaignOptions, campaign: &Campaign) -> Result<()> {
     Ok(())
 }
 
-/// The exit code of a series. A campaign without runs has tested nothing.
+/// The exit code, by the same rules as for a series. A campaign without runs has tested nothing.
 fn exit_code(options: &CampaignOptions, finished: &Finished) -> u8 {
     let tally = finished.campaign.tally();
     if tally.total() == 0 && finished.stop_code.is_none() {

@@ -46,7 +46,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
     Ok(print_results(results, directory, options.format).into())
 }
 
-/// Whether the user asked for another model than that of the run, or for other promises.
+/// Whether the options override the run's model, isolation level or promises.
 fn is_another_question(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
     let settings = &options.settings.to_settings();
     let has_other_model = settings.model().is_some() && settings.model() != analysis.stored_model();

@@ -1,4 +1,4 @@
-//! `harness tied`: becomes another program, which dies with the process that started this one.
+//! `harness tied`: executes another program, which the kernel kills when the parent process dies.
 
 use crate::cli::DieWithParentOptions;
 use crate::process::{exit, parent_death};

@@ -16,7 +16,7 @@ use anyhow::Result;
 use cluster::probe::Capability;
 use std::process::ExitCode;
 
-/// Kinds of fault that need an optional capability, with its name in `cluster::probe`.
+/// The kinds of fault that need an optional capability, with the capability's name in `cluster::probe`.
 const NEEDS: [(&str, &str); 2] = [("disk", DISKS), ("clock", CLOCKS)];
 const DISKS: &str = "private disks";
 const CLOCKS: &str = "clock faults";
@@ -42,17 +42,17 @@ pub fn doctor(options: &DoctorOptions) -> Result<ExitCode> {
     })
 }
 
-/// Whether this machine has everything that runs in the sandbox need.
+/// Whether this machine has all capabilities that sandboxed runs require.
 fn has_required(capabilities: &[Capability]) -> bool {
     let mut required = capabilities.iter().filter(|capability| capability.required);
     required.all(|capability| capability.ok.is_ok())
 }
 
-/// Marks what only some tests need.
+/// Marks a missing capability that only some tests need.
 const OPTIONAL: char = '–';
 
-/// Lists the capabilities, the network that a test would use, and the faults that it supports. A cross
-/// marks what every test needs, and makes this machine fail the check.
+/// Lists the capabilities, the network that a test would use, and the faults that it supports. A cross marks
+/// a missing capability that every test needs, which makes this machine fail the check.
 fn describe(capabilities: &[Capability], proxies: &Capability) -> String {
     let mut text = String::new();
     for capability in capabilities.iter().chain([proxies]) {

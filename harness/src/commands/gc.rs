@@ -1,5 +1,5 @@
-//! `harness gc`: deletes old runs, or only their nodes' disks, after a confirmation. `results::store`
-//! decides which. Read next: `images` for container images.
+//! `harness gc`: deletes old runs, or only their nodes' disks, after a confirmation. `results::store` selects
+//! the runs. Read next: `images` for container images.
 
 mod images;
 
@@ -63,8 +63,8 @@ fn collect(options: &GcOptions) -> Result<()> {
     Ok(())
 }
 
-/// Counts the scratch folders of killed commands. They are deleted without a question, since nobody
-/// needs them.
+/// Summarizes the scratch directories of killed commands. They are deleted without confirmation, since
+/// nothing needs them.
 fn describe_abandoned(store: &Store) -> String {
     let abandoned = store.abandoned();
     let bytes: u64 = abandoned.iter().map(|(_, bytes)| bytes).sum();
@@ -78,7 +78,8 @@ fn describe_abandoned(store: &Store) -> String {
     }
 }
 
-/// Asks for confirmation, unless the options decide. Without a terminal this is an error, never a yes.
+/// Asks for confirmation, unless `--yes` or `--dry-run` is given. Without a terminal, it returns an error
+/// instead of assuming yes.
 fn may_delete(subject: &str, options: &GcOptions) -> Result<bool> {
     if options.dry_run || options.yes {
         return Ok(!options.dry_run);
@@ -93,8 +94,7 @@ fn may_delete(subject: &str, options: &GcOptions) -> Result<bool> {
     Ok(is_confirmed)
 }
 
-/// Lists the runs, with the total size of what will be deleted, and counts those that are always
-/// kept.
+/// Lists the runs to delete with their total size, and counts the runs that are always kept.
 fn describe(plan: &DeletionPlan, store: &str) -> String {
     let mut text = String::new();
     for (row, bytes) in plan.delete.iter().take(LISTED_MAX) {

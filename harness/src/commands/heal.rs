@@ -1,4 +1,4 @@
-//! `harness heal`: removes from other machines what runs have left there, and proves it.
+//! `harness heal`: removes the leftovers of earlier runs from remote hosts, and verifies that they are gone.
 
 use super::print;
 use crate::plan::placement::load_hosts;
@@ -8,7 +8,7 @@ use cluster::Hosts;
 use results::text::visible;
 use std::process::ExitCode;
 
-/// Maximum length of what a host says.
+/// Maximum length of a message from a host.
 const CHARS_MAX: usize = 400;
 
 pub fn heal(option: &str) -> Result<ExitCode> {

@@ -1,8 +1,8 @@
 //! `harness init`: creates the first files of a project. Existing files are never overwritten.
 //!
-//! Read next: `lang` for a descriptor with a client program, `protocol` for a descriptor that needs
-//! none, `compose` for a descriptor from a Compose file, `ci` for a CI job, `questions` for the dialogue on a terminal, `check` for the check of
-//! the new descriptor.
+//! Read next: `lang` for a descriptor with a client program, `protocol` for a descriptor that needs none,
+//! `compose` for a descriptor from a Compose file, `ci` for a CI job, `questions` for the interactive
+//! prompts, `check` for the check of the new descriptor.
 
 mod check;
 mod ci;
@@ -71,8 +71,8 @@ fn create(options: &InitOptions) -> Result<String> {
     }
 }
 
-/// Writes a new file. If it exists, the error ends with `hint`. A script becomes executable. After any other
-/// error no file remains, because it would block the next attempt.
+/// Writes a new file, and makes it executable if it is a script. If the file exists, the error ends with
+/// `hint`. After any other error the file is removed, because it would block the next attempt.
 fn write_new(path: &Path, text: &str, hint: &str) -> Result<()> {
     let cannot_write = || format!("cannot write {}", path.display());
     let mut file = match File::create_new(path) {

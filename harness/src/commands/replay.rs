@@ -1,7 +1,7 @@
 //! `harness replay`: repeats a stored run and counts how often its violation recurs.
 //!
-//! Each replay is a separate run in the store. Its result is also recorded in the original run,
-//! whose documents and report are then written again.
+//! Each replay is a separate run in the store. Its result is also recorded in the original run, whose
+//! documents and report are then regenerated.
 //!
 //! Read next: `crate::batch::replay` for the command line of a replay, `results::replays` for the counts.
 
@@ -39,14 +39,14 @@ pub fn confirm(options: &TestOptions) {
         progress: options.progress,
         faults_only: false,
         ops_only: false,
-        // The user has agreed to the first run.
+        // The user has already confirmed the first run.
         yes: true,
         format: ListFormat::Human,
     };
-    // With another format, stdout contains a document, which is complete already.
+    // With any other format, stdout already contains a complete document.
     let format = (options.format == Format::Human).then_some(ListFormat::Human);
     if let Err(error) = repeat(&replay, format) {
-        // The violation stands, so this does not change the exit code.
+        // The original violation remains, so this error does not change the exit code.
         fail(&error);
     }
 }
@@ -111,8 +111,8 @@ pub fn find_original(store: &Store, name: &str) -> Result<(RunDir, RunInfo)> {
     Ok((run, info))
 }
 
-/// Returns a note if the files of the system have changed since the run. If its descriptor no
-/// longer exists, replaces it in the command line by the run's own copy.
+/// Returns a note if the files of the system have changed since the run. If the descriptor no longer exists,
+/// replaces it in the command line with the run's stored copy.
 pub fn check_system(run: &RunDir, arguments: &mut [String]) -> Option<String> {
     let copy = run.file(systems::DESCRIPTOR);
     let (index, name) = crate::batch::replay::system(arguments)?;
@@ -200,7 +200,7 @@ impl Replays<'_> {
         let mut added = ["--one-of", title, "--format", "json"].map(OsStr::new).to_vec();
         added.extend(["--progress", progress.get_name()].map(OsStr::new));
         added.extend([OsStr::new("--store"), options.store.as_os_str()]);
-        // A partial replay is another test, so it does not count as a replay.
+        // A partial replay is a different test, so it does not count as a replay.
         if self.part == Part::All {
             added.extend(["--replay-of", self.id].map(OsStr::new));
         }
@@ -257,8 +257,7 @@ fn partial_summary(tally: &Tally, part: Part) -> String {
     )
 }
 
-/// Writes the documents and the report of the original run again, and prints the count of all its
-/// replays.
+/// Regenerates the documents and the report of the original run, and prints the totals of all its replays.
 fn update_original(options: &ReplayOptions, run: &RunDir, format: Option<ListFormat>) -> Result<()> {
     let judgement = analysis::check_again(run)?;
     judgement.save(&Store::at(&options.store), run)?;

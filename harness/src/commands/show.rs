@@ -15,7 +15,7 @@ pub fn show(options: &RunOptions) -> Result<ExitCode> {
         .results()
         .with_context(|| format!("{shown} has no verdict yet; check it with: harness check"))?;
     print_results(&results, Some(&shown), Format::Human);
-    // Unlike `harness test`, this command succeeds whatever the verdict is.
+    // Unlike `harness test`, this command succeeds regardless of the verdict.
     Ok(ExitCode::SUCCESS)
 }
 

@@ -78,7 +78,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
     Ok(ExitCode::from(exit_code))
 }
 
-/// Returns an unused path beside the run: its name with `-shrunk`.
+/// Returns an unused path next to the run: its name with the suffix `-shrunk`.
 fn beside(run: &RunDir) -> Result<PathBuf> {
     let path = run.path();
     let real = path
@@ -111,7 +111,7 @@ fn introduction(shown: &str, results: &Results, case: &Case, note: Option<&str>)
 
 /// A search that has ended.
 struct Search<'a> {
-    /// The smallest case; `None` if the failure did not come back.
+    /// The smallest case; `None` if the failure was not reproduced.
     shrunk: Option<Shrunk>,
     runs: Runs<'a>,
     /// The exit code, if the user has stopped the search.
@@ -124,7 +124,7 @@ impl<'a> Search<'a> {
             let mut runs = Runs::new(setup, stop.clone());
             let shrunk = search::shrink(hints.originals(case), &mut runs).await?;
             if let Some(shrunk) = &shrunk {
-                // The last accepted case may have been given up.
+                // The last accepted case may have been refuted.
                 runs.write_schedule(&shrunk.case, setup.output)?;
             }
             Ok(Search {
@@ -143,7 +143,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Moves the runs that remain into the store, and summarizes everything.
+    /// Moves the remaining runs into the store, and builds the final document.
     fn document(self, run: String, case: &Case, setup: &Setup<'_>, store: &Store) -> Document {
         let others = self.runs.others.iter().map(|other| OtherRow {
             code: other.code.clone(),
@@ -197,7 +197,8 @@ fn smallest(shrunk: &Shrunk, runs: &Runs<'_>, setup: &Setup<'_>, store: &Store) 
     }
 }
 
-/// Moves a run into the store and returns its new directory. The result is complete without it.
+/// Moves a run into the store and returns its new directory. A failure is only reported, because the result
+/// is complete without the run.
 fn stored(folder: &Path, store: &Store, replays: &[Replay]) -> Option<String> {
     match publish(folder, store, replays) {
         Ok(run) => Some(run.path().display().to_string()),

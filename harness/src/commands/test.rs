@@ -34,7 +34,7 @@ pub fn test(test: TestCommand) -> Result<ExitCode> {
     let code = match plan(config, &options, &network) {
         Err(error) => {
             let code = refuse(error_text(&error));
-            // The user has not chosen the network whose limits the error may name.
+            // The error may name limits of a network backend that the user did not choose.
             if network.fallback.is_some() && (error.is::<Unsupported>() || error.is::<cluster::Error>()) {
                 eprintln!("{network}");
             }
@@ -58,7 +58,7 @@ fn plan(mut config: RunConfig, options: &TestOptions, network: &Decision) -> Res
     if options.is_series() && plan.config.leave_db_running {
         bail!("--leave-db-running works only with a single run; omit --test-count and --until-invalid");
     }
-    // A series asks once, and not in each of its runs.
+    // A series asks for confirmation once, not for each run.
     confirmation::confirm(&plan, options.yes)?;
     Ok((plan, seed))
 }
@@ -108,7 +108,7 @@ fn run_once(plan: Plan, options: &TestOptions, network: &Decision) -> u8 {
     if backend.limits.is_some() && (options.progress != ProgressKind::None || network.fallback.is_some()) {
         eprintln!("{network}");
     }
-    // Inside the sandbox it is no longer possible to listen on the machine's own network.
+    // Inside the sandbox, it is no longer possible to listen on the host's network.
     let needs_forwards = plan.config.leave_db_running && backend.needs_sandbox;
     let forwards = needs_forwards.then(|| PortForwards::bind(&plan.nodes, &plan.ports()));
     let code = forwards.transpose().context("cannot open ports for --leave-db-running").and_then(|forwards| {
@@ -149,7 +149,7 @@ fn run_and_report(plan: &Plan, site: &Site, options: &TestOptions, forwards: Opt
                     if let Some(detached) = finished.detached
                         && let Err(error) = detached.run(forwards, context.interrupt).await
                     {
-                        // The verdict stands, so this does not change the exit code.
+                        // The verdict is already final, so this error does not change the exit code.
                         fail(&error);
                     }
                     code
@@ -176,7 +176,7 @@ fn publish(results: &Results, directory: Option<&str>, options: &TestOptions, ev
 /// Prints and stores the results of a run without a verdict. Returns the exit code.
 fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) -> u8 {
     let Some((info, directory)) = &failed_run.stored else {
-        // Programs that read the output get a document in any case.
+        // Programs that read the output always get a document.
         if options.format != Format::Human {
             let sentence = sentence(&redaction::apply(&error_text(&failed_run.error)));
             let results = Results::error(None, &history::History::default(), sentence, Vec::new());
@@ -185,7 +185,7 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
         return failed(&failed_run.error);
     };
     let history = history::read_file(&directory.file("history.jsonl")).unwrap_or_default();
-    // Before the sentence is cut to its length, so that no part of a secret remains.
+    // Redact before truncating the sentence, so that no part of a secret remains.
     let text = redaction::apply(&error_text(&failed_run.error)).into_owned();
     let mut lines = text.lines();
     let sentence = sentence(lines.next().unwrap_or("unknown error"));
@@ -197,7 +197,7 @@ fn report_error(options: &TestOptions, failed_run: &FailedRun, events: &Events) 
     });
     let mut results = Results::error(Some(info), &history, sentence, detail);
     results.add_crash_logs(directory.path());
-    // If the disk is the problem, the output on the terminal has to suffice.
+    // If the disk caused the error, saving may fail too, and the terminal output has to suffice.
     let stored = directory
         .write_json("results.json", &results)
         .and_then(|()| Store::at(&options.store).finish(directory, info, &results));

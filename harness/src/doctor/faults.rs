@@ -1,6 +1,5 @@
-//! Checks how clients and one node behave when nodes are killed, terminated and paused, or their
-//! clocks jump: the outcomes that clients report must be true, and the node must serve requests
-//! again afterwards.
+//! Checks how the clients and one node behave when nodes are killed, terminated or paused, or their clocks
+//! jump. The outcomes that clients report must be true, and the node must serve requests again afterwards.
 
 use super::operations::{self, StepResult, outcome_name};
 use super::oracle::Expected;
@@ -15,19 +14,19 @@ use history::fault::ClockEffect;
 use results::text::counted;
 use std::time::Duration;
 
-/// Time in which a node must exit after its stop signal.
+/// Time limit for a node to exit after its stop signal.
 const TERMINATION_MAX: Duration = Duration::from_secs(10);
 
 /// The longest jump of `--nemesis clock`.
 const CLOCK_JUMP_MS: i64 = 300_000;
-/// Time between two jumps, in which a program that sleeps for a second wakes up.
+/// Time between two jumps, long enough for a program that sleeps for a second to wake up.
 const CLOCK_PHASE: Duration = Duration::from_millis(1500);
 
-/// Hint for a program that ended when its clock jumped.
+/// Hint for a program that exited when its clock jumped.
 const CLOCK_EXIT: &str = "it ended while its clock was wrong. A program that only helps can keep the right time: begin its command \
                           with \"env\", \"-u\", \"LD_PRELOAD\"";
 
-/// Hint for updates that a kill has undone.
+/// Hint for acknowledged updates that were lost in a kill.
 const DATA_LOST: &str = "acknowledged data is gone after the kill: sync it to {data} before the acknowledgement, and read it at \
                          the next start. A system that keeps everything in memory fails here by design, and in `harness test \
                          --nemesis kill`; test it with other faults";
@@ -49,8 +48,8 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     Ok(())
 }
 
-/// Sets all clocks ahead and behind. Programs that a script starts cannot be examined beforehand, and
-/// libfaketime breaks the sleeps of some.
+/// Sets all clocks forward and back. Programs that a script starts cannot be examined beforehand, and
+/// libfaketime breaks sleeping in some programs.
 async fn check_clocks(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
     for ms in [CLOCK_JUMP_MS, -CLOCK_JUMP_MS, 0] {
         for node in testbed.cluster.nodes() {
@@ -98,7 +97,7 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     let (key_during, attempt) = session.update(home).await?;
     let line = format!("{} while {node} is down", operations::describe(session, &attempt));
     match attempt.completion.kind {
-        // A command may ask other nodes, as a proposer does.
+        // A command may contact other nodes, as a proposer does.
         EventType::Ok if !session.workload.operations.are_commands() => {
             let evidence =
                 operations::evidence(testbed, session, report, &attempt, &Expected::Fail, None).await;
@@ -176,11 +175,12 @@ async fn check_termination(
     Ok(result.is_ok() && serves_again(testbed, session, report, &format!("after {signal}")).await?)
 }
 
-/// Pauses the node and calls it: without an answer, the outcome must be info.
+/// Pauses the node and sends it a request. Without a response, the outcome must be info.
 async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
     let home = session.home;
     let node = session.node_name(home).to_owned();
-    // Some clients create an object at its first use. If that gets no answer, the update was not sent.
+    // Some clients create an object on first use. If that request got no response, the update would never be
+    // sent, so create the object first.
     let key = session.fresh_key(home).await?;
     session.verify(home, key).await?;
     if let Err(error) = testbed.cluster.pause(&node).await {
@@ -231,7 +231,7 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
     Ok(())
 }
 
-/// Pauses all other nodes and calls this one. Any outcome is fine, if it is true.
+/// Pauses all other nodes and sends a request to this one. Any outcome is acceptable, as long as it is true.
 async fn check_pause_of_others(
     testbed: &mut Testbed,
     session: &mut Session,
@@ -269,8 +269,8 @@ async fn check_pause_of_others(
     Ok(())
 }
 
-/// Waits until the node serves updates again, or any node if only the primary serves them. If the node
-/// refuses them, and another one serves them, the session moves there.
+/// Waits until the node serves updates again, or until any node does if only the primary serves them. If the
+/// node refuses updates and another node serves them, the session moves to that node.
 async fn serves_again(
     testbed: &mut Testbed,
     session: &mut Session,
@@ -300,7 +300,7 @@ async fn serves_again(
         });
         return Ok(true);
     }
-    // Otherwise the others had their chance, or there are none.
+    // Try the other nodes, unless they were candidates already or there are none.
     if attempt.is_refusal() && candidates == [home] && !others.is_empty() {
         let reason = attempt.completion.error.clone().unwrap_or_default();
         let (other_attempt, ..) = session

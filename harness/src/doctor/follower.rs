@@ -1,9 +1,9 @@
-//! Recognises the answer of a node that refuses a request because it is not the leader.
+//! Recognises the response of a node that refuses a request because it is not the leader.
 //!
-//! Systems phrase it differently, so this only decides where the checks look for the leader, and which
-//! hint a failed one shows.
+//! Systems word this differently, so the result is a heuristic. It only decides where the checks look for the
+//! leader, and which hint a failed check shows.
 
-/// Phrases of such answers, in lower case.
+/// Typical phrases in such responses, in lower case.
 const PHRASES: [&str; 12] = [
     "not leader",
     "not the leader",
@@ -19,14 +19,14 @@ const PHRASES: [&str; 12] = [
     "read only replica",
 ];
 
-/// Whether an answer says that the node is not the leader.
+/// Whether a response says that the node is not the leader.
 pub fn is_not_leader(received: &[u8]) -> bool {
     let text = String::from_utf8_lossy(received).to_lowercase();
     PHRASES.iter().any(|phrase| text.contains(phrase))
 }
 
-/// Hint for such an answer if no rule of the descriptor matches it. `condition` is the part of the rule
-/// that would: `status = 421`.
+/// Hint for such a response if no rule of the descriptor matches it. `condition` is the condition of a rule
+/// that would match: `status = 421`.
 pub fn hint(condition: &str) -> String {
     format!(
         "this node is not the leader. If it never forwards a refused request, add {{ {condition}, outcome = \"fail\" }} to \

@@ -1,8 +1,8 @@
 //! Likely causes of failed checks, each with a way to fix it.
 //!
-//! Hints only help the reader; nothing depends on them. Where the data sent and received shows no
-//! cause, there is none. `locate` searches an answer for the expected value, and `encoding`
-//! recognises one that is written differently.
+//! Hints only help the reader; nothing depends on them. If the data sent and received shows no cause, there
+//! is no hint. `locate` searches a response for the expected value, and `encoding` recognises the value in
+//! another encoding.
 
 mod encoding;
 mod locate;
@@ -18,14 +18,14 @@ use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 
-/// Hint for client programs that write more than answers.
+/// Hint for client programs that write anything but responses to stdout.
 const STDOUT_IS_FOR_ANSWERS: &str =
     "every line on the program's stdout is taken as an answer; write everything else to stderr";
 
-/// Codes of a statement that names an unknown table, in PostgreSQL and MySQL.
+/// The error codes for an unknown table in PostgreSQL and MySQL.
 const NO_SUCH_TABLE: [&str; 2] = ["42P01", "1146 "];
 
-/// An operation whose outcome is not the expected one.
+/// An operation with an unexpected outcome.
 pub struct Mismatch<'a> {
     /// The event that ended the operation.
     pub completion: &'a Event,
@@ -96,7 +96,7 @@ pub fn for_start(error: &StartError) -> Vec<String> {
     vec![hint]
 }
 
-/// Whether a server complains about its user, as PostgreSQL and MySQL do.
+/// Whether a log line says that the server refuses to run as root, as PostgreSQL and MySQL do.
 fn refuses_root(line: &str) -> bool {
     ["run as root", "\"root\" execution", "mysqld as root"]
         .iter()
@@ -154,7 +154,7 @@ fn for_port(address: &str, listening: &BTreeSet<SocketAddr>, setting: &str) -> S
     }
 }
 
-/// Hint for a node that listens only on localhost, with the lines that make it reachable.
+/// Hint for a node that listens only on localhost, with the descriptor lines that make it reachable.
 fn for_loopback(listener: &SocketAddr) -> String {
     let port = listener.port().to_string();
     // Assume that this is the first node, and that the others have the next ports.
@@ -169,7 +169,7 @@ fn for_loopback(listener: &SocketAddr) -> String {
     )
 }
 
-/// Hints for an operation whose outcome is not the expected one.
+/// Hints for an operation with an unexpected outcome.
 pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     let Mismatch {
         completion, exchange, ..
@@ -220,7 +220,7 @@ fn for_missing_answer(mismatch: &Mismatch<'_>, failure: Failure) -> Option<Strin
     }
 }
 
-/// Hint for the answer of a client program.
+/// Hint for the response of a client program.
 fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
     let is_json = || serde_json::from_slice::<Value>(&mismatch.exchange.received).is_ok();
     if failure == Failure::InvalidResponse && !is_json() {
@@ -232,7 +232,7 @@ fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
     }
 }
 
-/// Hints for an answer that no rule matches.
+/// Hints for a response that no rule matches.
 fn for_unmatched_answer(mismatch: &Mismatch<'_>) -> Vec<String> {
     let received = String::from_utf8_lossy(&mismatch.exchange.received);
     let status = http_status(&received);
@@ -278,7 +278,7 @@ fn for_unmatched_answer(mismatch: &Mismatch<'_>) -> Vec<String> {
     hints
 }
 
-/// The usual meaning of an HTTP status, and what to change.
+/// The usual meaning of an HTTP status, with the fix.
 fn for_status(status: u16, expects_null: bool) -> Option<&'static str> {
     match status {
         404 if expects_null => Some(
@@ -299,7 +299,7 @@ fn for_status(status: u16, expects_null: bool) -> Option<&'static str> {
     }
 }
 
-/// Hint for an answer that means ok, but has no value where its rule expects it.
+/// Hint for a response that means ok, but has no value where its rule expects one.
 fn for_missing_value(mismatch: &Mismatch<'_>) -> Option<String> {
     let Some(document) = http_body(&mismatch.exchange.received) else {
         return Some(
@@ -355,7 +355,7 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
                 .to_owned(),
         );
     }
-    // What a program answers has a fixed form, so there is nothing to search.
+    // A client program's response has a fixed format, so there is nothing to search.
     let document = http_body(&mismatch.exchange.received).filter(|_| !mismatch.is_program);
     if let Some(hint) = document.and_then(|document| locate::hint(&document, expected, false)) {
         return Some(hint);
@@ -374,13 +374,13 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
     })
 }
 
-/// The status in the first line of an HTTP answer.
+/// The status in the first line of an HTTP response.
 pub fn http_status(received: &str) -> Option<u16> {
     let rest = received.strip_prefix("HTTP/")?;
     rest.split(' ').nth(1)?.parse().ok()
 }
 
-/// The JSON document in the body of an HTTP answer.
+/// The JSON document in the body of an HTTP response.
 pub fn http_body(received: &[u8]) -> Option<Value> {
     let end = received.windows(2).position(|pair| pair == b"\n\n")?;
     serde_json::from_slice(received.get(end + 2..)?).ok()

@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 /// With fewer nodes, no minority could be removed.
 const NODES_MIN: usize = 3;
-/// Time from the start of the removal to the return, in milliseconds. The removal may take longer.
+/// Time from the start of the removal until the node rejoins, in milliseconds. The removal may take longer.
 const OUT_MS: u64 = 5_000;
 
 const NOT_REMOVED: &str = "check the requests in [node.member.list] and [node.member.remove], and whether `where` matches an \

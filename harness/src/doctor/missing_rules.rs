@@ -1,5 +1,5 @@
-//! Answers that no rule of the descriptor matches, each with the rule that would. The checks go on after
-//! such an answer, so that all missing rules can be listed at once.
+//! Responses that no rule of the descriptor matches, each with a suggested rule. The checks continue after
+//! such a response, so that all missing rules can be listed at once.
 
 use super::follower;
 use super::hints::{http_body, http_status};
@@ -17,13 +17,13 @@ const IF_NO_EFFECT: &str = " if it guarantees that the operation has no effect, 
 const IF_ALWAYS_SUCCESS: &str =
     " if errors never have this status; otherwise add a `where` that only successes satisfy";
 
-/// The missing rules: function and condition, then the rule.
+/// The missing rules, by function and condition.
 #[derive(Default)]
 pub struct MissingRules(BTreeMap<(&'static str, String), String>);
 
 impl MissingRules {
-    /// Adds the rule for an answer, if none matched it and another outcome than *info* would be right.
-    /// `returning` has the functions whose *ok* needs a result.
+    /// Adds the rule for a response, if no rule matched it and an outcome other than *info* would be right.
+    /// `returning` lists the functions whose *ok* needs a result.
     pub fn add(&mut self, attempt: &Attempt, returning: &[&str]) {
         let received = &attempt.exchange.received;
         let has_rules = attempt.exchange.address.is_some();
@@ -51,8 +51,8 @@ impl MissingRules {
     }
 }
 
-/// The condition of a rule that matches a response: `status = 421`. If the status alone does not tell an
-/// error from a success, it has a `where`.
+/// The condition of a rule that matches a response: `status = 421`. If the status alone does not distinguish
+/// an error from a success, the condition includes a `where`.
 pub fn condition(exchange: &Exchange) -> String {
     let kind = response_kind(&exchange.received);
     let Some(values) = error_values(exchange) else {
@@ -69,8 +69,8 @@ pub fn condition(exchange: &Exchange) -> String {
     format!("{kind}, where = {{ {pairs} }}")
 }
 
-/// The values that mark a response as no success, whatever its status suggests, by pointer. `None` if
-/// the descriptor's `where` does not exclude it and its body does not look like an error.
+/// The values that mark a response as an error despite its status, by JSON pointer. `None` if the
+/// descriptor's `where` does not exclude the response and its body does not look like an error.
 fn error_values(exchange: &Exchange) -> Option<Vec<(String, Value)>> {
     if exchange.unmet_conditions.is_some() {
         return exchange.unmet_conditions.clone();
@@ -102,7 +102,7 @@ fn response_kind(received: &[u8]) -> String {
     if let Some(rows) = line.strip_suffix(" rows") {
         return format!("rows = {rows}");
     }
-    // Lengths are on the line of lists and bulk strings, not their content.
+    // The first line of an array or a bulk string contains the length, not the content.
     let reply = match (line.as_bytes().first(), line.split_once(' ')) {
         _ if line == "$-1" => "_".to_owned(),
         (Some(b'$'), _) => "$*".to_owned(),
@@ -113,7 +113,8 @@ fn response_kind(received: &[u8]) -> String {
     format!("reply = {:?}", visible(&reply, 60))
 }
 
-/// The rest of the rule for a response to the function `f`: the outcome, and when it is right.
+/// The rest of the rule for a response to the function `f`: the outcome, and the condition under which it is
+/// right.
 fn outcome(exchange: &Exchange, f: &str, expected: &Expected, has_result: bool) -> Option<String> {
     let received = &exchange.received;
     let text = String::from_utf8_lossy(received);

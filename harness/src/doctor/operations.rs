@@ -19,11 +19,11 @@ const VALUE_CHARS_MAX: usize = 60;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum StepResult {
     Passed,
-    /// The node refused the operation, which it may do.
+    /// The node refused the operation, which is allowed.
     Refused,
     /// The outcome is wrong or unknown.
     Failed,
-    /// The answer contradicts earlier ones, so the results of further operations mean nothing.
+    /// The response contradicts earlier ones, so the results of further operations are meaningless.
     Contradiction,
 }
 
@@ -31,7 +31,7 @@ pub enum StepResult {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Rating {
     Passed,
-    /// Some answers were not understood, but updates and reads work. That suffices to check faults.
+    /// Some responses were not understood, but updates and reads work. That suffices to check faults.
     Usable,
     Failed,
 }
@@ -57,7 +57,7 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     for node in (0..session.node_count()).filter(|node| *node != home) {
         match check_other_node(testbed, session, report, node, key).await? {
             StepResult::Passed | StepResult::Refused => {}
-            // The others would answer alike.
+            // The other nodes would respond in the same way.
             StepResult::Failed => return Ok(Rating::Usable),
             StepResult::Contradiction => return Ok(Rating::Failed),
         }
@@ -65,9 +65,9 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     Ok(if passed { Rating::Passed } else { Rating::Usable })
 }
 
-/// Waits until a node serves an update, makes it the home of the session, and runs the steps there on a
-/// new object. While one of them fails although it may soon succeed, as during an election, this repeats
-/// them on another object. Returns the object's key.
+/// Waits until a node serves an update, makes that node the session's home node, and runs the steps there on
+/// a new object. As long as a step fails with a temporary error, for example during an election, repeats the
+/// steps on another object. Returns the object's key and the attempts.
 async fn run_when_serving(
     testbed: &mut Testbed,
     session: &mut Session,
@@ -93,7 +93,7 @@ async fn run_when_serving(
             let attempt = session.run(session.home, &step, key).await?;
             let is_contradiction = attempt.oracle.violation().is_some();
             attempts.push(attempt);
-            // The results of further operations would mean nothing.
+            // The results of further operations would be meaningless.
             if is_contradiction {
                 break;
             }
@@ -120,15 +120,15 @@ async fn run_when_serving(
     }
 }
 
-/// Whether updates and reads through the home of the session work.
+/// Whether updates and reads through the session's home node work.
 async fn is_usable(session: &mut Session) -> Result<bool> {
     let (key, update) = session.update(session.home).await?;
     let read = session.verify(session.home, key).await?;
     Ok(update.is_correct() && read.is_correct())
 }
 
-/// Checks some operations on the same object through another node. Returns the result of the last one: each
-/// depends on the one before it.
+/// Checks some operations on the same object through another node. Stops at the first operation that does not
+/// pass, because each depends on the previous one.
 async fn check_other_node(
     testbed: &mut Testbed,
     session: &mut Session,
@@ -140,7 +140,8 @@ async fn check_other_node(
     for step in session.script.other_nodes.clone() {
         let attempt = loop {
             let attempt = session.run(node, &step.for_node(node), key).await?;
-            // The node may learn of the leader later than the first one. Elements are added only once.
+            // This node may discover the leader later than the first node did. Enqueues are not retried,
+            // because each element may be added only once.
             let is_final = attempt.is_refusal() && !testbed.is_young();
             let has_trouble = attempt.is_temporary() && !is_final && !attempt.is_correct();
             if !has_trouble || step.f == "enqueue" || testbed.has_exits() {
@@ -245,7 +246,7 @@ pub async fn check_outcome(
     }
 }
 
-/// Collects what explains the wrong outcome of an operation.
+/// Collects the evidence for a wrong outcome of an operation.
 pub async fn evidence(
     testbed: &Testbed,
     session: &Session,
@@ -278,7 +279,7 @@ pub async fn evidence(
         ("program".to_owned(), log_tail(&session.client_log(attempt.node))),
     ];
     for (label, lines) in logs {
-        // Lines that an earlier failure showed add nothing.
+        // Skip log lines that an earlier failure already showed.
         if !lines.is_empty() && report.is_first(lines.concat()) {
             evidence = evidence.log(&label, &lines);
         }
@@ -290,7 +291,7 @@ pub async fn evidence(
 pub fn describe(session: &Session, attempt: &Attempt) -> String {
     let step = &attempt.step;
     let mut line = session.workload.name.clone();
-    // The functions of `txn` and `append` have the same names.
+    // The workloads `txn` and `append` have a function of the same name.
     if line != step.f {
         line.push_str(&format!(" {}", step.f));
     }
@@ -306,7 +307,7 @@ pub fn describe(session: &Session, attempt: &Attempt) -> String {
     line
 }
 
-/// Whether the operation has a result, besides that it succeeded.
+/// Whether the operation returns a value, rather than only success.
 fn returns_value(session: &Session, attempt: &Attempt) -> bool {
     session.workload.kind.returning.contains(&attempt.step.f)
 }

@@ -1,9 +1,9 @@
-//! Expected results: whether the outcome of the last operation in a history is correct, and which
-//! outcomes would be.
+//! Expected results: whether the outcome of the last operation in a history is correct, and which outcomes
+//! would be.
 //!
-//! The checker decides; nothing here knows what a queue is. To find the correct outcomes, the last
-//! one is replaced by candidates built from the inputs in the history, and those that the checker
-//! accepts are kept. That is fast enough for histories of a few operations.
+//! The checker decides; this module does not implement the semantics of any object. To find the correct
+//! outcomes, it replaces the last outcome with candidates built from the inputs in the history, and keeps the
+//! candidates that the checker accepts. That is fast enough for histories of a few operations.
 
 use anyhow::{Context, Result};
 use checker::{Limits, Model, Options, Verdict};
@@ -15,9 +15,9 @@ use std::time::Duration;
 const CHECK_TIME_MAX: Duration = Duration::from_secs(5);
 /// Number of expected results that are reported.
 const EXPECTED_MAX: usize = 3;
-/// Number of inputs, the latest ones, from which candidates are built.
+/// Number of most recent inputs from which candidates are built.
 const INPUTS_MAX: usize = 16;
-/// Functions that only read, so that they never have to fail.
+/// Read-only functions, for which the expected outcome is never a failure.
 pub const READS: [&str; 2] = ["read", "contains"];
 
 /// The operations on one object so far.
@@ -36,7 +36,7 @@ pub enum Expected {
     Described(&'static str),
     /// Failure without an effect.
     Fail,
-    /// None of the candidates.
+    /// The checker accepts none of the candidates.
     Unknown,
 }
 
@@ -47,7 +47,7 @@ impl Oracle {
         // This skips the header and everything else that is not an operation.
         let events = text.lines().filter_map(|line| serde_json::from_str(line).ok());
         let has_key = |event: &Event| event.key == Some(key.into());
-        // Without subscriptions, the keys of a watch are registers.
+        // Without subscriptions, the keys of the watch workload are plain registers.
         let model = match model {
             Model::Watch => Model::CasRegister,
             model => model,
@@ -71,7 +71,8 @@ impl Oracle {
 
     /// The checker's explanation if the history is incorrect.
     pub fn violation(&self) -> Option<String> {
-        /// Reads of a bank may be stale for a while. Here, none may be, so each waits long enough.
+        /// The bank model tolerates stale reads for a while. The doctor does not, so events are spaced
+        /// further apart than that.
         const APART_NS: u64 = 2 * history::timeline::CATCH_UP_NS;
         let mut lines = Vec::new();
         for (number, event) in (1..).zip(&self.events) {
@@ -199,7 +200,7 @@ impl Oracle {
         candidates
     }
 
-    /// The balances of a bank: those read last, changed by the successful transfers since.
+    /// The balances of a bank: the last balances read, adjusted by the successful transfers since.
     fn balances(&self) -> Option<Value> {
         let before = &self.events[..self.events.len().saturating_sub(1)];
         let is_read = |event: &Event| event.f == "read" && event.kind == EventType::Ok;
@@ -264,7 +265,7 @@ impl Oracle {
         candidates
     }
 
-    /// The states that a list may have had: the first elements that were appended to it.
+    /// The states that a list may have had: the prefixes of the elements appended to it.
     fn lists(&self, key: &Value) -> Vec<Value> {
         let invocations = self.events.iter().filter(|event| event.kind == EventType::Invoke);
         let steps = invocations.filter_map(|event| event.value.as_array()).flatten();
@@ -274,7 +275,7 @@ impl Oracle {
         lengths.map(|length| json!(elements[..length])).collect()
     }
 
-    /// A number greater than all in the history.
+    /// A number greater than all numbers in the history.
     fn unused_number(&self) -> i64 {
         let numbers = self.events.iter().filter_map(|event| event.value.as_i64());
         numbers.max().unwrap_or(0).saturating_add(1)

@@ -10,9 +10,9 @@ use results::text::visible;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-/// Number of bytes of a request or an answer that are shown.
+/// Maximum number of bytes shown of a request or a response.
 const SHOWN_BYTES_MAX: usize = 1024;
-/// Number of characters of any other line that are shown.
+/// Maximum number of characters shown of any other line.
 const LINE_CHARS_MAX: usize = 400;
 const INDENT: &str = "    ";
 /// Width of the column with the labels of the evidence.
@@ -43,8 +43,8 @@ impl Evidence {
         self.item(label, lines.collect())
     }
 
-    /// Adds the data sent and received. `has_rules` tells whether rules of the descriptor interpret
-    /// the answers.
+    /// Adds the data sent and received. `has_rules` is true if rules of the descriptor interpret the
+    /// responses.
     pub fn exchange(self, exchange: &Exchange, has_rules: bool) -> Evidence {
         let received = match exchange.received.is_empty() {
             true => vec!["nothing".to_owned()],

@@ -1,5 +1,5 @@
-//! The operations that check a workload: each of its functions, in an order that shows mistakes.
-//! The expected results are not listed here; see `oracle`.
+//! The operations that check a workload: each of its functions, in an order that exposes mistakes. The
+//! expected results are not listed here; see `oracle`.
 
 use crate::plan::workload::Kind;
 use checker::Model;
@@ -27,7 +27,7 @@ pub struct Step {
 }
 
 impl Step {
-    /// The same step for another node. Numbers differ, because elements are added only once.
+    /// The same step for another node, with different numbers, because each element is added only once.
     pub fn for_node(&self, node: usize) -> Step {
         let argument = match self.argument.as_u64() {
             Some(number) => Value::from(number + node as u64),
@@ -39,8 +39,8 @@ impl Step {
         }
     }
 
-    /// The same step for a system without keys, whose object has been used `uses` times before. Numbers
-    /// differ from those of earlier uses, and the object is no longer in the state that `when` describes.
+    /// The same step for a system without keys, whose object has been used `uses` times before. The numbers
+    /// differ from earlier uses, and `when` is dropped because the object is no longer in that state.
     pub fn for_used_object(&self, model: Model, uses: u64) -> Step {
         let mut argument = self.argument.clone();
         let numbers: Vec<&mut Value> = match (model, &mut argument) {
@@ -60,7 +60,7 @@ impl Step {
         call(self.f, argument)
     }
 
-    /// The same step for an object. Objects share no keys.
+    /// The same step with the keys of `object`. Objects share no keys.
     pub fn for_object(&self, object: u64) -> Step {
         let mut own = self.clone();
         for part in own.argument.as_array_mut().into_iter().flatten() {
@@ -76,7 +76,7 @@ impl Step {
 #[derive(Clone, Debug)]
 pub struct Script {
     pub steps: Vec<Step>,
-    /// Steps on the same object through every other node, afterwards.
+    /// Steps that follow on the same object, through every other node.
     pub other_nodes: Vec<Step>,
     /// Changes an unused object.
     pub update: Step,
@@ -99,7 +99,8 @@ fn no_argument(f: &'static str, when: &'static str) -> Step {
 }
 
 impl Script {
-    /// The script for decrees whose decision only a proposal returns for certain. Reads, if there are any, may lag.
+    /// The script for decrees whose decision only a proposal reliably returns. Reads, if there are any, may
+    /// lag.
     pub fn of_proposals(has_read: bool) -> Script {
         let mut steps = vec![
             call("propose", json!(1)),
@@ -115,7 +116,7 @@ impl Script {
         }
     }
 
-    /// The script for a workload, with those optional functions that the system `supports`.
+    /// The script for a workload, with the optional functions that the system `supports`.
     pub fn new(kind: &Kind, supports: &dyn Fn(&str) -> bool) -> Script {
         let has = |f: &str| kind.functions.contains(&f) || (kind.optional.contains(&f) && supports(f));
         match kind.model {
@@ -196,7 +197,7 @@ impl Script {
     }
 }
 
-/// For objects whose whole state can be read.
+/// A script for objects whose whole state can be read.
 fn with_reads(mut steps: Vec<Step>, update: Step) -> Script {
     let read = no_argument("read", "");
     steps.push(read.clone());
@@ -209,7 +210,7 @@ fn with_reads(mut steps: Vec<Step>, update: Step) -> Script {
     }
 }
 
-/// Transactions with steps of these names on two keys.
+/// A script of transactions on two keys. `read` and `write` are the names of their steps.
 fn transactions(read: &str, write: &str, [a, b]: [Value; 2]) -> Script {
     let half = json!([[read, a, null], [write, b, 3]]);
     let (read, write) = (
@@ -298,7 +299,7 @@ mod tests {
             let called: BTreeSet<&str> = script.steps.iter().map(|step| step.f).collect();
             let mut functions: BTreeSet<&str> = kind.functions.iter().chain(kind.optional).copied().collect();
             if kind.name == "watch" {
-                // They concern several keys, which are registers here.
+                // These functions span several keys, but the doctor treats each key as a separate register.
                 functions.retain(|f| !["txn", "compact"].contains(f));
             }
             assert_eq!(called, functions, "{}", kind.name);

@@ -27,14 +27,14 @@ pub const PAUSE: Duration = Duration::from_millis(100);
 
 #[derive(Clone)]
 pub struct Workload {
-    /// Its name in the descriptor.
+    /// The workload's name in the descriptor.
     pub name: String,
     pub kind: &'static Kind,
-    /// Its operations, as the descriptor defines them.
+    /// The operations, as the descriptor defines them.
     pub operations: Arc<Operations>,
     pub served_by: ServedBy,
-    /// Whether the system has one object, because no request contains a key. Checks that want an unused
-    /// object then get this object again, with other values.
+    /// Whether the system has a single object, because no request contains a key. Checks that need an unused
+    /// object then reuse this object with different values.
     pub is_keyless: bool,
     pub reads_may_lag: bool,
 }
@@ -43,7 +43,7 @@ pub struct Workload {
 pub struct Session {
     pub workload: Workload,
     pub script: Script,
-    /// Index of the node that serves all operations which are not about a certain node.
+    /// Index of the home node, which serves all operations that do not target a specific node.
     pub home: usize,
     clients: Vec<Client>,
     decrees: Option<Arc<DecreeResults>>,
@@ -53,33 +53,33 @@ pub struct Session {
     first_key: u64,
     /// Number of calls of [`Session::fresh_key`].
     fresh_keys: u64,
-    /// Whether the only object of a keyless workload has contradicted its history. The checker would
-    /// blame all later operations too.
+    /// Whether the only object of a keyless workload has contradicted its history. The checker would then
+    /// reject all later operations too.
     pub is_contradicted: bool,
     /// Rules that the descriptor lacks.
     pub missing_rules: MissingRules,
 }
 
-/// The operation with which [`Session::probe_until_ok`] finds out whether a node serves.
+/// The operation with which [`Session::probe_until_ok`] tests whether a node serves requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Probe {
     /// An update of a new object.
     Update,
-    /// The same, but a read if the system has only one object, whose state the next check examines.
+    /// Like `Update`, but a read if the system has only one object, because the next check examines its
+    /// state.
     KeepingState,
 }
 
-/// What ends the attempts of [`Session::probe_until_ok`], besides a success.
+/// The condition that ends the attempts of [`Session::probe_until_ok`], besides a success.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Until {
-    /// An answer that stays the same, such as one that the descriptor does not expect.
+    /// A permanent error, such as a response that the descriptor does not expect.
     LastingError,
-    /// Only the timeout. After a fault, a node may answer with temporary errors that the
-    /// descriptor does not list.
+    /// Only the timeout. After a fault, a node may return temporary errors that the descriptor does not list.
     Timeout,
 }
 
-/// An operation that was carried out.
+/// An executed operation.
 pub struct Attempt {
     pub node: usize,
     pub step: Step,
@@ -91,21 +91,21 @@ pub struct Attempt {
 }
 
 impl Attempt {
-    /// Whether the same request may succeed a moment later: no answer came, or the node had trouble, such
-    /// as an election.
+    /// Whether the same request may succeed a moment later: there was no response, or the node had a
+    /// temporary problem, such as an election.
     pub fn is_temporary(&self) -> bool {
         let received = &self.exchange.received;
         match &self.exchange.rule {
             _ if self.completion.kind == EventType::Ok => false,
             _ if self.exchange.failure == Failure::ProgramNotFound => false,
-            // A rule with the outcome ok has not found its value.
+            // If the rule's outcome is ok, its value was missing, which is permanent.
             Some(rule) => rule.outcome != CompletionKind::Ok,
             None if self.exchange.failure == Failure::InvalidResponse => false,
             _ if received.is_empty() || follower::is_not_leader(received) => true,
             _ => {
                 let text = String::from_utf8_lossy(received);
                 let status = hints::http_status(&text);
-                // A client program reports in JSON. Redis begins errors of the client with ERR.
+                // A client program reports in JSON. Redis prefixes client errors with ERR.
                 let is_trouble = text.starts_with('{') || text.starts_with('-') && !text.starts_with("-ERR ");
                 status.map_or(is_trouble, |status| {
                     matches!(status, 408 | 425 | 429 | 500 | 502..=504)
@@ -114,7 +114,7 @@ impl Attempt {
         }
     }
 
-    /// Whether this outcome is right after all earlier ones.
+    /// Whether this outcome is correct, given all earlier outcomes.
     pub fn is_correct(&self) -> bool {
         self.oracle.violation().is_none()
             && match self.completion.kind {
@@ -125,7 +125,7 @@ impl Attempt {
             }
     }
 
-    /// Whether the node itself refused the operation: an answer came, and it means *fail*.
+    /// Whether the node itself refused the operation, with a response that means *fail*.
     pub fn is_refusal(&self) -> bool {
         self.completion.kind == EventType::Fail && !self.exchange.received.is_empty()
     }
@@ -145,7 +145,7 @@ impl Session {
         let cluster = &testbed.cluster;
         let servers = cluster.layout().iter().filter(|node| node.serves_clients);
         let nodes: Vec<String> = servers.map(|node| node.name.clone()).collect();
-        // Notes are about faults, and nothing here needs them.
+        // Notes describe faults, and the doctor does not need them.
         let (notes, _) = mpsc::unbounded_channel();
         let header = header(&workload, &nodes, target.timeout);
 
@@ -171,7 +171,7 @@ impl Session {
             keeps_exchanges: true,
             backlog: Arc::default(),
             resources: None,
-            // The checks explain results of another form themselves.
+            // The doctor's checks explain malformed results themselves.
             model: None,
         };
         let new_client = |(number, node): (u64, &String)| {
@@ -206,7 +206,7 @@ impl Session {
         self.clients[node].open().await
     }
 
-    /// Whether the clients are programs of the user.
+    /// Whether the clients are the user's client programs.
     pub fn has_programs(&self) -> bool {
         matches!(*self.workload.operations, Operations::Program(_))
     }
@@ -219,8 +219,8 @@ impl Session {
         self.nodes.len()
     }
 
-    /// The key of an unused object, or of the only one if there is a single object. The only lock of a
-    /// system is released first, through this node.
+    /// The key of an unused object, or of the only object if there is just one. If that object is a lock,
+    /// first releases it through `node`.
     pub async fn fresh_key(&mut self, node: usize) -> Result<u64> {
         self.fresh_keys += 1;
         if self.workload.is_keyless && is_lock(self.workload.kind.model) && self.fresh_keys > 1 {
@@ -232,7 +232,7 @@ impl Session {
         })
     }
 
-    /// Carries out one step through a node.
+    /// Executes one step through a node.
     pub async fn run(&mut self, node: usize, step: &Step, key: u64) -> Result<Attempt> {
         let mut step = match self.workload.is_keyless {
             true => step.for_used_object(self.workload.kind.model, self.fresh_keys.saturating_sub(1)),
@@ -273,8 +273,8 @@ impl Session {
         self.run(node, &step, key).await
     }
 
-    /// Sends a probe through these nodes in turn, until it succeeds, a node exits or the timeout ends.
-    /// Returns the last attempt, the time it took in all, and the number of attempts.
+    /// Sends a probe through these nodes in turn, until it succeeds, a node exits or the timeout expires.
+    /// Returns the last attempt, the total time, and the number of attempts.
     pub async fn probe_until_ok(
         &mut self,
         testbed: &Testbed,
@@ -307,8 +307,8 @@ impl Session {
         }
     }
 
-    /// Reads an object like [`Session::verify`], and again as long as the node has trouble. After a
-    /// restart, an object may take longer than its node.
+    /// Reads an object like [`Session::verify`], and retries after temporary errors. After a restart, an
+    /// object may become available later than its node.
     pub async fn verify_until_answered(
         &mut self,
         node: usize,

@@ -16,12 +16,12 @@ use tokio::sync::mpsc::UnboundedReceiver;
 /// Number of log lines that are shown.
 const LOG_LINES: usize = 5;
 
-/// Time in which the system must serve requests after the start and after each fault, in addition to its
-/// failover time. It is the default of a test run.
+/// Time limit for the system to serve requests after the start and after each fault, in addition to its
+/// failover time. It equals the default of a test run.
 pub const RECOVERY_MAX: Duration = Duration::from_secs(10);
 
-/// Time after the start in which a node may refuse requests only because it knows no leader yet. Later, it
-/// counts as one that leaves them to the primary.
+/// Time after the start during which a node may refuse requests only because it knows no leader yet. After
+/// that, a refusal means that the node leaves requests to the primary.
 const FIRST_ELECTION: Duration = Duration::from_secs(3);
 
 pub struct Testbed {
@@ -29,19 +29,19 @@ pub struct Testbed {
     exits: UnboundedReceiver<UnexpectedExit>,
     /// Directory of the nodes and clients.
     pub dir: PathBuf,
-    /// Zero of the clock that all timestamps use.
+    /// The origin of all timestamps.
     pub epoch: Instant,
     /// Time that the system may need to fail over, from its descriptor.
     pub failover: Duration,
-    /// Time that it still gets to serve a workload. None is left after a workload that used it up, so
-    /// that a wrong descriptor does not take as long for each.
+    /// Time that the system gets to start serving a workload. It drops to zero once a workload has used it
+    /// up, so that a wrong descriptor does not cause the same wait for every workload.
     pub patience: Duration,
     /// When all nodes were ready for the first time.
     pub ready_at: Instant,
 }
 
 impl Testbed {
-    /// Sets up a cluster of these nodes, and starts none of them.
+    /// Sets up a cluster of these nodes without starting them.
     pub fn new(
         system: &System,
         nodes: &[String],
@@ -84,7 +84,7 @@ impl Testbed {
         self.ready_at.elapsed() < FIRST_ELECTION
     }
 
-    /// Whether a node has exited although nobody stopped it, and this is not reported yet.
+    /// Whether a node has exited unexpectedly and this has not been reported yet.
     pub fn has_exits(&self) -> bool {
         !self.exits.is_empty()
     }
@@ -166,7 +166,7 @@ impl Testbed {
     }
 }
 
-/// The last lines of a program's log, or earlier ones if only those name an error. Empty if the log
+/// The last lines of a program's log, or earlier lines if only those mention an error. Empty if the log
 /// cannot be read: it only illustrates a failure that is reported anyway.
 pub fn log_tail(path: &Path) -> Vec<String> {
     cluster::log::last_lines(path, 0, LOG_LINES)

@@ -1,8 +1,8 @@
-//! The configuration of a run: which system, load, faults and checks.
+//! The configuration of a run: the system, load, faults and checks.
 //!
 //! The same [`RunConfig`] comes from the command line, is stored in `options.json` and is repeated by
-//! `harness replay`. Each field is named after its flag, which `cli/run.rs` documents. Read next: `stored` for how a
-//! configuration is written.
+//! `harness replay`. Each field is named after its flag, which `cli/run.rs` documents. Read next: `stored`
+//! for how a configuration is serialized.
 
 mod consistency_models;
 mod event_promises;
@@ -56,7 +56,7 @@ pub struct RunConfig {
     pub set: Vec<String>,
     pub leave_db_running: bool,
     pub node_count: u8,
-    /// `None` for the best one that this machine supports.
+    /// `None` for the best network backend that this machine supports.
     pub network: Option<Backend>,
     pub workload: Option<String>,
     pub concurrency: Concurrency,
@@ -73,7 +73,7 @@ pub struct RunConfig {
     pub max_writes_per_key: u32,
     pub client_timeout: Duration,
     pub nemesis: Nemesis,
-    /// Whether the faults are the default ones, of which unavailable ones are left out.
+    /// Whether the faults are the defaults, in which case unavailable faults are omitted.
     pub nemesis_is_default: bool,
     pub nemesis_interval: nemesis::Interval,
     /// A file or the name of a scenario. It replaces `nemesis`.
@@ -165,8 +165,8 @@ impl Default for RunConfig {
 }
 
 impl RunConfig {
-    /// The nodes' names: the given ones, else n1 to nN; with --maelstrom and --node-count n0 to
-    /// nN-1, as Maelstrom names them.
+    /// The node names: the given names, or else n1 to nN. With --maelstrom and --node-count they are n0 to
+    /// nN-1, as in Maelstrom.
     pub fn node_names(&self) -> Result<Vec<String>> {
         let file = self.nodes_file.as_deref();
         let names = nodes::names(&self.node, &self.nodes, file, self.node_count)?;
@@ -179,8 +179,8 @@ impl RunConfig {
         }
     }
 
-    /// Takes the names of the nodes from the descriptor, unless the user or a scenario has named or counted
-    /// them. Names that `are_fixed` also stay if the user has counted just as many.
+    /// Takes the node names from the descriptor, unless the user or a scenario has set their names or number.
+    /// With `are_fixed`, the descriptor's names are also used if the user's node count matches them.
     pub fn set_default_nodes(&mut self, names: &[String], are_fixed: bool) {
         let is_same_count = self.is_set("node_count") && usize::from(self.node_count) == names.len();
         let scenario = self.schedule.as_deref().and_then(scenarios::name);
@@ -192,10 +192,10 @@ impl RunConfig {
         }
     }
 
-    /// Takes the nodes from those of the hosts: all, or those that the user has named or counted.
+    /// Takes the nodes from `--hosts`: all hosts, or the subset that the user selected by name or number.
     ///
     /// # Errors
-    /// If there are not as many hosts, or a name has none.
+    /// If there are too few hosts, or a named node has no host.
     pub fn set_nodes_of_hosts(&mut self, hosts: &[&str]) -> Result<()> {
         let count = usize::from(self.node_count);
         if self.is_set("node_count") && count > hosts.len() {
@@ -217,7 +217,7 @@ impl RunConfig {
         Ok(())
     }
 
-    /// Whether the user has named or counted the nodes.
+    /// Whether the user has set the names or the number of the nodes.
     fn has_set_nodes(&self) -> bool {
         let ids = ["node", "nodes", "nodes_file", "node_count"];
         ids.into_iter().any(|id| self.is_set(id))
@@ -229,7 +229,7 @@ impl RunConfig {
         origin.is_some_and(|origin| *origin != Origin::Default)
     }
 
-    /// The seed, if it is known by now.
+    /// The seed, or `None` if it is not resolved yet.
     pub fn seed_number(&self) -> Option<u64> {
         match self.seed? {
             Seed::Number(number) => Some(number),
@@ -246,7 +246,7 @@ impl RunConfig {
         }
     }
 
-    /// The network; the switch if none is requested yet.
+    /// The network backend; the switch if none has been chosen yet.
     pub fn backend(&self) -> Backend {
         self.network.unwrap_or(Backend::Switch)
     }

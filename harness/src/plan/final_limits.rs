@@ -4,11 +4,11 @@ use std::time::Duration;
 
 /// Time limit of all final operations.
 pub const TIMEOUT: Duration = Duration::from_secs(20);
-/// Additional time while queues still deliver missing messages, and how often it is granted.
+/// Extra time granted while queues still deliver missing messages, and the maximum number of such extensions.
 pub const MORE_TIME: Duration = Duration::from_secs(5);
 pub const MORE_TIMES_MAX: u32 = 60;
 
-/// The longest time in which queues are emptied.
+/// The maximum time for draining the queues.
 pub fn drain_time_max(redelivered_within: Duration) -> Duration {
     TIMEOUT.max(redelivered_within) + MORE_TIME * MORE_TIMES_MAX
 }

@@ -29,7 +29,7 @@ impl Plan {
             command: command.chain(self.extra_args.iter().cloned()).collect(),
             node_args: node_args.cloned().collect(),
             program: config.program.clone(),
-            // These are known after the run.
+            // These fields are filled in after the run.
             program_file: None,
             server_messages: None,
             observations: Default::default(),
@@ -76,13 +76,13 @@ impl Plan {
     pub fn history_promises(&self) -> Promises {
         let mut promises = match self.section == self.workload_name {
             true => promises(self.promises()),
-            // Jobs use a lock, but are judged by what they add.
+            // Jobs use a lock, but are checked by their additions, so the lock's promises do not apply.
             false => Promises::default(),
         };
         let chosen = self.config.promises.as_ref().map(|promises| promises.0.clone());
         let recipe = self.system.workloads.get(&self.section);
         promises.events = chosen.or_else(|| recipe?.event_promises.clone());
-        // Over HTTP, it is known which events came in one message.
+        // Over HTTP, the client knows which events arrived in the same message.
         let mut subscriptions = self.subscriptions.values();
         if promises.events.is_none() && subscriptions.any(|recipe| recipe.is_http()) {
             promises.events = Some(EventPromise::USUAL.to_vec());

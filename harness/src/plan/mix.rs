@@ -9,18 +9,18 @@ use anyhow::{Result, bail};
 use checker::Model;
 use std::sync::Arc;
 
-/// By default, one in so many clients only reads.
+/// By default, one in this many clients only reads.
 const CLIENTS_PER_READER: usize = 12;
 
-/// The operations of a run, and who performs them.
+/// The operations of a run, and the number of read-only clients.
 pub struct Mix {
     pub workload: Arc<dyn Workload>,
     pub readers: usize,
 }
 
 impl Mix {
-    /// Creates the operations of the chosen workload for this number of nodes. `rewrites` tells whether
-    /// a transaction may write a key several times, `subscriptions` how to subscribe.
+    /// Creates the operations of the chosen workload for this number of nodes. `rewrites` is true if a
+    /// transaction may write a key several times.
     pub fn new(
         config: &RunConfig,
         chosen: &Chosen,
@@ -59,7 +59,8 @@ impl Mix {
         let has_reads = workload.read_only(1).is_some();
         let readers = match config.readers {
             Some(readers) => readers.clients(nodes),
-            // Maelstrom's figures are per operation, and the numbers that jobs share are not in a node.
+            // No readers by default: Maelstrom's statistics are per operation, and the counters that jobs
+            // share are not stored on a node.
             None if config.maelstrom.is_some() || chosen.has_locks() || !has_reads => 0,
             None => config.concurrency.clients(nodes) / CLIENTS_PER_READER,
         };
@@ -70,14 +71,14 @@ impl Mix {
             );
         }
         let workload: Arc<dyn Workload> = match config.read_share {
-            // The steps of its transactions have the share already.
+            // The transaction workload already applies the share to its steps.
             Some(_) if chosen.kind.has_isolation() => workload,
             Some(share) => Arc::new(ReadShare::new(workload, seed, share)),
             None => workload,
         };
         Ok(Mix {
             workload,
-            // A repetition with fewer clients, as `harness shrink` tries, keeps one that writes.
+            // Keep one client that writes, even if `harness shrink` reduces the number of clients.
             readers: readers.min(config.concurrency.clients(nodes) - 1),
         })
     }

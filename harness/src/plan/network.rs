@@ -1,5 +1,4 @@
-//! Choice of the network between the nodes: what the user requested, and what this machine
-//! supports.
+//! Chooses the network backend, from the user's request and this machine's capabilities.
 
 use anyhow::{Result, anyhow};
 
@@ -10,7 +9,7 @@ use std::fmt;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decision {
     pub backend: Backend,
-    /// What the switch lacks, if `auto` therefore chose the proxy.
+    /// The capability that the switch lacks, if `auto` fell back to the proxy.
     pub fallback: Option<Missing>,
 }
 

@@ -1,4 +1,4 @@
-//! Where the nodes of a run will be, and which of the requested faults are available there.
+//! Where the nodes of a run are placed, and which of the requested faults are available there.
 
 use super::config::{Nemesis, RunConfig};
 use anyhow::{Context, Result};
@@ -23,7 +23,7 @@ pub fn load_hosts(option: &str) -> Result<HostList> {
     HostList::of_names(names).map_err(|error| anyhow::anyhow!("{}: {error}; or name a file", context()))
 }
 
-/// Chooses the machines, and takes the default names of the nodes from them or from the descriptor.
+/// Chooses the machines, and takes the default node names from the hosts or from the descriptor.
 pub(super) fn choose(config: &mut RunConfig, system: &mut System, backend: Backend) -> Result<Placement> {
     config.network = Some(backend);
     let Some(list) = config.hosts.as_deref().map(load_hosts).transpose()? else {
@@ -38,7 +38,7 @@ pub(super) fn choose(config: &mut RunConfig, system: &mut System, backend: Backe
     Ok(Placement::Hosts(list))
 }
 
-/// How the user has chosen the faults, which decides whether an unavailable one is an error.
+/// How the user chose the faults, which determines whether an unavailable fault is an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum FaultChoice {
     Named,
@@ -65,7 +65,8 @@ impl FaultChoice {
     /// Removes the unavailable faults from the list. Returns a note about them for the user.
     ///
     /// # Errors
-    /// If the user has asked for one of them. Upgrades are in the list only if the user has named a version.
+    /// If the user explicitly requested an unavailable fault. Upgrades always count as requested, because
+    /// they are in the list only if the user named a version.
     pub fn restrict(
         self,
         nemesis: &mut Nemesis,

@@ -14,17 +14,17 @@ use std::time::Duration;
 
 /// The failover time of systems with a primary whose descriptor has no `failover_ms`.
 const FAILOVER_DEFAULT: Duration = Duration::from_secs(4);
-/// The default interval of `steady` faults. Those of systems with a primary outlast a failover.
+/// The default interval of `steady` faults. For systems with a primary, it is extended to outlast a failover.
 const STEADY_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Maximum size of a schedule file; enough for a hundred thousand faults.
 const BYTES_MAX: u64 = 64 << 20;
 
-/// What determines a schedule, besides the configuration.
+/// The inputs that determine a schedule, besides the configuration.
 pub struct Inputs<'a> {
     pub system: &'a System,
     pub layout: &'a [NodeInfo],
-    /// The versions that the cluster has one after another.
+    /// The versions that the cluster runs, in order.
     pub versions: &'a [String],
     pub seed: u64,
     /// The lease of the locks that clients hold.
@@ -78,7 +78,7 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
     Ok(schedule)
 }
 
-/// The kinds of fault that hit only one role, with its nodes.
+/// The kinds of fault that target only one role, with the nodes of that role.
 fn targets(
     config: &RunConfig,
     system: &System,
@@ -99,8 +99,8 @@ fn targets(
     config.nemesis.roles.iter().map(target).collect()
 }
 
-/// The time that a failover may take; `None` for systems that do not tell which node is the primary, or
-/// never replace it.
+/// The time that a failover may take; `None` for systems that do not report their primary, or never replace
+/// it.
 fn failover(system: &System) -> Option<FailoverTime> {
     system.node.primary.as_ref().filter(|primary| !primary.is_fixed)?;
     Some(match system.failover {
@@ -109,8 +109,7 @@ fn failover(system: &System) -> Option<FailoverTime> {
     })
 }
 
-/// Returns the interval of the faults. Steady faults last a whole one, so the default is longer for
-/// them.
+/// Returns the interval of the faults. Steady faults last a whole interval, so their default is longer.
 pub fn interval(config: &RunConfig, system: &System) -> Interval {
     let is_steady = config.nemesis.packages.iter().any(Package::is_steady);
     let is_default = config.nemesis_interval == RunConfig::default().nemesis_interval;
@@ -121,8 +120,8 @@ pub fn interval(config: &RunConfig, system: &System) -> Interval {
     STEADY_INTERVAL.max(beyond_failover).into()
 }
 
-/// Returns the requested kinds of fault. From `--nemesis all` it removes those that the system, or
-/// this number of nodes, does not support.
+/// Returns the requested kinds of fault. For `--nemesis all`, it omits the kinds that the system or this
+/// number of nodes does not support.
 pub fn possible_packages(
     config: &RunConfig,
     system: &System,
@@ -149,16 +148,16 @@ pub fn has_upgrades(config: &RunConfig, system: &System) -> bool {
     }
 }
 
-/// Whether the faults name upgrades. `all` alone does not lead a cluster to another version.
+/// Whether the faults explicitly include upgrades. `all` alone does not upgrade a cluster.
 fn requests_upgrades(config: &RunConfig) -> bool {
     let mut packages = config.nemesis.packages.iter();
     !config.nemesis.is_all() && packages.any(|package| package.kind() == "upgrade")
 }
 
-/// Adds upgrades to the faults if the cluster has several versions, and removes them from `all` if not.
+/// Adds upgrades to the faults if the cluster has several versions, and otherwise removes them from `all`.
 ///
 /// # Errors
-/// If upgrades are requested, and there is only one.
+/// If upgrades are requested, but there is only one version.
 pub fn add_upgrades(config: &mut RunConfig, versions: &[String]) -> Result<()> {
     match (requests_upgrades(config), versions.len() > 1) {
         (false, false) => {
@@ -180,9 +179,8 @@ pub fn add_upgrades(config: &mut RunConfig, versions: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Adds the faults that matter to locks to the default ones: clients that stand still or die, and
-/// partitions with all clients on one side. Clients are not killed if their locks would then be
-/// taken for ever.
+/// Adds the faults that matter for locks to the default faults: paused or killed clients, and partitions with
+/// all clients on one side. Clients are not killed if their locks would then be held forever.
 pub fn add_faults_of_clients(config: &mut RunConfig, frees_locks: bool) {
     if !config.nemesis_is_default || config.schedule.is_some() {
         return;
@@ -230,8 +228,8 @@ fn read_schedule(path: &Path, system: &System) -> Result<String> {
     Ok(text.trim_start_matches('\u{feff}').to_owned())
 }
 
-/// The scenario of a configuration, for the report. If the schedule is that of another run, as in a
-/// replay, this is the scenario of that run.
+/// The scenario of a configuration, for the report. If the schedule comes from another run, as in a replay,
+/// returns that run's scenario.
 pub fn scenario(config: &RunConfig, system: &System) -> Option<results::Scenario> {
     let path = config.schedule.as_deref()?;
     let Some(name) = scenarios::name(path) else {
@@ -276,7 +274,7 @@ fn require_member(schedule: &Schedule, config: &RunConfig, system: &System) -> R
     )
 }
 
-/// Checks that the run has the versions to which a schedule changes nodes.
+/// Checks that the run has every version to which the schedule upgrades nodes.
 fn require_versions(schedule: &Schedule, versions: &[String]) -> Result<()> {
     for planned in &schedule.faults {
         if let Fault::Upgrade { to, .. } = &planned.fault
@@ -293,14 +291,14 @@ fn require_versions(schedule: &Schedule, versions: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the descriptor has `[node.primary]` if a fault hits the primary.
+/// Checks that the descriptor has `[node.primary]` if a fault targets the primary.
 fn require_primary(schedule: &Schedule, nodes: &[String], config: &RunConfig, system: &System) -> Result<()> {
     if system.node.primary.is_some() {
         return Ok(());
     }
     let packages = &config.nemesis.packages;
     let fault = if config.schedule.is_none() {
-        // Not from the schedule: a short run may not contain any fault of the package.
+        // Check the packages, not the schedule: a short run may not contain any fault of a package.
         let package = packages.iter().find(|package| package.names_primary());
         package.map(|package| match package.kind() {
             "packet" => "packet:late".to_owned(),

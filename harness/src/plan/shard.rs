@@ -1,24 +1,24 @@
-//! Parts of a campaign for several machines, and the seeds of its runs.
+//! Shards of a campaign for several machines, and the seeds of its runs.
 
 use anyhow::{Result, anyhow};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// Maximum number of parts.
+/// Maximum number of shards.
 const PARTS_MAX: u32 = 1000;
 
-/// A part of a campaign, such as `2/8`.
+/// A shard of a campaign, such as `2/8`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Shard {
-    /// Number of this part, from 1.
+    /// Number of this shard, from 1.
     pub part: u32,
-    /// Number of all parts.
+    /// Total number of shards.
     pub parts: u32,
 }
 
 impl Shard {
-    /// Parses `2/8`, the second of eight parts.
+    /// Parses `2/8`, the second of eight shards.
     pub fn parse(text: &str) -> Result<Shard, anyhow::Error> {
         let refuse =
             || anyhow!("expected a part such as 2/8, the second of eight; at most {PARTS_MAX} parts");
@@ -31,8 +31,8 @@ impl Shard {
         }
     }
 
-    /// Whether this part executes a round. A round has one run of each combination, so that every
-    /// part tests all of them.
+    /// Whether this shard executes a round. A round has one run of each combination, so that every shard
+    /// tests all combinations.
     pub fn has_round(self, round: u64) -> bool {
         round % u64::from(self.parts) == u64::from(self.part - 1)
     }
@@ -60,8 +60,8 @@ impl From<Shard> for String {
 
 /// Returns the seed of a run. The runs of a campaign have consecutive seeds.
 ///
-/// Campaigns whose own seeds are close, such as the numbers of CI jobs, begin far apart. So no night
-/// repeats the tests of another one.
+/// Campaigns with nearby seeds, such as CI job numbers, start far apart, so that no nightly campaign repeats
+/// the runs of another.
 pub fn run_seed(campaign_seed: u64, index: u64) -> u64 {
     /// 2^64 divided by the golden ratio, for Fibonacci hashing (Knuth, TAOCP 6.4).
     const MULTIPLIER: u64 = 0x9E37_79B9_7F4A_7C15;

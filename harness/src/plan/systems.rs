@@ -1,8 +1,8 @@
 //! Finds the system under test: a built-in descriptor, a descriptor file, or a Maelstrom program.
 //!
-//! The crate `descriptor` parses descriptors. Read next: `built_in` for those with a name, `image` for container images,
-//! `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for the schedules that come with
-//! built-in systems.
+//! The crate `descriptor` parses descriptors. Read next: `built_in` for the built-in systems, `image` for
+//! container images, `versions` for upgrades, `snapshot` for the copy that each run keeps, `scenarios` for
+//! the schedules that come with built-in systems.
 
 pub mod built_in;
 pub mod image;
@@ -22,13 +22,13 @@ use std::ffi::OsStr;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-/// Directory in a run for the files of its system.
+/// Subdirectory of a run for the files of its system.
 const FOLDER: &str = "system";
 
 /// Finds a built-in system by name, or reads a descriptor file.
 ///
 /// # Errors
-/// When there is no such system, or its descriptor is invalid.
+/// If there is no such system, or its descriptor is invalid.
 pub fn find(name: &str) -> Result<System> {
     find_with_settings(name, &Settings::default())
 }
@@ -61,7 +61,7 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
 /// Finds the system that a run tests.
 ///
 /// # Errors
-/// When there is no such system, program or workload.
+/// If there is no such system, program or workload.
 pub fn for_run(config: &RunConfig) -> Result<System> {
     let Some(program) = &config.maelstrom else {
         return find_configured(&config.system, config.program.as_deref(), &config.set);
@@ -69,15 +69,16 @@ pub fn for_run(config: &RunConfig) -> Result<System> {
     maelstrom_system(program, config)
 }
 
-/// Finds a system as [`find`] does, with these values of its settings, and replaces the program of
-/// its nodes if one is given.
+/// Finds a system as [`find`] does, applies the settings in `set`, and replaces the nodes' program if
+/// `program` is given.
 ///
 /// # Errors
-/// When there is no such system, program or setting.
+/// If there is no such system, program or setting.
 pub fn find_configured(name: &str, program: Option<&str>, set: &[String]) -> Result<System> {
     let settings = Settings::parse(set).map_err(|error| anyhow!("--set {error}"))?;
     let mut system = find_with_settings(name, &settings).map_err(|error| {
-        // The error names a line of the descriptor, which is right without the settings.
+        // The error points to a line of the descriptor. If the descriptor is valid without the settings,
+        // blame them.
         match !set.is_empty() && find(name).is_ok() {
             true => error.context(format!("--set {}", set.join(" --set "))),
             false => error,
@@ -113,7 +114,7 @@ fn maelstrom_system(program: &Path, config: &RunConfig) -> Result<System> {
     };
     let file = find_executable(program).with_context(|| format!("--maelstrom {shown}"))?;
     let mut command = vec![to_text(&file)?];
-    // Names of existing files become absolute, because each node runs in its own directory.
+    // Paths of existing files are made absolute, because each node has a separate working directory.
     for argument in &config.node_args {
         let path = Path::new(argument);
         command.push(match path.is_file() {
@@ -121,8 +122,8 @@ fn maelstrom_system(program: &Path, config: &RunConfig) -> Result<System> {
             false => argument.clone(),
         });
     }
-    // The system is named after the program, or after the script of an interpreter: `python3
-    // node.py`. The name is also that of a directory.
+    // The system is named after the program, or after the script of an interpreter: `python3 node.py`. The
+    // name is also used as a directory name.
     let script = config.node_args.iter().map(Path::new).find(|path| path.is_file());
     let stem = script.unwrap_or(program).file_stem().unwrap_or_default();
     Ok(System {
@@ -131,7 +132,7 @@ fn maelstrom_system(program: &Path, config: &RunConfig) -> Result<System> {
     })
 }
 
-/// A name for a system from that of a file, without special characters; `default` if nothing remains.
+/// Derives a system name from a file name by dropping special characters; `default` if nothing remains.
 pub fn plain_name(file: &OsStr, default: &str) -> String {
     let is_plain = |c: &char| c.is_ascii_alphanumeric() || *c == '-' || *c == '_';
     let name: String = file.to_string_lossy().chars().filter(is_plain).take(60).collect();
@@ -170,8 +171,8 @@ fn maelstrom_workload(config: &RunConfig) -> Result<maelstrom::Workload> {
     })
 }
 
-/// Finds the file of a program. A bare name is looked up on the PATH, then in this directory: for
-/// Maelstrom it is the path of a file.
+/// Finds the file of a program. A bare name is looked up on the PATH, then in the working directory, because
+/// Maelstrom treats it as a file path.
 fn find_executable(program: &Path) -> Result<PathBuf> {
     if program.components().count() == 1 && !program.as_os_str().as_encoded_bytes().contains(&b'/') {
         if let Some(file) = find_on_path(program) {
@@ -200,14 +201,14 @@ pub fn find_on_path(program: &Path) -> Option<PathBuf> {
     find_in_folders(program, &std::env::var_os("PATH").unwrap_or_default())
 }
 
-/// Finds the file of a program in a list of folders such as the PATH.
+/// Finds the file of a program in a list of directories such as the PATH.
 pub fn find_in_folders(program: &Path, folders: &OsStr) -> Option<PathBuf> {
     let mut files = std::env::split_paths(folders).map(|folder| folder.join(program));
     files.find(|file| file.is_file())
 }
 
-/// Writes the programs of a built-in system into the directory of a run, which becomes its `{dir}`.
-/// They stay there, so that it is known which clients the run used.
+/// Writes the programs of a built-in system into the directory of a run, which becomes its `{dir}`. They stay
+/// there as a record of the clients that the run used.
 pub fn unpack(system: &mut System, run: &Path) -> Result<()> {
     if system.files.is_empty() {
         return Ok(());
@@ -225,10 +226,10 @@ pub fn unpack(system: &mut System, run: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Checks that the program of a system is installed, if its descriptor tells how to install it.
+/// Checks that the program of a system is installed, if its descriptor has installation instructions.
 ///
 /// # Errors
-/// Names the missing program, and the way to install it.
+/// If the program is missing. The error names it and explains how to install it.
 pub fn require_installed(system: &System, placement: &Placement) -> Result<()> {
     if !placement.runs_installed_programs(&system.node) {
         return Ok(());

@@ -1,15 +1,14 @@
 //! Operations of the clients, as a function of the seed.
 //!
-//! Operation `n` of a run depends only on the seed and `n`. Which client performs it, and when,
-//! depends on how fast the system responds. So does its key in two cases, see [`PlannedOperation`],
-//! and in systems with a primary, see `run::load`.
+//! Operation `n` of a run depends only on the seed and `n`. Which client performs it, and when, depends on
+//! how fast the system responds. Its key also depends on that in two cases (see [`PlannedOperation`]) and in
+//! systems with a primary (see `run::load`).
 //!
-//! Read next: [`ALL`] for the workloads; `keys` for the key of an operation; `recipes` for
-//! workloads that draw each operation independently; `set`, `multi_key`, `guarded`, `transactions`
-//! `bank` and `watch` for the others; `read_share` for `--read-share`; `jobs` and `long_fork` for workloads
-//! that use the functions of another one; `single_object` for systems without keys; `decrees` for other values;
-//! `maelstrom` for
-//! Maelstrom's.
+//! Read next: [`ALL`] for the workloads; `keys` for the key of an operation; `recipes` for workloads that
+//! draw each operation independently; `set`, `multi_key`, `guarded`, `transactions`, `bank` and `watch` for
+//! the others; `read_share` for `--read-share`; `jobs` and `long_fork` for workloads that use the functions
+//! of another workload; `single_object` for systems without keys; `decrees` for system-specific decree
+//! values; `maelstrom` for Maelstrom's workloads.
 
 mod bank;
 mod choice;
@@ -69,11 +68,11 @@ pub struct PlannedOperation {
     pub f: &'static str,
     pub key: u64,
     pub argument: Argument,
-    /// Whether a client whose last operation was not *ok* uses that operation's key instead. This
-    /// touches again what a fault may have left half done.
+    /// Whether a client whose last operation was not *ok* uses that operation's key instead. This revisits an
+    /// update that a fault may have left half done.
     pub retries_key: bool,
-    /// Whether to use the key of the latest acknowledged update of any client instead. All nodes
-    /// must now return that update, so the best time to ask is before a stale node hears of it.
+    /// Whether to use the key of the latest acknowledged update of any client instead. All nodes must now
+    /// return that update, so the best time to read is before a stale node receives it.
     pub follows_update: bool,
 }
 
@@ -92,7 +91,7 @@ impl PlannedOperation {
     /// Draws whether the operation may move to another key.
     fn movable(mut self, rng: &mut ChaCha8Rng) -> Self {
         self.retries_key = rng.random_bool(RETRIES_KEY);
-        // `contains` asks for an element of its own set.
+        // The element of a `contains` belongs to its planned key.
         self.follows_update = !self.is_update() && self.f != "contains" && rng.random_bool(FOLLOWS_UPDATE);
         self
     }
@@ -120,13 +119,13 @@ pub fn is_update(f: &str, argument: &Value) -> bool {
 pub enum Argument {
     /// A value; null if the function has no argument.
     Fixed(Value),
-    /// Compare-and-set from the value that the client last saw to this one: `[seen, new]`. A client
-    /// that has seen none reads instead.
+    /// Compare-and-set from the value that the client last saw to this value: `[seen, new]`. A client that
+    /// has seen no value reads instead.
     Replace(Value),
     /// A new owner name for a lock. A client that holds a lock, or may hold one, releases it
     /// instead.
     Owner,
-    /// The latest revision that any client has seen, or that of the latest deletion.
+    /// The latest revision that any client has seen, or the revision of the latest deletion.
     Revision { is_deletion: bool },
 }
 
@@ -144,14 +143,14 @@ pub struct FinalOps {
 /// Repetition of a final operation.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Repeat {
-    /// Perform it once.
+    /// Perform the operation once.
     Never,
-    /// Perform it twice: `acquire` becomes `release`.
+    /// Perform the operation twice; the second `acquire` becomes a `release`.
     Once,
-    /// Repeat it until its result is empty.
+    /// Repeat the operation until its result is empty.
     UntilEmpty,
-    /// Perform the other operation first, then repeat until the result stays empty for a while.
-    /// Start over after a failure.
+    /// Perform the given operation first, then repeat the final operation until its result stays empty for a
+    /// while. Start over after a failure.
     UntilDrained(Box<PlannedOperation>),
 }
 
@@ -198,8 +197,8 @@ pub trait Workload: Send + Sync {
         (repeat == Repeat::Never && !operation.is_update()).then_some(operation)
     }
 
-    /// An update instead of the operation with this number, on the same key; `None` if the workload
-    /// cannot replace its reads.
+    /// An update that replaces the operation with this number, on the same key; `None` if the workload cannot
+    /// replace its reads.
     fn update(&self, _number: u64) -> Option<PlannedOperation> {
         None
     }
@@ -238,11 +237,11 @@ pub struct WorkloadOptions<'a> {
 pub struct TransactionLimits {
     /// Maximum number of steps.
     pub length: u32,
-    /// About the number of writes to the keys that are in use longest.
+    /// Approximate number of writes to the longest-lived keys.
     pub writes_per_key: u32,
     /// Whether a transaction may write a key several times.
     pub rewrites: bool,
-    /// Requested share of reads among the steps. By default it is about a half.
+    /// Requested share of reads among the steps. The default is about half.
     pub read_share: Option<f64>,
 }
 
@@ -257,8 +256,8 @@ impl Default for TransactionLimits {
     }
 }
 
-/// All workloads with functions of their own; see [`Kind::every`] for the others. The default of a
-/// system is the first one that it supports.
+/// All workloads that define their own functions; see [`Kind::every`] for the others. A system's default
+/// workload is the first that it supports.
 pub const ALL: [Kind; 16] = [
     Kind {
         name: "decree",
@@ -407,7 +406,7 @@ pub const ALL: [Kind; 16] = [
 ];
 
 impl Kind {
-    /// All kinds, including those that use the functions of another workload.
+    /// All kinds, including workloads that use the functions of another workload.
     pub fn every() -> impl Iterator<Item = &'static Kind> {
         ALL.iter().chain(&JOBS).chain([&LONG_FORK])
     }
@@ -419,7 +418,7 @@ impl Kind {
         Kind::every().find(|kind| kind.name == name)
     }
 
-    /// Whether the workload is checked at an isolation level of choice.
+    /// Whether the workload is checked at a configurable isolation level.
     pub fn has_isolation(&self) -> bool {
         matches!(self.model, Model::ListAppend | Model::RwRegister)
     }

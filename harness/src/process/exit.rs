@@ -1,8 +1,7 @@
 //! Exit codes.
 //!
-//! 1 always means that a violation was found, and nothing else exits with 1. clap's code for
-//! invalid arguments (2) is mapped because 2 means *unknown* here, and so is Rust's code for a
-//! panic (101).
+//! 1 always means that a violation was found, and nothing else exits with 1. clap's code for invalid
+//! arguments (2) is remapped, because 2 means *unknown* here. Rust's code for a panic (101) is remapped too.
 
 use std::process::ExitCode;
 
@@ -27,7 +26,8 @@ pub fn install_panic_hook() {
     }));
 }
 
-/// The exit code of several runs that the user may have stopped. Nothing hides a violation.
+/// The exit code of several runs that the user may have stopped. A violation takes precedence over the stop
+/// signal.
 pub fn or_stopped(code: u8, stop_code: Option<u8>) -> u8 {
     match code {
         INVALID => INVALID,
@@ -35,7 +35,8 @@ pub fn or_stopped(code: u8, stop_code: Option<u8>) -> u8 {
     }
 }
 
-/// The exit code of the process inside the sandbox. If a signal killed it, prints the `error` about that.
+/// The exit code of the process inside the sandbox. If a signal killed it, prints the message that `error`
+/// returns for that signal.
 pub fn of_sandbox(exit_code: i32, error: impl FnOnce(u8) -> String) -> u8 {
     match u8::try_from(exit_code).unwrap_or(ERROR) {
         code @ (..=128 | INTERRUPTED | TERMINATED | BAD_ARGUMENTS | ERROR) => code,
@@ -46,7 +47,8 @@ pub fn of_sandbox(exit_code: i32, error: impl FnOnce(u8) -> String) -> u8 {
     }
 }
 
-/// The exit code of a process that a run has started, such as a node. Its error goes to its log as it is.
+/// The exit code of a process that a run has started, such as a node. An error is written to its log without
+/// a prefix.
 pub fn of_service(ended: Result<(), impl std::fmt::Display>) -> ExitCode {
     let Err(error) = ended else {
         return ExitCode::SUCCESS;
@@ -65,8 +67,8 @@ pub fn with_expectations(code: u8, expect_invalid: bool, unknown_passes: bool) -
     }
 }
 
-/// Runs a command and turns a panic into [`ERROR`]. The stack unwinds as usual, which stops nodes
-/// and heals faults. A panic on another thread counts when that thread is joined.
+/// Runs a command and turns a panic into [`ERROR`]. The stack unwinds as usual, which stops nodes and heals
+/// faults. A panic on another thread is caught when that thread is joined.
 pub fn catch_panics(body: impl FnOnce() -> ExitCode + std::panic::UnwindSafe) -> ExitCode {
     std::panic::catch_unwind(body).unwrap_or_else(|_| {
         crate::process::terminal::restore();

@@ -1,6 +1,6 @@
-//! Redaction of what this process prints or logs: stderr, the display, `harness.log` and events.
+//! Redacts secrets from this process's output: stderr, the display, `harness.log` and events.
 //!
-//! The crate `results` redacts the documents of a run. A process works on one run or campaign, so one
+//! The crate `results` redacts the documents of a run. A process works on one run or campaign, so one regular
 //! expression is enough.
 
 use results::Redaction;
@@ -20,7 +20,7 @@ pub fn apply(text: &str) -> Cow<'_, str> {
     REDACTION.get().unwrap_or(&Redaction::default()).apply(text)
 }
 
-/// Returns a stored command line for readers.
+/// Returns a stored command line with its secrets redacted.
 pub fn arguments(argv: &[String]) -> Vec<String> {
     Redaction::of_arguments(argv).arguments(argv)
 }

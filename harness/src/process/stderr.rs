@@ -1,7 +1,7 @@
 //! `eprint!` and `eprintln!` that redact secrets and never panic, for the whole program.
 //!
-//! The standard macros panic once nobody reads stderr any more, as after `2>&1 | head` or when the
-//! terminal closes during a run. These ignore such errors.
+//! The standard macros panic once stderr is closed, for example after `2>&1 | head` or when the terminal
+//! closes during a run. These macros ignore such errors.
 
 macro_rules! eprint {
     ($($arguments:tt)*) => {{

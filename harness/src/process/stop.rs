@@ -1,7 +1,7 @@
 //! Ctrl-C and other stop signals, for commands that start processes.
 //!
-//! The first signal asks the command to finish, the second ends it at once. Its processes end with
-//! it either way. Runs have their own handling: `run::interrupt`.
+//! The first signal asks the command to finish, and the second ends it immediately. Its child processes end
+//! with it either way. Runs handle signals separately, in `run::interrupt`.
 
 use crate::process::exit;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -45,7 +45,8 @@ impl Stop {
 pub struct StopSignals {
     interrupt: Signal,
     terminate: Signal,
-    /// The terminal has closed. `nohup` makes a program ignore this signal, which a handler would undo.
+    /// SIGHUP, sent when the terminal closes. `None` under `nohup`, which makes the program ignore this
+    /// signal; a handler would undo that.
     hang_up: Option<Signal>,
 }
 
@@ -63,7 +64,7 @@ impl StopSignals {
         })
     }
 
-    /// Waits for the next signal, and returns the exit code of a command that it stops.
+    /// Waits for the next signal, and returns the corresponding exit code.
     pub async fn next_exit_code(&mut self) -> u8 {
         let hang_up = async { self.hang_up.as_mut()?.recv().await };
         tokio::select! {

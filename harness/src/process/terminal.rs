@@ -36,11 +36,11 @@ pub fn save() {
     *lock(&SAVED) = read_state();
 }
 
-/// Lets this thread, and all threads and processes that it starts, write to the terminal and
-/// restore it from the background, also with `stty tostop`.
+/// Lets this thread, and all threads and processes that it starts, write to the terminal and restore it from
+/// the background, even with `stty tostop`.
 pub fn allow_background() {
     let signals: SigSet = [Signal::SIGTTOU].into_iter().collect();
-    // It can only fail for a signal that does not exist.
+    // This fails only for a signal that does not exist.
     let _ = signals.thread_block();
 }
 
@@ -52,8 +52,8 @@ fn read_state() -> Option<SavedState> {
     Some(SavedState { foreground, modes })
 }
 
-/// Delivers single key presses to this process, without echo. Returns false without a terminal in
-/// whose foreground the run started.
+/// Delivers single key presses to this process, without echo. Returns false unless the run started in the
+/// foreground of a terminal.
 pub fn capture_keys() -> bool {
     let Some(mut modes) = lock(&SAVED).as_ref().map(|state| state.modes.clone()) else {
         return false;
@@ -67,22 +67,22 @@ pub fn capture_keys() -> bool {
     is_captured
 }
 
-/// Restores the saved state. Does nothing without one, or if another job now uses the terminal.
+/// Restores the saved state. Does nothing if no state was saved, or if another job now uses the terminal.
 pub fn restore() {
     let saved = lock(&SAVED);
     let Some(saved) = saved.as_ref() else { return };
     let is_ours = match sandbox::is_inside() {
-        // Only the process outside can restore the foreground group, whose number differs in here.
+        // Only the process outside the sandbox can restore the foreground group, whose ID differs inside.
         true => IS_CAPTURED.load(Ordering::Acquire),
         false => is_available() && tcsetpgrp(stdin(), saved.foreground).is_ok(),
     };
     if is_ours {
-        // A terminal that has closed needs no modes.
+        // This fails only if the terminal has closed.
         let _ = tcsetattr(stdin(), SetArg::TCSANOW, &saved.modes);
     }
 }
 
-/// Whether the foreground group is this process's, or that of a run in the sandbox that has ended.
+/// Whether the foreground group belongs to this process, or to a sandboxed run that has ended.
 fn is_available() -> bool {
     tcgetpgrp(stdin()).is_ok_and(|group| group == getpgrp() || killpg(group, None) == Err(Errno::ESRCH))
 }

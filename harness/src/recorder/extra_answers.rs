@@ -1,4 +1,4 @@
-//! Records which answers may belong to earlier requests, because the system has sent an extra one.
+//! Records which responses may belong to earlier requests, because the system has sent an extra response.
 
 use super::Recorder;
 use crate::process::mutex::lock;
@@ -7,17 +7,18 @@ use nemesis::Journal;
 use std::collections::BTreeMap;
 use std::time::Instant;
 
-/// What is known about extra answers in a run.
+/// The state of extra-response tracking in a run.
 #[derive(Debug, Default)]
 pub(super) struct ExtraAnswers {
     is_any_seen: bool,
-    /// Until the first one: by client, the earliest time since which its answers are in doubt.
+    /// For each client, the earliest time since which its responses are unreliable. Collected only until the
+    /// first extra response.
     doubts: BTreeMap<u64, Instant>,
 }
 
 impl Recorder {
-    /// Records that a client had an extra answer, so that its answers since then may belong to earlier
-    /// requests. So may all answers that were in doubt.
+    /// Records that a client received an extra response, so that its responses since `since` may belong to
+    /// earlier requests. The same then applies to all responses that were marked unreliable.
     pub fn note_extra_answer(&self, client: u64, since: Instant) {
         let doubts = {
             let known = &mut lock(&self.state).extra_answers;
@@ -29,8 +30,8 @@ impl Recorder {
         }
     }
 
-    /// Takes note of a connection that ended before an extra answer could show. That is recorded only
-    /// if any client has one, earlier or later.
+    /// Marks the responses of a connection that ended before an extra response could be detected. The history
+    /// records this only if some client receives an extra response, earlier or later.
     pub fn doubt_answers(&self, client: u64, since: Instant) {
         let mut state = lock(&self.state);
         if state.extra_answers.is_any_seen {
@@ -41,7 +42,7 @@ impl Recorder {
         *earliest = since.min(*earliest);
     }
 
-    /// Whether any client has had an extra answer.
+    /// Whether any client has received an extra response.
     pub fn has_extra_answers(&self) -> bool {
         lock(&self.state).extra_answers.is_any_seen
     }

@@ -1,6 +1,6 @@
-//! Records subscriptions, and remembers which revisions exist.
+//! Records subscriptions, and tracks which revisions exist.
 //!
-//! Subscriptions do not count as operations on the display: they last for many of them.
+//! Subscriptions do not count as operations on the display, because each spans many operations.
 
 use super::{Recorder, invocation};
 use crate::process::mutex::lock;
@@ -15,22 +15,22 @@ const WATCH: &str = "watch";
 /// The latest revisions that any client has seen.
 #[derive(Clone, Debug, Default)]
 pub struct Revisions {
-    /// That of the latest change, or a later one that a read has seen.
+    /// The revision of the latest change, or a later revision that a read has seen.
     pub latest: u64,
-    /// That of the latest change of any key.
+    /// The revision of the latest change to any key.
     pub changed: u64,
-    /// That of the latest change of each key.
+    /// The revision of the latest change to each key.
     pub by_key: HashMap<u64, u64>,
-    /// That of the latest deletion.
+    /// The revision of the latest deletion.
     pub deleted: u64,
     /// The key that changed last.
     pub last_key: Option<u64>,
-    /// The oldest revision that the system still has, as far as clients have compacted it.
+    /// The highest revision that clients have compacted to, which is the oldest that the system still has.
     pub compacted: u64,
 }
 
 impl Revisions {
-    /// The latest change of a key, or of any.
+    /// The revision of the latest change to `key`, or to any key if it is `None`.
     pub fn of(&self, key: Option<u64>) -> u64 {
         match key {
             Some(key) => self.by_key.get(&key).copied().unwrap_or(0),
@@ -84,12 +84,13 @@ impl Recorder {
         lock(&self.state).revisions.clone()
     }
 
-    /// The latest change of a key, or of any; 0 before the first one.
+    /// The revision of the latest change to `key`, or to any key if it is `None`; 0 before the first change.
     pub fn latest_change(&self, key: Option<u64>) -> u64 {
         lock(&self.state).revisions.of(key)
     }
 
-    /// The latest revision that any client has seen, or that of the latest deletion; 0 before the first one.
+    /// The latest revision that any client has seen, or the revision of the latest deletion; 0 if there is
+    /// none yet.
     pub fn latest_revision(&self, is_deletion: bool) -> u64 {
         let revisions = &lock(&self.state).revisions;
         match is_deletion {
@@ -98,15 +99,15 @@ impl Recorder {
         }
     }
 
-    /// Records the beginning of a subscription. Must be called before the first byte of the request
-    /// leaves. `key` is `None` for all keys, and `from` is 0 for changes from now on.
+    /// Records the start of a subscription. Must be called before the first byte of the request is sent.
+    /// `key` is `None` for all keys, and `from` is 0 for changes from now on.
     pub fn subscribe(&self, process: u64, key: Option<u64>, from: u64, node: &str) -> PendingSubscription {
         let mut event = invocation(process, WATCH, key, json!({ "from": from }), node);
         self.write_now(&mut lock(&self.state), &mut event);
         PendingSubscription { invocation: event }
     }
 
-    /// Records events that came in one message.
+    /// Records events that arrived in one message.
     pub fn received(&self, subscription: &PendingSubscription, events: Vec<ReceivedEvent>) {
         let Event { process, ref key, .. } = subscription.invocation;
         let mut state = lock(&self.state);

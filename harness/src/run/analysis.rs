@@ -23,7 +23,7 @@ use std::time::Duration;
 /// A checked history with its results.
 pub struct RunAnalysis {
     pub results: Results,
-    /// The options of the run, if the history is that of a stored run.
+    /// The options of the run, if the history belongs to a stored run.
     pub info: Option<RunInfo>,
     /// Directory of the run, if the results are in it.
     pub directory: Option<String>,
@@ -33,8 +33,7 @@ pub struct RunAnalysis {
     checker_settings: checker::Settings,
 }
 
-/// Completes the settings of the checker for a history. Without others, these are those of every check
-/// of the harness.
+/// Completes the checker settings for a history, with the defaults that every check of the harness uses.
 pub fn complete_settings(mut settings: checker::Settings, history: &History) -> checker::Settings {
     settings.holds_end_with_release = true;
     settings.promises = settings.promises.or(history.promises.clone());
@@ -45,7 +44,7 @@ pub fn complete_settings(mut settings: checker::Settings, history: &History) -> 
     settings
 }
 
-/// Refuses promises that the model has no use for.
+/// Rejects promises that do not apply to the model.
 fn check_promises(promises: &Promises, model: Model) -> Result<()> {
     let is_lock = matches!(
         model,
@@ -77,7 +76,7 @@ pub fn check_again(directory: &RunDir) -> Result<RunAnalysis> {
     check_run(directory, &settings, directory.writer(), &Watch::default())
 }
 
-/// Checks the history of a stored run. `writer` tells whether the run is still in progress.
+/// Checks the history of a stored run. `writer` indicates whether the run is still in progress.
 pub fn check_run(
     directory: &RunDir,
     settings: &CheckSettings,
@@ -190,7 +189,7 @@ fn check(
     }
     let mut settings = complete_settings(settings, &history);
     settings.isolation = question.isolation.unwrap_or(settings.isolation);
-    // The evidence rules read them from the history.
+    // The evidence rules read the promises from the history.
     history.promises.at_most_once = settings.promises.at_most_once;
     let mut analysis = settings.check_watched(&history, model, watch);
     if analysis.is_err()
@@ -231,8 +230,7 @@ fn check(
     })
 }
 
-/// The model in the header, or without a header the only one that has all operations of the
-/// history.
+/// The model in the header, or without a header the only model that supports all operations of the history.
 fn model_of_history(history: &History) -> Result<Model> {
     if let Some(header) = &history.header {
         return crate::plan::config::parse_model(&header.model).map_err(anyhow::Error::msg);
@@ -265,7 +263,7 @@ fn model_of_history(history: &History) -> Result<Model> {
     }
 }
 
-/// Adds a remedy or a place to an error of the checker.
+/// Adds a fix or a location to an error of the checker.
 fn explain_check_error(history: &History, error: CheckError) -> anyhow::Error {
     match &error {
         CheckError::UnknownFunction { f, .. } => {
@@ -284,8 +282,8 @@ fn explain_check_error(history: &History, error: CheckError) -> anyhow::Error {
     }
 }
 
-/// Refuses a foreign history whose lines are not in the order of their times, if the verdict
-/// depends on which of the two is right. Returns a remark if the time limit left that open.
+/// Rejects a foreign history whose line order differs from its time order, if the verdict depends on which
+/// order is right. Returns a remark if the time limit prevented that comparison.
 fn refuse_ambiguous_order(
     history: &History,
     model: Model,
@@ -354,8 +352,8 @@ impl RunAnalysis {
         Ok(())
     }
 
-    /// Saves everything, or prints why that is impossible. A full or read-only disk does not cost
-    /// the verdict, but the results then no longer refer to files.
+    /// Saves everything, or prints why that failed. The verdict survives a full or read-only disk, but the
+    /// results then no longer refer to files.
     pub fn save_or_warn(&mut self, store: &Store, directory: &RunDir) {
         if let Err(error) = self.save(store, directory) {
             crate::ui::log::println_always(&format!(
@@ -366,7 +364,7 @@ impl RunAnalysis {
         }
     }
 
-    /// Leaves the stored verdict of the run as it is, because this one answers another question.
+    /// Keeps the run's stored verdict, because this analysis used a different model or different promises.
     pub fn leave_unsaved(&mut self) {
         self.forget_files();
         let remark =
@@ -402,7 +400,7 @@ impl RunAnalysis {
         results::export::write_perfetto(&self.exported(directory, &redaction), out)
     }
 
-    /// A bug report for the makers of the system. `None` if nothing is wrong.
+    /// A bug report for the system's maintainers. `None` if nothing is wrong.
     pub fn issue(&self, directory: Option<&Path>, repetition: &Repetition) -> Option<String> {
         let redaction = RunInfo::redaction_of(self.info.as_ref());
         results::export::issue(&self.exported(directory, &redaction), &self.results, repetition)
@@ -426,11 +424,11 @@ impl RunAnalysis {
     fn write_proof(&self, directory: &RunDir) -> Result<()> {
         let is_valid = self.analysis.violations.is_empty();
         if self.analysis.verdict == Verdict::Unknown {
-            // The search has no time limit here, and would continue where the check gave up.
+            // The search for a witness has no time limit, and would continue where the check gave up.
             return Ok(());
         }
         if self.analysis.model.has_anomalies() && is_valid {
-            // No order proves the absence of anomalies.
+            // No single order proves the absence of anomalies.
             return Ok(());
         }
         let name = match is_valid {
@@ -470,8 +468,8 @@ impl RunAnalysis {
         Ok(())
     }
 
-    /// Writes the first violation as a history of its own: its core operations, and the updates
-    /// that could explain their results.
+    /// Writes the first violation as a standalone history: its core operations, and the updates that could
+    /// explain their results.
     fn write_counterexample(&self, out: &mut impl Write) -> std::io::Result<()> {
         let violation = &self.analysis.violations[0];
         let events = self

@@ -1,16 +1,15 @@
 //! A client of one node, which performs one operation at a time.
 //!
-//! The outcome is *ok* if the response confirms the operation. It is *fail* only if the operation
-//! certainly had no effect: the connection was refused, or the response reports it. Everything else
-//! is *info* (unknown), because a wrong *fail* makes the verdict wrong. After *info* the client
-//! continues under a new process number: its old operation may still take effect.
+//! The outcome is *ok* if the response confirms the operation. It is *fail* only if the operation certainly
+//! had no effect: the connection was refused, or the response says so. Everything else is *info* (unknown),
+//! because a wrong *fail* makes the verdict wrong. After *info* the client continues under a new process
+//! number, because its old operation may still take effect.
 //!
 //! Read next: `http`, `resp`, `sql`, `text`, `messages` and `program` for the protocols; `decree` for rounds;
-//! `lock` and `job` for
-//! clients that hold locks; `recorded` for results in the history, and `steps` for those of transactions;
-//! `subscription` for streams of events; `deadline` for time limits; `usage` for connections with more
-//! answers than requests; `switch` for faults of clients; `update_gate` for faults that wait for updates;
-//! `backlog` for messages on their way; `exchange` for recording what went over the wire.
+//! `lock` and `job` for clients that hold locks; `recorded` for results in the history, and `steps` for
+//! transaction results; `subscription` for event streams; `deadline` for time limits; `usage` for connections
+//! with more responses than requests; `switch` for client faults; `update_gate` for faults that wait for
+//! updates; `backlog` for undelivered queue messages; `exchange` for recording the bytes on the wire.
 
 mod backlog;
 mod deadline;
@@ -73,10 +72,10 @@ use switch::ClientSwitch;
 use text::TextCall;
 use usage::{ClientHandle, LAST_ANSWER_MAX};
 
-/// Maximum number of keys of which a client remembers the last value.
+/// Maximum number of keys for which a client remembers the last value.
 const LAST_VALUES_MAX: usize = 1024;
-/// Number of the last request. All clients share it, because a server that remembers requests must
-/// not take a new one for a repetition.
+/// Number of the last request. All clients share the counter, so that a server that deduplicates requests
+/// never mistakes a new request for a retry.
 static LAST_REQUEST: AtomicU64 = AtomicU64::new(0);
 
 /// A client of one node.
@@ -87,7 +86,7 @@ pub struct Client {
     process: u64,
     connection: Connection,
     tap: Tap,
-    /// The last value that this client saw of each key, for compare-and-set.
+    /// The last value that this client saw for each key, for compare-and-set.
     last_values: HashMap<u64, Value>,
     /// The lock that this client holds, or may hold.
     held_lock: Option<HeldLock>,
@@ -96,9 +95,10 @@ pub struct Client {
     last_result_is_empty: bool,
     last_was_update: bool,
     switch: Arc<ClientSwitch>,
-    /// How often the client had lost everything when it began its last operation.
+    /// How often the client had lost its state, by a kill or a program exit, when it began its last
+    /// operation.
     ends: u64,
-    /// Whether its job, or the last one, has added its one. This remains known if the client is killed.
+    /// Whether the current or last job has written its increment. This flag survives a kill of the client.
     has_job_written: bool,
 }
 
@@ -110,8 +110,8 @@ struct Request {
 }
 
 impl Request {
-    /// A compare-and-set from the `last` value that the client saw to a `new` one, or a read if it has
-    /// seen none.
+    /// A compare-and-set from the `last` value that the client saw to a `new` value, or a read if the client
+    /// has seen none.
     fn replace(f: &'static str, key: u64, new: &Value, last: Option<&Value>) -> Request {
         let (f, argument) = match last {
             Some(last) => (f, json!([last, new])),
@@ -132,7 +132,7 @@ enum Connection {
     Sql(SqlConnection),
     Program(Box<ProgramConnection>),
     Messages(MessageConnection),
-    /// Each operation has its own socket or process.
+    /// Each operation uses a new socket or process.
     Text,
 }
 
@@ -146,7 +146,7 @@ struct Outcome {
     failure: Failure,
     /// Whether a release failed because the lock was no longer held.
     is_expired: bool,
-    /// Whether the broker announced that it had delivered this message before.
+    /// Whether the broker marked this message as redelivered.
     is_redelivery: bool,
     /// The revision that the operation created or saw.
     revision: Option<u64>,
@@ -226,15 +226,15 @@ pub struct ClientSpec {
     /// Directory of the system's descriptor.
     pub descriptor_dir: String,
     pub workload: String,
-    /// Whether to record what goes over the wire, for [`Client::exchange`].
+    /// Whether to record the bytes on the wire, for [`Client::exchange`].
     pub keeps_exchanges: bool,
-    /// Receives the messages that queues confirm.
+    /// Tracks the messages that queues have acknowledged but not delivered.
     pub backlog: Arc<Backlog>,
-    /// Shared numbers for clients that do jobs under a lock.
+    /// Shared counters for clients that run jobs under a lock.
     pub resources: Option<Arc<Resources>>,
-    /// The model that results have to fit. Without one, all are recorded as they are.
+    /// The model that results have to fit. Without a model, all results are recorded unchanged.
     pub model: Option<Model>,
-    /// The difference between the keys in the history and those that are sent.
+    /// The offset between the keys in the history and the keys in requests.
     pub keys: KeyShift,
     /// Set if the workload has decrees.
     pub decrees: Option<Arc<DecreeResults>>,
@@ -254,7 +254,8 @@ impl ClientSpec {
 }
 
 impl Client {
-    /// Creates client `number` for the node at `ip`. `asking` connects it to a network of messages.
+    /// Creates client `number` for the node at `ip`. `asking` connects the client to a Maelstrom message
+    /// network.
     pub fn new(
         number: u64,
         node: &str,
@@ -305,13 +306,13 @@ impl Client {
         self.switch.number
     }
 
-    /// The name of the node at which it is.
+    /// The name of the node that the client currently uses.
     pub fn node(&self) -> &str {
         &self.node
     }
 
-    /// Whether [`Client::move_to`] has an effect. A client program stays at its node, because it would
-    /// have to start again.
+    /// Whether [`Client::move_to`] has an effect. A client program stays at its node, because moving would
+    /// require a restart.
     pub fn can_move(&self) -> bool {
         matches!(
             self.connection,
@@ -326,16 +327,16 @@ impl Client {
         }
         // An HTTP client has a connection for each address.
         if !matches!(self.connection, Connection::Http(_)) {
-            // Without a time to wait, this ends at once.
+            // With a zero wait, the future completes immediately.
             let _ = self.close(Duration::ZERO).now_or_never();
         }
         node.clone_into(&mut self.node);
         ip.clone_into(&mut self.ip);
     }
 
-    /// Closes the connection at the end of a run, and notes whether it had more answers than requests.
+    /// Closes the connection at the end of a run, and records whether it had more responses than requests.
     pub async fn end(&mut self) {
-        // Only a system that is known to send extra answers is worth the whole timeout.
+        // Wait for the whole timeout only if the system is known to send extra responses.
         let wait = match self.spec.recorder.has_extra_answers() {
             true => self.spec.timeout.max(LAST_ANSWER_MAX),
             false => LAST_ANSWER_MAX,
@@ -348,7 +349,7 @@ impl Client {
             Connection::Http(connection) => connection.close(wait).await,
             Connection::Resp(connection) => connection.close(wait).await,
             Connection::Sql(connection) => connection.close(wait).await,
-            // Their answers name the request.
+            // Their responses cannot be matched to the wrong request.
             Connection::Program(_) | Connection::Messages(_) | Connection::Text => {}
         }
     }
@@ -373,7 +374,7 @@ impl Client {
         self.last_was_update
     }
 
-    /// What the last operation sent and received, if [`ClientSpec::keeps_exchanges`] is set.
+    /// The data that the last operation sent and received, if [`ClientSpec::keeps_exchanges`] is set.
     pub fn exchange(&self) -> Option<&Exchange> {
         self.tap.exchange()
     }
@@ -393,7 +394,7 @@ impl Client {
         let opened = self.open().await;
         let ends = self.switch.ends();
         if ends != self.ends {
-            // The client was killed. It starts again with nothing.
+            // The client was killed, so it restarts without state.
             self.ends = ends;
             self.held_lock = None;
             self.last_values.clear();
@@ -436,7 +437,7 @@ impl Client {
         let message = if f == "enqueue" { argument } else { &value };
         self.spec.backlog.complete(f, key, kind, message);
         if kind == EventType::Ok && self.spec.operations.has("cas") {
-            // The result of an update may be a mere acknowledgement.
+            // The result of an update may be just an acknowledgement, so remember its argument.
             self.remember_value(f, key, if argument.is_null() { &value } else { argument });
         }
         self.spec.recorder.complete(pending, kind, value, error);
@@ -446,8 +447,8 @@ impl Client {
         kind
     }
 
-    /// Sends an operation, or does a job. A client that is paused notices the response when it goes
-    /// on; one that is killed never does.
+    /// Sends an operation, or runs a job. A paused client sees the response when it resumes; a killed client
+    /// never does.
     async fn send_unless_killed(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
         let (switch, ends) = (Arc::clone(&self.switch), self.ends);
         let (resources, decrees) = (self.spec.resources.clone(), self.spec.decrees.clone());
@@ -485,7 +486,7 @@ impl Client {
             request: keys.key(LAST_REQUEST.fetch_add(1, Ordering::Relaxed) + 1),
         };
         let tap = &mut self.tap;
-        // An error is the outcome of a request without an answer.
+        // `Err` holds the outcome of a request that got no response.
         let answered = match (&mut self.connection, &*self.spec.operations) {
             (Connection::Http(connection), Operations::Http(operations)) => {
                 connection.send(&operations[f], &variables, tap).await
@@ -521,8 +522,8 @@ impl Client {
         outcome
     }
 
-    /// Determines what depends on earlier results: the old value of a compare-and-set, and the lock
-    /// to release.
+    /// Fills in the arguments that depend on earlier results: the old value of a compare-and-set, and the
+    /// lock to release.
     fn resolve(&mut self, operation: &PlannedOperation) -> Request {
         let PlannedOperation { f, key, .. } = *operation;
         let request = |f, argument| Request { f, key, argument };

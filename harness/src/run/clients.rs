@@ -21,12 +21,12 @@ use std::time::{Duration, Instant};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-/// Time limit of the setup operations. The rest of them is skipped.
+/// Time limit of the setup operations. Any that remain are skipped.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(20);
 /// Pause between two probes of a node that is recovering.
 const PROBE_PAUSE: Duration = Duration::from_millis(20);
 
-/// What the clients of a run share. `dir` is for client programs.
+/// The options shared by all clients of a run. `dir` is for client programs.
 pub fn spec(plan: &Plan, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>, dir: PathBuf) -> ClientSpec {
     let has_jobs = workload::JOBS.iter().any(|kind| kind.name == plan.kind.name);
     let work = plan.config.hold.unwrap_or(workload::jobs::WORK);
@@ -62,14 +62,14 @@ pub fn create(plan: &Plan, cluster: &Cluster, spec: &ClientSpec) -> Result<Vec<C
     }
     let client = |number: usize| {
         let node = &plan.servers[number % plan.servers.len()];
-        // Client 0 of a network of messages is the harness itself.
+        // Client 0 of a message network is the harness itself.
         let asking = cluster.network().asking(number as u64 + 1);
         Client::new(number as u64, node, &cluster.ip(node).to_string(), asking, spec)
     };
     (0..plan.clients).map(client).collect()
 }
 
-/// Runs a task for each client, all at once. Returns the clients in their order.
+/// Runs a task for each client concurrently. Returns the clients in their original order.
 pub async fn run_each<F, T>(clients: Vec<Client>, mut task: F) -> Vec<Client>
 where
     F: FnMut(usize, Client) -> T,
@@ -85,8 +85,8 @@ where
     clients.into_iter().map(|(_, client)| client).collect()
 }
 
-/// Performs the setup operations of the workload until `stop` becomes true. Failed operations are
-/// not repeated; the history shows them.
+/// Performs the setup operations of the workload until `stop` becomes true. Failed operations are not
+/// retried; the history shows them.
 pub async fn run_setup_ops(clients: Vec<Client>, plan: &Plan, stop: &watch::Sender<bool>) -> Vec<Client> {
     let operations = Arc::new(plan.workload.setup_ops());
     let (count, deadline) = (clients.len(), Instant::now() + SETUP_TIMEOUT);
@@ -105,9 +105,9 @@ pub async fn run_setup_ops(clients: Vec<Client>, plan: &Plan, stop: &watch::Send
     .await
 }
 
-/// Waits until every node that has not crashed serves an operation, or any node if only the primary
-/// serves, and until some node serves an update: reads may succeed where updates do not. Gives up after
-/// the recovery time, or when the recorder has failed. `operations` is the number of operations so far.
+/// Waits until every node that has not crashed serves an operation (any node, if only the primary serves),
+/// and until some node serves an update, because reads may succeed while updates do not. Gives up after the
+/// recovery time, or when the recorder has failed. `operations` is the number of operations so far.
 pub async fn wait_for_recovery(
     clients: Vec<Client>,
     plan: &Plan,
@@ -120,16 +120,16 @@ pub async fn wait_for_recovery(
     let deadline = Instant::now() + failover + plan.config.recovery_time;
     let is_one_enough = plan.served_by() == ServedBy::Primary;
     let is_any_served = Arc::new(AtomicBool::new(false));
-    // Every client may have taken a number for an operation that it did not begin.
+    // Every client may have reserved a number for an operation that it did not start.
     let unused = recorder.operations() + plan.clients as u64;
-    // Eventually consistent nodes accept updates even alone.
+    // Eventually consistent nodes accept updates even when isolated.
     let needs_updates = !plan.kind.model.needs_final_reads();
     let updates = Arc::new(UpdateProbes::new(&plan.workload, unused, needs_updates));
     run_each(clients, |index, mut client| {
         let probe = plan.workload.probe(operations, index as u64);
         let (failed, is_any_served) = (recorder.failed(), Arc::clone(&is_any_served));
         let (workload, updates) = (Arc::clone(&plan.workload), Arc::clone(&updates));
-        // One client of each node.
+        // Only one client per node probes.
         let has_node = plan
             .servers
             .get(index)
@@ -165,7 +165,7 @@ async fn succeeds(client: &mut Client, operation: &PlannedOperation, workload: &
     if client.perform(operation).await != EventType::Ok {
         return false;
     }
-    // The final operations do not read an object that only a probe has changed.
+    // The final operations do not cover an object that only a probe has changed, so read it now.
     if operation.is_update()
         && let Some(read) = workload.read_only(operation.key)
     {
@@ -174,7 +174,7 @@ async fn succeeds(client: &mut Client, operation: &PlannedOperation, workload: &
     true
 }
 
-/// Updates that the main phase has not used, to find out whether the system still accepts any.
+/// Updates that the main phase has not used, to test whether the system still accepts updates.
 struct UpdateProbes {
     workload: Arc<dyn Workload>,
     /// The number of the next operation.
@@ -186,8 +186,8 @@ impl UpdateProbes {
     /// Number of operations among which to look for an update.
     const LOOK_AHEAD: usize = 32;
 
-    /// Probes that begin with the operation of this number, if they are needed at all. Some workloads
-    /// check with an update whether a node serves.
+    /// Creates probes that start at operation number `first`. They are unnecessary if the workload's regular
+    /// probe is already an update.
     fn new(workload: &Arc<dyn Workload>, first: u64, are_needed: bool) -> UpdateProbes {
         let are_needed = are_needed && !workload.probe(first, 0).is_update();
         UpdateProbes {
@@ -206,7 +206,7 @@ impl UpdateProbes {
             let number = self.next.fetch_add(1, Ordering::Relaxed);
             self.workload.operation(number)
         });
-        // A compare-and-set may fail by its condition.
+        // A compare-and-set may fail because of its condition.
         let is_plain = |operation: &PlannedOperation| matches!(operation.argument, Argument::Fixed(_));
         let update = operations.find(|operation| operation.is_update() && is_plain(operation));
         if update.is_none() {

@@ -1,9 +1,9 @@
-//! `--leave-db-running`: nodes that keep running after the run, and the local addresses that lead
-//! to them.
+//! `--leave-db-running`: nodes that keep running after the run, and the local ports that are forwarded to
+//! them.
 //!
-//! The nodes live in the namespaces of the run, which nothing outside can reach. So the harness
-//! opens listeners on loopback *before* it enters the sandbox, and forwards their connections to
-//! the nodes. Listeners, nodes and namespaces all end with the harness.
+//! The nodes live in the namespaces of the run, which are unreachable from outside. The harness therefore
+//! opens listeners on loopback *before* it enters the sandbox, and forwards their connections to the nodes.
+//! Listeners, nodes and namespaces all end with the harness.
 
 use super::disks::Disks;
 use crate::run::interrupt::Interrupt;
@@ -53,11 +53,11 @@ pub struct DetachedCluster {
 
     pub directory: RunDir,
     pub store: Store,
-    /// What happens to the nodes' disks when they stop.
+    /// How the nodes' disks are cleaned up when the nodes stop.
     pub disks: Disks,
 }
 
-/// A port of a node, and the address that leads to it from this machine.
+/// A port of a node, and the local address that is forwarded to it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Forward {
     port: u16,
@@ -68,7 +68,7 @@ impl DetachedCluster {
     /// Prints the addresses of the nodes, and stops the nodes when the user requests it.
     ///
     /// # Errors
-    /// When a connection cannot be forwarded. The nodes are stopped in this case too.
+    /// If a connection cannot be forwarded. The nodes are stopped in this case too.
     pub async fn run(self, forwards: Option<PortForwards>, mut interrupt: Interrupt) -> Result<()> {
         interrupt.set_run_finished();
         let description = self.start_forwards(forwards).await;
@@ -123,7 +123,7 @@ impl DetachedCluster {
         info.map_or(&[], |info| &info.ports)
     }
 
-    /// Ports at which a node accepts connections from others. Those in its descriptor come first.
+    /// Ports at which a node accepts outside connections. The ports in its descriptor come first.
     async fn open_ports(&self, node: &str) -> Vec<u16> {
         let (ip, named) = (IpAddr::V4(self.cluster.ip(node)), self.ports(node));
         let listening = self.cluster.listening(node).await;
@@ -166,8 +166,8 @@ impl DetachedCluster {
         ports.map(forward).collect()
     }
 
-    /// A command for the shell that sends the descriptor's readiness probe to a node, if there is
-    /// one.
+    /// A shell command that sends the descriptor's readiness probe to a node, if the probe has an equivalent
+    /// command.
     fn example(&self, node: &str, forwards: &[Forward]) -> Option<String> {
         let ip = self.cluster.ip(node);
         let words = match self.cluster.ready_probe(node) {
@@ -190,7 +190,7 @@ impl DetachedCluster {
                 let forward = forwards.iter().find(is_server)?;
                 protocols::sql::shell_command(url, forward.local, question)?
             }
-            // A program gets the addresses in the sandbox.
+            // A program would get the addresses inside the sandbox.
             ReadyProbe::Text { .. }
             | ReadyProbe::Program(_)
             | ReadyProbe::Exec(_)

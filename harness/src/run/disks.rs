@@ -1,6 +1,6 @@
-//! Cleanup of the nodes' disks after a run, also after a failed one.
+//! Cleans up the nodes' disks after a run, including a failed run.
 //!
-//! A run that was killed cannot tidy up, so the next one does it.
+//! A killed run cannot clean up, so the next run does it.
 
 use crate::plan::config::RunConfig;
 use results::store::RunLock;
@@ -12,9 +12,9 @@ use tokio::sync::oneshot;
 pub enum Disks {
     /// The data of a valid run explains nothing, and may be large.
     Delete,
-    /// It may explain a violation or an error.
+    /// The data may explain a violation or an error.
     Compress,
-    /// Whoever asks for the data wants to use it.
+    /// The user asked for the data, so it stays uncompressed and ready to use.
     Keep,
 }
 
@@ -28,8 +28,8 @@ impl Disks {
         }
     }
 
-    /// Deletes the disks of this run, or starts to compress them. The process ends after that, but the
-    /// verdict does not wait. Other processes see the run as in progress until then.
+    /// Deletes the disks of this run, or starts to compress them. The process waits for that before it exits,
+    /// but the verdict does not. Other processes see the run as in progress until then.
     pub async fn tidy(self, directory: RunDir, store: Store, lock: Option<RunLock>) {
         let (started, has_started) = oneshot::channel();
         tokio::task::spawn_blocking(move || {
@@ -43,8 +43,8 @@ impl Disks {
             drop(lock);
             store.compress_disks_of_killed_runs();
         });
-        // At its end, a runtime waits for blocking tasks that have started, but drops the others. On a
-        // busy machine, the disks stayed as large as they were.
+        // On shutdown, a runtime waits for blocking tasks that have started, but drops the others. Without
+        // this wait, a busy machine would leave the disks uncompressed.
         let _ = has_started.await;
     }
 }

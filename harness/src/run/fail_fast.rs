@@ -1,9 +1,8 @@
 //! `--fail-fast`: checks the history during the run, and stops the run at the first violation.
 //!
-//! The history so far is like that of a run that was killed: pending operations have an unknown
-//! outcome. Later events can only rule out more orders, so a violation in a prefix is also one in
-//! the whole history. This module only decides when to stop. The verdict still comes from the whole
-//! file.
+//! The history so far resembles the history of a killed run: pending operations have an unknown outcome.
+//! Later events can only rule out more orders, so a violation in a prefix is also a violation in the whole
+//! history. This module only decides when to stop. The verdict still comes from the whole file.
 
 use crate::recorder::Recorder;
 use crate::run::analysis::complete_settings;
@@ -118,7 +117,7 @@ fn check(file: &Path, model: Model) -> Result<Option<Finding>> {
     } else if let Some(crash) = crashes.iter().find(|crash| crash.is_bug) {
         (Some(crashes::CODE), format!("{}.", crash.sentence()))
     } else if let Some(sentence) = evidence::final_stall(&Coverage::new(&history).progress) {
-        // The system does not work although it could. The rest of the run would test nothing.
+        // The system makes no progress although it could. The rest of the run would test nothing.
         (None, sentence)
     } else {
         return Ok(None);

@@ -1,4 +1,4 @@
-//! The directory of a run in progress: what is written before the nodes start, and after they have stopped.
+//! The directory of a run in progress: the files written before the nodes start and after they have stopped.
 
 use super::analysis::RunAnalysis;
 use super::disks::Disks;
@@ -17,7 +17,7 @@ use std::time::Duration;
 use tokio::task::JoinHandle;
 
 const ID_ATTEMPTS_MAX: u32 = 10;
-/// Pause between two attempts. An id contains the second in which the run started.
+/// Pause between two attempts. A run ID contains the second in which the run started.
 const ID_PAUSE: Duration = Duration::from_millis(200);
 
 pub struct RunFiles {
@@ -71,12 +71,13 @@ impl RunFiles {
             .context("cannot write schedule.json")
     }
 
-    /// Replaces the schedule by the executed one, which also names the primary at the start of each fault.
+    /// Replaces the planned schedule with the executed schedule, which also names the primary at the start of
+    /// each fault.
     pub fn update_schedule(&self, executed: &Schedule) {
         warn_if_not_saved(self.directory.write_json("schedule.json", executed));
     }
 
-    /// Adds what is known only after the experiment to the options.
+    /// Adds the data that is known only after the experiment to `options.json`.
     pub async fn complete(&mut self, measurements: Measurements, site: &Site, recording: Option<&Recording>) {
         let info = &mut self.info;
         info.environment.load_max = measurements.load.stop();

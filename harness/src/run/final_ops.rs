@@ -1,11 +1,11 @@
-//! The final operations: every key is read through every node after all faults have healed. Queues
-//! are emptied instead, and locks acquired and released.
+//! The final operations: every key is read through every node after all faults have healed. Queues are
+//! drained instead, and locks are acquired and released.
 //!
-//! The workload determines the operations of a key, see `Workload::final_ops`. Those without an answer
-//! are repeated later, a few times, so that a single lost message leaves no verdict open. Keys that no
-//! node has served are repeated for as long as an election may take; see `unserved`. Queues are then
-//! polled further while confirmed messages are missing: a broker delivers a message again if its receiver
-//! did not acknowledge it, but not at once.
+//! The workload determines the operations of a key; see `Workload::final_ops`. Operations without a response
+//! are retried a few times, so that a single lost message does not leave the verdict unknown. Keys that no
+//! node has served are retried for as long as an election may take; see `unserved`. Queues are then polled
+//! while acknowledged messages are missing, because a broker redelivers a message that its receiver did not
+//! acknowledge, but not immediately.
 
 mod unserved;
 
@@ -22,9 +22,9 @@ use tokio::task::JoinSet;
 use unserved::{Action, Unserved};
 
 const REPEATS_MAX: usize = 10_000;
-/// Number of failures in a row after which the other queues come first.
+/// Number of consecutive failures after which a client moves on to the other queues.
 const FAILURES_MAX: usize = 3;
-/// Pauses before each attempt to get an answer. Together they outlast most elections.
+/// Pauses before each attempt to get a response. Together they outlast most elections.
 const PAUSES: [Duration; 4] = [
     Duration::ZERO,
     Duration::from_millis(200),
@@ -41,17 +41,17 @@ const EMPTY_RESULT_PAUSE: Duration = Duration::from_millis(200);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Response {
     Served,
-    /// The node refused them, as it may: it is not the primary.
+    /// The node legitimately refused the operations, because it is not the primary.
     Refused,
-    /// They failed or timed out, and have to be repeated through this node.
+    /// The operations failed or timed out, and have to be retried through this node.
     Missing,
 }
 
-/// Performs the final operations on all keys that the first `operations` operations have used. Clients
-/// of crashed nodes do nothing.
+/// Performs the final operations on all keys that the first `operations` operations have used. Clients of
+/// crashed nodes do nothing.
 ///
-/// Every key is read once before any is read through a second node. So if the time runs out, the
-/// repetitions are missing first.
+/// Every key is read once before any key is read through a second node, so that a timeout loses the repeated
+/// reads first.
 pub async fn run(
     clients: Vec<Client>,
     plan: &Plan,
@@ -78,7 +78,7 @@ pub async fn run(
         let (backlog, failed) = (Arc::clone(&spec.backlog), spec.recorder.failed());
         let unserved = Arc::clone(&unserved);
         tasks.spawn(async move {
-            // Each pass assigns the keys to the nodes in another way.
+            // Each pass assigns the keys to the nodes differently.
             let pass = |pass: usize| {
                 let node_keys = keys
                     .clone()
@@ -118,7 +118,7 @@ pub async fn run(
                 }
             }
             client.release_lock().await;
-            // Each round assigns the queues to the clients in another way.
+            // Each round assigns the queues to the clients differently.
             let mut round = index as u64;
             while Instant::now() < redelivery_end && backlog.count() > 0 && !*failed.borrow() {
                 let keys = backlog.keys().into_iter();
@@ -137,7 +137,7 @@ pub async fn run(
             .iter()
             .filter(|node| !crashed.contains(*node))
             .count();
-    // The wait for extra answers does not count toward the time limit.
+    // The wait for extra responses does not count toward the time limit.
     let mut ending = JoinSet::new();
     let completed = async {
         while let Some(task) = tasks.join_next().await {

@@ -1,8 +1,8 @@
-//! Ctrl-C during a run. The first one ends the load and the faults; then the run heals, checks and
-//! reports as usual. The second one exits at once, and so do SIGTERM and SIGHUP.
+//! Ctrl-C during a run. The first Ctrl-C ends the load and the faults; the run then heals, checks and reports
+//! as usual. A second Ctrl-C exits immediately, as do SIGTERM and SIGHUP.
 //!
-//! An immediate exit needs no cleanup: every event is already in the history file, and the kernel
-//! removes the nodes, the network and the mounts together with the process.
+//! An immediate exit needs no cleanup: every event is already in the history file, and the kernel removes the
+//! nodes, the network and the mounts together with the process.
 
 use crate::process::stop::StopSignals;
 use crate::process::{exit, terminal};
@@ -62,7 +62,7 @@ impl Interrupt {
 
     /// Waits for a stop request, possibly forever.
     pub async fn wait(&mut self) {
-        // Fails only without a sender, which `self` keeps.
+        // Fails only if the sender is dropped, but `self` owns it.
         let _ = self.is_requested.subscribe().wait_for(|is| *is).await;
     }
 }

@@ -1,7 +1,7 @@
-//! Carries out the keys that the user presses during a run.
+//! Handles the keys that the user presses during a run.
 //!
-//! The history shows their effects: operations stop while the load is paused, and faults that are
-//! healed early end early. So no key can make a verdict wrong.
+//! The history records their effects: operations stop while the load is paused, and faults that are healed
+//! early end early. No key press can therefore make a verdict wrong.
 
 use crate::run::interrupt::Interrupt;
 use crate::ui::progress::{Console, HELP, Key};
@@ -20,13 +20,13 @@ pub struct KeyHandler {
     /// Whether to heal all faults and start no more.
     pub heal: watch::Sender<bool>,
     pub interrupt: Interrupt,
-    /// Directory with one directory of logs per node.
+    /// Directory with one log directory per node.
     pub logs: PathBuf,
     pub nodes: Vec<String>,
 }
 
 impl KeyHandler {
-    /// Handles keys until their sender is gone.
+    /// Handles keys until the channel closes.
     pub async fn run(self, mut keys: mpsc::UnboundedReceiver<Key>) {
         while let Some(key) = keys.recv().await {
             match key {

@@ -1,14 +1,15 @@
-//! The load of the main phase: each client performs one operation after another, at a common rate.
+//! The load of the main phase: each client performs one operation after another, at a shared rate.
 //!
-//! Two rules choose keys that are likely to reveal a violation. After an operation that was not
-//! *ok*, a client mostly returns to the same key through the same node. Many reads go to the key
-//! that another client has just updated, before a stale node hears of it. See [`PlannedOperation`].
+//! Two rules choose keys that are likely to reveal a violation. After an operation that was not *ok*, a
+//! client usually returns to the same key through the same node. Many reads go to the key that another client
+//! has just updated, before a stale node receives the update. See [`PlannedOperation`].
 //!
-//! A few clients only read, each update once. An isolated leader may leave every write unanswered and
-//! still answer reads, which are then stale; the others would all wait for their writes.
+//! A few clients only read, once after each update. An isolated leader may block every write and still serve
+//! reads, which are then stale; clients that also write would all be stuck waiting for their writes.
 //!
-//! Read next: `pacer` for the start time of each operation; `updates` for what others have written;
-//! `around_primary` for systems with a primary, whose clients also test each new one; `rereads` for upgrades.
+//! Read next: `pacer` for the start time of each operation; `updates` for the recent writes of all clients;
+//! `around_primary` for systems with a primary, whose clients also test each new primary; `rereads` for
+//! upgrades.
 
 mod around_primary;
 mod pacer;
@@ -32,13 +33,13 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use updates::RecentUpdates;
 
-/// Mean pause of a client after a *fail*. Without it, a node that refuses at once would get most of
-/// the operations.
+/// Mean pause of a client after a *fail*. Without it, a node that refuses immediately would get most of the
+/// operations.
 const PAUSE_AFTER_FAIL: Duration = Duration::from_millis(50);
-/// The shortest and the longest pause, in mean pauses.
+/// The shortest and the longest pause, as multiples of the mean pause.
 const PAUSE_RANGE: (f64, f64) = (0.7, 1.3);
 
-/// What all clients share while they work.
+/// The state shared by all clients during the main phase.
 #[derive(Clone)]
 pub struct Load {
     pub pacer: Arc<Pacer>,
@@ -46,11 +47,11 @@ pub struct Load {
     pub stop: watch::Receiver<bool>,
     pub paused: watch::Receiver<bool>,
     pub switches: Arc<ClientSwitches>,
-    /// How long clients hold a lock. By default until their next operation.
+    /// How long clients hold a lock. By default, they hold it until their next operation.
     pub hold: Option<Duration>,
-    /// Number of clients that only read: the first ones.
+    /// Number of read-only clients, which are the first clients.
     pub readers: usize,
-    /// Knowledge of the primary, if the system has one.
+    /// The clients' view of the primary, if the system has one.
     pub primary: Option<PrimaryView>,
     /// Older keys that are read after an upgrade.
     pub rereads: Arc<Rereads>,
@@ -91,15 +92,15 @@ pub async fn run(clients: Vec<Client>, load: &Load) -> Vec<Client> {
     working.await
 }
 
-/// The pause of client `index` out of `count` after a *fail*. With different pauses, some client is
-/// always about to ask again. With equal ones, a new primary can go unnoticed until all ask at once.
+/// The pause of client `index` out of `count` after a *fail*. With different pauses, some client is always
+/// about to retry. With equal pauses, a new primary could go unnoticed until all clients retry at once.
 fn pause_after_fail(index: usize, count: usize) -> Duration {
     let (min, max) = PAUSE_RANGE;
     PAUSE_AFTER_FAIL.mul_f64(min + (max - min) * index as f64 / count as f64)
 }
 
 enum Turn {
-    /// An operation of the workload: its number, and the key to use instead of its own.
+    /// An operation of the workload: its number, and a key that overrides the planned key.
     Operation(u64, Option<u64>),
     /// A read of a recently updated key.
     Look,
@@ -115,11 +116,11 @@ struct Worker {
     seen_updates: Option<u64>,
     /// Key of this client's last operation, unless that was *ok*.
     retry_key: Option<u64>,
-    /// The length of its pauses after a *fail*.
+    /// The length of this client's pauses after a *fail*.
     pause: Duration,
     /// The end of the pause after a *fail*.
     pause_until: Option<Instant>,
-    /// In a system with a primary, where the client is and what it has tested.
+    /// In a system with a primary: the client's current node and the takeovers that it has tested.
     route: Option<Route>,
 }
 
@@ -155,7 +156,7 @@ impl Worker {
         self.client
     }
 
-    /// Keeps a lock for a while, and releases it. Ends early with the load.
+    /// Holds a lock for `hold`, or until the load ends, and releases it.
     async fn hold_lock(&mut self, hold: Duration) {
         tokio::select! {
             _ = self.load.stop.wait_for(|stop| *stop) => {}
@@ -204,7 +205,7 @@ impl Worker {
         self.wait_for(tokio::time::sleep_until(until)).await
     }
 
-    /// Waits until there are other updates than the first `seen` ones; see [`Worker::wait_for`].
+    /// Waits until there are more than `seen` updates; see [`Worker::wait_for`].
     async fn wait_for_update(&mut self, seen: u64) -> Option<()> {
         let updates = Arc::clone(&self.updates);
         let update = tokio::time::timeout_at(self.load.pacer.end(), updates.changed_since(seen));
@@ -285,8 +286,8 @@ impl Worker {
         self.completed(outcome, false);
     }
 
-    /// Reads recently updated keys: the latest one if the client only reads, else some at a node that
-    /// did not serve the last operation.
+    /// Reads recently updated keys. A read-only client reads the latest key. Other clients read several keys
+    /// at a node that did not serve their last operation.
     async fn look(&mut self) {
         let keys = match &mut self.seen_updates {
             Some(seen) => {
@@ -314,9 +315,9 @@ impl Worker {
         }
     }
 
-    /// Reads keys one after another, until one read is not *ok*. A node that begins to serve may answer
-    /// from old data for a few milliseconds only. `has_slot` tells whether the pacer has allowed the
-    /// first read already. Returns the last outcome.
+    /// Reads keys one after another, until a read is not *ok*. A node that starts to serve may return stale
+    /// data for only a few milliseconds. `has_slot` is true if the pacer has already allowed the first read.
+    /// Returns the last outcome.
     async fn read_while_served(&mut self, keys: &[u64], mut has_slot: bool) -> Option<EventType> {
         let mut last = None;
         for key in keys {
@@ -345,7 +346,7 @@ impl Worker {
     }
 }
 
-/// Waits until another node becomes the primary: forever in a system without one.
+/// Waits until another node becomes the primary. Never completes in a system without a primary.
 async fn takeover(route: Option<&mut Route>) {
     match route {
         Some(route) => route.takeover().await,

@@ -1,6 +1,6 @@
 //! Looks for gaps in the descriptor that keep faults from taking effect, while the nodes still run.
 //!
-//! Read next: `results::observations` for the advice that follows from them.
+//! Read next: `results::observations` for the resulting advice.
 
 use crate::plan::Plan;
 use crate::plan::systems::image;
@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Instant;
 
-/// `has_had_primary` tells whether a node has claimed the role during the run.
+/// `has_had_primary` is true if a node claimed to be the primary during the run.
 pub async fn collect(plan: &Plan, cluster: &Cluster, has_had_primary: bool) -> Observations {
     Observations {
         unlisted_ports: unlisted_ports(plan, cluster).await,

@@ -1,5 +1,5 @@
-//! The limit on open files (`ulimit -n`). A harness that runs out of them cannot restart nodes or connect
-//! clients, which would look like a failure of the system under test.
+//! The limit on open files (`ulimit -n`). If the harness runs out of file descriptors, it cannot restart
+//! nodes or connect clients, which would look like a failure of the system under test.
 
 use crate::plan::Plan;
 use anyhow::{Context, Result, ensure};
@@ -14,10 +14,12 @@ const FILES_PER_NODE: u64 = 8;
 const FILES_PER_PROGRAM: u64 = 3;
 /// The usual soft limit.
 const USUAL_LIMIT: u64 = 1024;
-/// Margin for what the plan does not tell, such as the files that nodes open on simulated disks.
+/// Safety factor for files that the plan cannot predict, such as the files that nodes open on simulated
+/// disks.
 const MARGIN: u64 = 4;
 
-/// Raises the soft limit if the plan may need more. Nodes inherit the limit, so a sufficient one is kept.
+/// Raises the soft limit if the plan may need more files. Nodes inherit the limit, so a sufficient limit is
+/// left unchanged.
 ///
 /// # Errors
 /// If the hard limit is too low.

@@ -1,11 +1,11 @@
-//! The watch on the primary: every node is asked during the whole run whether it claims the role, as
-//! `[node.primary]` of the descriptor describes it. Each change is recorded in the history.
+//! Monitors the primary: throughout the run, every node is polled for whether it claims the role, as
+//! `[node.primary]` in the descriptor defines. Each change is recorded in the history.
 //!
-//! A node has at most one question at a time, about ten in a second. While the role may be moving
-//! there are more, because a new primary makes its mistakes in the first milliseconds. The clients
-//! then use the result: see `load::around_primary`.
+//! A node has at most one pending query, and gets about ten per second. Polling is faster while a failover
+//! may be in progress, because a new primary makes its mistakes in the first milliseconds. The clients use
+//! the result; see `load::around_primary`.
 //!
-//! Read next: `claims` for the node that has the role if several claim it.
+//! Read next: `claims` for which node counts as the primary if several claim the role.
 
 mod claims;
 
@@ -22,17 +22,17 @@ use tokio::sync::mpsc::UnboundedReceiver;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
-/// Pause between two questions to a node.
+/// Pause between two queries to a node.
 const PAUSE: Duration = Duration::from_millis(100);
-/// The same while no node leads alone, or a fault separates the primary from the others.
+/// The pause while there is not exactly one primary, or a fault separates the primary from the other nodes.
 const PAUSE_DURING_FAILOVER: Duration = Duration::from_millis(10);
-/// The same if each question starts a program.
+/// The pause if each query starts a program.
 const PAUSE_BETWEEN_PROGRAMS: Duration = Duration::from_secs(1);
 
-/// Maximum number of recorded log lines of a node. The pattern may match far more than it should.
+/// Maximum number of log lines recorded per node. The pattern may match far more lines than intended.
 const LOG_LINES_MAX: usize = 1_000;
 
-/// Starts to ask the nodes, until the task is aborted. Returns the claims as they change.
+/// Starts polling the nodes, until the task is aborted. Returns the task and a receiver of the claims.
 pub fn start(
     cluster: &Arc<Cluster>,
     recorder: &Arc<Recorder>,
@@ -45,7 +45,7 @@ pub fn start(
         starts_programs,
     };
     let claims = observer.claims.subscribe();
-    // Readers of the history learn that nodes are asked, even if none ever claims the role.
+    // This note shows readers of the history that nodes are polled, even if no node ever claims the role.
     observer.record(&Claims::default());
     let task = tokio::spawn(async move {
         let nodes = 0..observer.cluster.nodes().len();
@@ -54,8 +54,8 @@ pub fn start(
     (task, claims)
 }
 
-/// Records the log lines of all nodes that match, until the task is aborted. They are in the history
-/// even if the log itself is full.
+/// Records the matching log lines of all nodes, until the task is aborted. They reach the history even if the
+/// log itself is full.
 pub fn record_log_lines(
     cluster: &Cluster,
     recorder: &Arc<Recorder>,
@@ -114,10 +114,10 @@ impl Observer {
         });
     }
 
-    /// The pause before the next question to a node.
+    /// The pause before the next query to a node.
     fn pause(&self, node: &str) -> Duration {
-        // A node that is not up is not asked, so looking again costs nothing. It may wake up in the
-        // belief that it is still the primary.
+        // A node that is not up gets no query, so checking again soon costs nothing. It may wake up believing
+        // that it is still the primary.
         if self.cluster.state(node) != NodeState::Up {
             return PAUSE_DURING_FAILOVER;
         }

@@ -1,7 +1,8 @@
-//! Identifies the program or the image under test by its name, its SHA-256 and its version, for `options.json`.
+//! Identifies the program or the image under test by its name, its SHA-256 and its version, for
+//! `options.json`.
 //!
-//! Anything that cannot be determined is left out. If the program is missing, the start of the
-//! nodes reports it.
+//! Anything that cannot be determined is omitted. If the program is missing, starting the nodes reports the
+//! error.
 
 use crate::plan::Plan;
 use crate::plan::systems::image;
@@ -21,19 +22,20 @@ use tokio::task::JoinHandle;
 
 /// Time limit of the command that prints the version.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
-/// Maximum length of its output in bytes. The rest is ignored.
+/// Maximum length of that command's output, in bytes. The rest is ignored.
 const OUTPUT_BYTES_MAX: u64 = 64 << 10;
 const VERSION_CHARS_MAX: usize = 120;
 
-/// Identifies the program of the nodes in the background. The checksum of a large program takes
-/// longer than its start.
+/// Identifies the program of the nodes in the background, because hashing a large program takes longer than
+/// starting it.
 pub fn identify(plan: &Plan) -> JoinHandle<Option<ProgramFile>> {
     if let Some(identity) = image::identity(&plan.system) {
         return tokio::spawn(async { Some(identity) });
     }
     let commands = plan.sample_commands().unwrap_or_default();
     let own = process::program().ok();
-    // Hosts have programs of their own, except that this one is copied there.
+    // Remote hosts have their own programs, which cannot be identified here. The exception is the harness,
+    // which is copied there.
     let is_here = |command: &CommandLine| {
         plan.placement.runs_installed_programs(&plan.system.node)
             || own

@@ -1,11 +1,12 @@
 //! The main phase for a system that decides a single value in its lifetime: many short rounds, each on a new
 //! cluster. Round `n` is decree `n` of the history.
 //!
-//! A round has two waves of competing proposals under faults, then proposals and reads without faults through every
-//! node. A wave ends soon after the system could have answered; an operation without a response stays open, and
-//! competes with those of the next wave.
+//! A round has two waves of competing proposals under faults, then proposals and reads without faults through
+//! every node. A wave ends soon after the system could have responded; an operation without a response stays
+//! open, and competes with the operations of the next wave.
 //!
-//! Read next: [`nemesis::schedule::rounds`] for the faults, `wave` for the clients, `faults` for the start of a wave.
+//! Read next: [`nemesis::schedule::rounds`] for the faults, `wave` for the clients, `faults` for the start of
+//! a wave.
 
 mod faults;
 mod wave;
@@ -25,7 +26,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 use wave::Proposers;
 
-/// What a run of rounds works with.
+/// The context of a run of rounds.
 pub struct Rounds<'a> {
     pub plan: &'a Plan,
     pub cluster: &'a Arc<Cluster>,
@@ -39,11 +40,11 @@ pub struct Rounds<'a> {
 }
 
 impl Rounds<'_> {
-    /// Runs rounds until a limit of the run is reached. The nodes are running, and remain so after the last round.
-    /// Returns the clients.
+    /// Runs rounds until a limit of the run is reached. The nodes must be running, and keep running after the
+    /// last round. Returns the clients.
     ///
     /// # Errors
-    /// If the nodes do not start again, or remember an earlier round.
+    /// If the nodes do not restart, or keep state from an earlier round.
     pub async fn run(mut self, clients: Vec<Client>) -> Result<Vec<Client>> {
         let config = &self.plan.config;
         let (start, end) = (Instant::now(), Instant::now() + config.time_limit);
@@ -98,7 +99,7 @@ impl Rounds<'_> {
         )
     }
 
-    /// The time that this many rounds take at least: their time in the schedule, or more because of `--rate`.
+    /// The minimum time for this many rounds: their time in the schedule, or more because of `--rate`.
     fn time_for(&self, rounds: u64) -> Duration {
         let by_rate = Duration::try_from_secs_f64(self.recorder.operations() as f64 / self.plan.config.rate);
         let by_rate = by_rate.unwrap_or_default().min(self.plan.config.time_limit);

@@ -1,4 +1,4 @@
-//! Moves the process to where its nodes run: opens the site, and enters the sandbox if the site needs one.
+//! Prepares this process to run nodes: opens the site, and enters the sandbox if the site needs one.
 
 use crate::plan::Plan;
 use crate::process::{self, error_text, exit, terminal};
@@ -14,10 +14,10 @@ pub fn open(plan: &Plan) -> Result<Site> {
         .open(&plan.nodes, ports, &program, plan.needs_devices())?)
 }
 
-/// Calls `work` where it can start nodes of this recipe, and returns its exit code.
+/// Calls `work` in an environment where it can start nodes of this recipe, and returns its exit code.
 ///
-/// In the sandbox, `work` runs in a child process, for which this one waits. `killed` words the error if a signal
-/// ends that process.
+/// With a sandbox, `work` runs in a child process, and this process waits for it. `killed` formats the error
+/// if a signal kills the child.
 pub fn enter(
     site: &Site,
     recipe: &NodeRecipe,

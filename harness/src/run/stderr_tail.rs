@@ -1,4 +1,4 @@
-//! `--log-stderr`: prints what the nodes write to stderr, as their log files grow.
+//! `--log-stderr`: prints the nodes' stderr as their log files grow.
 
 use crate::ui::progress::Console;
 use std::fs::File;
@@ -11,7 +11,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 const LINE_CHARS_MAX: usize = 1000;
 
-/// Start of the lines that the harness itself adds to a log.
+/// Prefix of the lines that the harness itself adds to a log.
 const HARNESS_MARK: &str = "[harness]";
 
 struct LogTail {

@@ -1,10 +1,11 @@
-//! Clients that subscribe to changes while others make them.
+//! Subscribers: clients that subscribe to the changes that other clients make.
 //!
-//! They behave as real ones do: they watch one key or all, from old, current and future revisions, read
-//! slowly until buffers fill, and go on at another node after the last revision that they have seen. After
-//! the faults, each waits for the latest change, and one for each node reads all changes from the beginning.
+//! They behave like real subscribers: they watch one key or all keys, from old, current and future revisions,
+//! read slowly until buffers fill, and resume at another node after the last revision that they have seen.
+//! After the faults, each subscriber waits for the latest change, and one subscriber per node reads all
+//! changes from the beginning.
 //!
-//! Read next: `habits` for what they choose.
+//! Read next: `habits` for their random choices.
 
 mod habits;
 
@@ -23,26 +24,26 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 
-/// Pause after a subscription that could not begin.
+/// Pause between two subscriptions of a subscriber.
 const PAUSE: Duration = Duration::from_millis(300);
-/// How often a subscriber that waits for the latest change looks whether it has come.
+/// How often a subscriber checks whether the latest change has arrived.
 const LOOK: Duration = Duration::from_millis(50);
-/// Time in which the latest change has to arrive at the end, beside twice the longest fault: a connection that
-/// was cut off may need as long again before it resends.
+/// Time limit for the latest change to arrive at the end, in addition to twice the longest fault: a
+/// connection that was cut may need as long again before it retransmits.
 const CATCH_UP: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
-    /// They come and go.
+    /// Subscribers start and end subscriptions at random.
     Working,
-    /// They wait for the latest change, and end.
+    /// Subscribers wait for the latest change, and then finish.
     CatchingUp,
 }
 
 pub struct Subscribers {
     stage: watch::Sender<Stage>,
     tasks: JoinSet<()>,
-    /// The longest time in which a subscriber waits for the latest change.
+    /// Maximum time that a subscriber waits for the latest change.
     catch_up: Duration,
 }
 
@@ -100,17 +101,17 @@ impl Subscribers {
 }
 
 struct Subscriber {
-    /// Names and addresses.
+    /// The name and address of each node.
     nodes: Arc<[(String, String)]>,
     source: SubscriptionSource,
     habits: Habits,
     spec: ClientSpec,
     catch_up: Duration,
-    /// Its number among all clients.
+    /// The subscriber's number among all clients.
     number: u64,
     process: u64,
     stage: watch::Receiver<Stage>,
-    /// Whether it reads all changes in the end.
+    /// Whether the subscriber reads all changes at the end.
     reads_everything: bool,
 }
 
@@ -139,7 +140,7 @@ impl Subscriber {
         }
     }
 
-    /// Subscribes once, and records what comes.
+    /// Subscribes once, and records the events.
     async fn subscribe(&mut self, session: Session) {
         let nodes = Arc::clone(&self.nodes);
         let (node, ip) = &nodes[session.node];
@@ -181,7 +182,8 @@ impl Subscriber {
         }
     }
 
-    /// Receives events until the session is over. `known` is the latest change before it began.
+    /// Receives events until the session is over. `known` is the revision of the latest change before the
+    /// session began.
     async fn receive(
         &mut self,
         mut subscription: Subscription,
@@ -191,7 +193,7 @@ impl Subscriber {
     ) -> Result<(), Ended> {
         let end = Instant::now() + session.length;
         let mut give_up: Option<Instant> = None;
-        // Nothing before the first revision will come.
+        // No event before the first requested revision will arrive.
         let mut seen = match session.from {
             0 => known,
             from => from - 1,

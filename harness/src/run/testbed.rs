@@ -1,8 +1,8 @@
-//! The running parts of a test (nodes, network, clients, recorder, display), and one method for
-//! each phase of the run.
+//! The running parts of a test (nodes, network, clients, recorder, display), and one method for each phase of
+//! the run.
 //!
-//! Read next: `clients`, `load`, `rounds`, `subscribers` and `final_ops` for what the clients do in each phase, `fail_fast`
-//! for `--fail-fast`.
+//! Read next: `clients`, `load`, `rounds`, `subscribers` and `final_ops` for the clients' work in each phase,
+//! `fail_fast` for `--fail-fast`.
 
 use super::fail_fast::ViolationWatcher;
 use super::files::RunFiles;
@@ -42,7 +42,7 @@ pub struct Testbed {
     client_spec: ClientSpec,
     history: PathBuf,
     controls: Controls,
-    /// Whether `--fail-fast` has seen a violation. The nodes are not used any more then.
+    /// Whether `--fail-fast` has seen a violation. If so, the nodes are no longer used.
     violation_seen: Arc<AtomicBool>,
     /// The task of `--fail-fast`, during the main phase.
     watcher: Option<JoinHandle<()>>,
@@ -52,19 +52,19 @@ pub struct Testbed {
     events: Events,
     operations: u64,
     capture: Option<Capture>,
-    /// Knowledge of the primary, if the descriptor tells how to ask for it.
+    /// The clients' view of the primary, if the descriptor defines how to query it.
     primary: Option<PrimaryView>,
     /// The clients that subscribe to changes, from the main phase on.
     subscribers: Option<Subscribers>,
 }
 
-/// Requests to the load and the faults.
+/// Control signals for the load and the faults.
 #[derive(Default)]
 struct Controls {
-    /// Ends both early: after Ctrl-C, when the recorder has failed, or with `--fail-fast` after a
-    /// violation.
+    /// Ends the load and the faults early: after Ctrl-C, when the recorder has failed, or with `--fail-fast`
+    /// after a violation.
     stop: watch::Sender<bool>,
-    /// Heals all faults and starts no more: together with `stop`, or when the user presses a key.
+    /// Heals all faults and starts no more. Set together with `stop`, or when the user presses a key.
     heal: watch::Sender<bool>,
     paused: watch::Sender<bool>,
 }
@@ -146,7 +146,7 @@ impl Testbed {
         Ok(testbed)
     }
 
-    /// Starts to ask the nodes for the primary, if the descriptor tells how.
+    /// Starts polling the nodes for the primary, if the descriptor defines how.
     fn watch_primary(&mut self, plan: &Plan) {
         let Some(recipe) = &plan.system.node.primary else {
             return;
@@ -165,8 +165,8 @@ impl Testbed {
         self.clients = clients::run_setup_ops(clients, plan, &self.controls.stop).await;
     }
 
-    /// Runs the main phase: clients work while faults come and go. Returns the executed schedule,
-    /// which also tells which node was the primary when each fault began.
+    /// Runs the main phase: clients work while faults are injected and healed. Returns the executed schedule,
+    /// which also records which node was the primary when each fault began.
     pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Result<Schedule> {
         self.enter(Phase::Run, Some(plan.config.time_limit));
         if plan.config.fail_fast {
@@ -244,7 +244,8 @@ impl Testbed {
             start + plan.config.time_limit,
             plan.config.op_limit,
         );
-        // The keys of transactions are in their steps, and those of a burst belong together.
+        // Transactions never give keys back: their keys are in their steps, and the transactions of a burst
+        // belong together.
         let returns_keys = self.primary.is_some() && !plan.kind.has_isolation();
         let pacer = Arc::new(match returns_keys {
             true => pacer.with_returned_keys(),
@@ -289,8 +290,8 @@ impl Testbed {
         }
     }
 
-    /// The nodes that have exited by themselves and stay down, unless a disk fault may be the reason. If
-    /// they were started again, whatever they forgot in the crash would look like the problem.
+    /// The nodes that have crashed and stay down, excluding crashes that a disk fault may have caused. If
+    /// they were restarted, any state lost in the crash would look like the real problem.
     fn crashed_nodes(&self) -> BTreeSet<String> {
         let faults = self.recorder.disk_faults();
         let has_crashed = |node: &&String| {
@@ -300,7 +301,8 @@ impl Testbed {
         self.cluster.nodes().iter().filter(has_crashed).cloned().collect()
     }
 
-    /// Waits until the nodes serve operations again, at most for the recovery time. Rounds have their own end.
+    /// Waits until the nodes serve operations again, for at most the recovery time. Skipped for rounds, each
+    /// of which ends with its own recovery.
     pub async fn recover(&mut self, plan: &Plan) {
         if self.has_violation() || plan.has_rounds {
             return;
@@ -331,7 +333,7 @@ impl Testbed {
         }
     }
 
-    /// Number of messages between the nodes, if they are connected by messages.
+    /// Number of messages between the nodes, if they use a message network.
     pub fn server_messages(&self) -> Option<u64> {
         self.cluster.network().server_messages()
     }
@@ -345,7 +347,7 @@ impl Testbed {
         observations::collect(plan, &self.cluster, has_had_primary).await
     }
 
-    /// Records which nodes wrote something else than messages, and ends the background tasks.
+    /// Records which nodes wrote output that is not a message, and ends the background tasks.
     fn end_recording(&self) {
         for (node, problem) in self.cluster.network().invalid_output() {
             self.recorder.note(Note::InvalidOutput { node, problem });
@@ -355,8 +357,8 @@ impl Testbed {
         self.tasks.iter().for_each(JoinHandle::abort);
     }
 
-    /// Makes the history durable, and stops the nodes unless they keep running. Returns the display for the rest of
-    /// the run, and the nodes that keep running.
+    /// Makes the history durable, and stops the nodes unless `keeps_running` is set. Returns the display for
+    /// the rest of the run, and the nodes that keep running.
     pub async fn tear_down(self, keeps_running: bool) -> (Progress, Option<Arc<Cluster>>) {
         self.end_recording();
         if !keeps_running {
@@ -436,7 +438,7 @@ fn create_cluster(plan: &Plan, files: &RunFiles, site: &Site, epoch: Instant) ->
 
 /// Starts to capture packets, and saves how their timestamps relate to the run's clock.
 fn start_capture(cluster: &Cluster, directory: &Path, epoch: Instant) -> Result<Capture> {
-    // Packets have the time of day, so this is the time of day at the run's zero.
+    // Packets carry wall-clock time, so save the wall-clock time at the origin of the run's clock.
     let zero = SystemTime::now() - epoch.elapsed();
     let zero = zero.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     let clock = serde_json::json!({"zero_unix_ns": zero.as_nanos() as u64});
@@ -457,8 +459,8 @@ fn record_exits(cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> JoinHandle<
     })
 }
 
-/// Heals all hosts and ends the load when the connection to a host is lost: what happens there is unknown
-/// from then on.
+/// Heals all hosts and ends the load when the connection to a host is lost, because that host's state is
+/// unknown from then on.
 fn stop_on_lost_machine(site: Site, stop: watch::Sender<bool>) -> JoinHandle<()> {
     tokio::spawn(async move {
         site.wait_for_loss().await;

@@ -1,4 +1,4 @@
-//! The question before a run disturbs the machines of `--hosts`.
+//! The confirmation prompt before a run injects faults on the machines of `--hosts`.
 
 use crate::plan::Plan;
 use crate::plan::placement::load_hosts;
@@ -8,7 +8,7 @@ use cluster::{HostList, Placement};
 use results::text::{counted, listed};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// Whether the user has agreed to disturb the hosts, also in child processes.
+/// Whether the user has confirmed faults on the hosts. Child processes inherit the confirmation.
 static IS_CONFIRMED: AtomicBool = AtomicBool::new(false);
 
 /// The kinds of fault in a plan. A power failure is a kill that needs a disk.
@@ -20,15 +20,15 @@ fn kinds(plan: &Plan) -> Vec<String> {
     kinds
 }
 
-/// Whether child processes may disturb hosts without asking again.
+/// Whether child processes may inject faults on the hosts without asking again.
 pub fn is_confirmed() -> bool {
     IS_CONFIRMED.load(Ordering::Relaxed)
 }
 
-/// Shows what will be done to which hosts, and asks whether that is right. Asks only once.
+/// Shows the planned actions on each host, and asks for confirmation. Asks only once.
 ///
 /// # Errors
-/// If the user does not agree, or cannot be asked.
+/// If the user declines, or there is no terminal to ask on.
 pub fn confirm(plan: &Plan, is_agreed: bool) -> Result<()> {
     let Placement::Hosts(list) = &plan.placement else {
         return Ok(());
@@ -40,7 +40,7 @@ pub fn confirm(plan: &Plan, is_agreed: bool) -> Result<()> {
     Ok(())
 }
 
-/// The same for a stored command line that will be executed again, perhaps often.
+/// Like `confirm`, for a stored command line that will be executed again, possibly many times.
 pub fn confirm_repetition(arguments: &[String], is_agreed: bool) -> Result<()> {
     let mut words = arguments.iter();
     let Some(hosts) = words.find(|word| *word == "--hosts").and_then(|_| words.next()) else {
@@ -69,7 +69,7 @@ fn ask(description: &str) -> Result<()> {
     Ok(())
 }
 
-/// What a run does to its hosts.
+/// Describes the effects of a run on its hosts.
 fn describe(plan: &Plan, list: &HostList) -> String {
     let mut text = format!(
         "{} will be disturbed for {} s:\n",

@@ -1,11 +1,11 @@
 //! `--format ndjson`: events of a command on stdout as they happen, one JSON document per line.
 //!
-//! Every line has `v` (the format version), `t_ns` (nanoseconds on the run's clock, never
-//! decreasing) and `type`; [`Event`] defines the other fields. Version 1 only ever gains fields and
-//! types. A stream without `run_finished` was cut off.
+//! Every line has `v` (the format version), `t_ns` (nanoseconds on the run's clock, never decreasing) and
+//! `type`; [`Event`] defines the other fields. Version 1 only ever gains fields and types. A stream without
+//! `run_finished` was cut off.
 //!
-//! A separate thread writes the lines: a slow reader delays the end of the command but never the
-//! run, and a reader that goes away is no error. Read next: `follow` for the events during a run.
+//! A separate thread writes the lines: a slow reader delays the end of the command but never the run, and a
+//! closed pipe is not an error. Read next: `follow` for the events during a run.
 
 mod follow;
 
@@ -47,7 +47,7 @@ pub struct Line {
     event: Event,
 }
 
-/// Something that happened.
+/// An event of a command.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Event {
@@ -81,7 +81,7 @@ pub enum Event {
     },
     /// A fault reached its next step.
     Fault {
-        /// Its id in the schedule.
+        /// The fault's ID in the schedule.
         id: u32,
         /// `partition`, `kill`, …
         kind: String,
@@ -92,7 +92,7 @@ pub enum Event {
         /// Whether the fault took effect, if known.
         #[serde(skip_serializing_if = "Option::is_none")]
         felt: Option<bool>,
-        /// Description of its observed effect.
+        /// Description of the fault's observed effect.
         #[serde(skip_serializing_if = "Option::is_none")]
         evidence: Option<String>,
     },
@@ -103,14 +103,14 @@ pub enum Event {
         /// Exit status, in words.
         status: String,
     },
-    /// Other nodes than before claim to be the primary.
+    /// The set of nodes that claim to be the primary has changed.
     Primary {
         /// The nodes that claim the role now; none during an election.
         nodes: Vec<String>,
     },
     /// A violation was found.
     Violation {
-        /// Its reason code.
+        /// The reason code of the violation.
         code: String,
         /// Explanation in one sentence.
         sentence: String,
@@ -124,7 +124,7 @@ pub enum Event {
         /// Number of all operations, if known.
         of: Option<usize>,
     },
-    /// The verdict. The last line.
+    /// The verdict, which is always the last line.
     RunFinished {
         /// The verdict.
         verdict: Outcome,
@@ -132,7 +132,7 @@ pub enum Event {
         exit_code: u8,
         /// The reason in one sentence.
         sentence: String,
-        /// Directory with all other results, `results.json` first.
+        /// Directory with all other results, starting with `results.json`.
         directory: Option<String>,
     },
 }
@@ -167,12 +167,13 @@ impl Events {
         Events { epoch, stream }
     }
 
-    /// Zero of the clock.
+    /// The origin of the clock.
     pub fn epoch(&self) -> Instant {
         self.epoch
     }
 
-    /// Sends an event that happens now. During a run, it follows all earlier events of the run.
+    /// Sends an event with the current time. During a run, the event is ordered after all earlier events of
+    /// the run.
     pub fn emit(&self, event: Event) {
         let Some(mut stream) = self.stream() else { return };
         match &stream.follower {

@@ -1,8 +1,7 @@
-//! `harness.log` in the directory of a run: messages of the harness itself, such as warnings of the
-//! network, the disks and the recorder. The history is only about the system under test.
+//! `harness.log` in the directory of a run: messages of the harness itself, such as warnings from the
+//! network, the disks and the recorder. The history covers only the system under test.
 //!
-//! A process makes one run, so there is one log. Errors, and more with `-v`, also appear on the
-//! screen.
+//! A process executes one run, so there is one log. Errors, and more with `-v`, also appear on the screen.
 
 use crate::process::redaction;
 use crate::ui::progress::Console;
@@ -24,7 +23,8 @@ const OUR_CRATES: [&str; 6] = ["harness", "cluster", "disk", "nemesis", "checker
 /// Maximum length of a message on the screen, in characters.
 const MESSAGE_CHARS_MAX: usize = 400;
 
-/// Installs the loggers for the file (as JSON if `json`) and the screen. `verbose` counts the `-v`.
+/// Installs the loggers for the file (as JSON if `json`) and the screen. `verbose` is the number of `-v`
+/// flags.
 pub fn install(json: bool, verbose: u8) {
     let (file_level, screen_level) = match verbose {
         0 => (LevelFilter::INFO, LevelFilter::ERROR),
@@ -50,9 +50,9 @@ pub fn install(json: bool, verbose: u8) {
         .with_target(false);
     let layers = tracing_subscriber::registry()
         .with(file.with_filter(targets(file_level)))
-        // A reply of a disk fails whenever the process that waits for it is killed.
+        // A FUSE reply fails whenever the process that waits for it is killed, which is routine here.
         .with(screen.with_filter(targets(screen_level).with_target("fuser", LevelFilter::OFF)));
-    // It can only fail if a logger is installed already, and that one will do.
+    // This fails only if a logger is already installed, and that logger is good enough.
     let _ = layers.try_init();
 }
 
@@ -62,7 +62,7 @@ pub fn open(run: &RunDir) -> io::Result<()> {
         .create(true)
         .append(true)
         .open(run.file("harness.log"))?;
-    // A second run in this process would use the log of the first, but there is none.
+    // A second run in this process would use the first run's log, but a process executes only one run.
     let _ = FILE.set(Mutex::new(file));
     Ok(())
 }
@@ -81,7 +81,7 @@ pub fn println(text: &str) {
     }
 }
 
-/// Prints a message that must not be missed, such as lost data of the run, even with `-q`.
+/// Prints a message that must not be missed, for example about lost run data, even with `-q`.
 pub fn println_always(text: &str) {
     match console() {
         Some(console) => console.println_always(&printable(text)),

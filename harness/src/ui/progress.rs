@@ -1,7 +1,6 @@
 //! The display of a run on stderr: a few live lines on a terminal, plain lines elsewhere.
 //!
-//! Stdout belongs to the final result. The display never influences the run, also when it cannot be
-//! drawn.
+//! Stdout is reserved for the final result. The display never influences the run, even if it cannot be drawn.
 //!
 //! Read next: `screen` for the text of the lines, `view` for their data, `keys` for the keys.
 
@@ -43,13 +42,13 @@ pub struct DisplayOptions {
     pub kind: ProgressKind,
     /// In a series, the number of this run and the results so far.
     pub series: Option<String>,
-    /// Whether to print a line for each fault without a terminal.
+    /// Whether plain-line output includes a line for each fault.
     pub is_verbose: bool,
 }
 
 pub struct Progress {
     console: Console,
-    /// Whether to print a line for each fault without a terminal.
+    /// Whether plain-line output includes a line for each fault.
     is_verbose: bool,
     /// In a series, the number of this run and the results so far.
     series: Option<String>,
@@ -148,7 +147,7 @@ impl Progress {
         };
     }
 
-    /// The watch to pass to the checker, so that the display can show its progress.
+    /// The progress handle to pass to the checker, so that the display can show the check's progress.
     pub fn check_watch(&self) -> Arc<Watch> {
         Arc::clone(&self.check)
     }
@@ -168,10 +167,10 @@ impl Progress {
     pub async fn end(&mut self) {
         if let Some(updates) = self.updates.take() {
             updates.abort();
-            // Waits for the last redraw. The result only says that the task was aborted.
+            // Waits for the last redraw. The result only reports that the task was aborted.
             let _ = updates.await;
         }
-        // A terminal that has closed needs no clearing.
+        // This fails only if the terminal has closed.
         let _ = self.console.lines.clear();
     }
 }
@@ -184,7 +183,7 @@ pub struct Console {
 }
 
 impl Console {
-    /// Prints a message on a line of its own, unless the display is off (`-q`).
+    /// Prints a message on a separate line, unless the display is off (`-q`).
     pub fn println(&self, text: &str) {
         if self.style != Style::None {
             self.println_always(&results::text::visible(
@@ -203,9 +202,9 @@ impl Console {
         }
     }
 
-    /// Removes the live lines for good, because the process is about to exit.
+    /// Removes the live lines permanently, because the process is about to exit.
     pub fn close(&self) {
-        // A terminal that has closed needs no clearing.
+        // This fails only if the terminal has closed.
         let _ = self.lines.clear();
         self.lines.set_draw_target(ProgressDrawTarget::hidden());
     }

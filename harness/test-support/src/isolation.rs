@@ -1,4 +1,4 @@
-//! Keeps the settings of the user's shell away from the programs that tests start.
+//! Keeps the user's shell settings from affecting the programs that tests start.
 
 use nix::sys::signal::{SigHandler, SigSet, Signal, signal};
 use std::os::unix::process::CommandExt;

@@ -1,6 +1,7 @@
 //! Keeps the tests of this workspace independent of the machine.
 //!
-//! [`require`] checks what a live test needs, and [`isolate`] hides the settings of the user's shell from a child process.
+//! [`require`] checks the requirements of a live test, and [`isolate`] hides the user's shell settings from a
+//! child process.
 
 mod http;
 mod isolation;

@@ -1,8 +1,8 @@
-//! What live tests need from the machine: programs, kernel features and privileges.
+//! The requirements of live tests: programs, kernel features and privileges.
 //!
 //! A test that needs more than Linux and Rust has `#[ignore = "needs etcd"]` and starts with
-//! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing. No test
-//! skips itself. `docs/internals/contributing.md` describes both tiers of tests.
+//! `require(&[NAMESPACES, ETCD])`. It then runs only with `--ignored`, and fails if a requirement is missing.
+//! No test skips itself. `docs/internals/contributing.md` describes both tiers of tests.
 
 use std::fs::File;
 use std::path::Path;
@@ -30,7 +30,7 @@ enum Probe {
     Function(fn() -> bool),
 }
 
-/// Where a missing requirement comes from.
+/// How to obtain a missing requirement.
 #[derive(Clone, Copy, Debug)]
 enum Source {
     /// Debian packages, separated by spaces.
@@ -39,7 +39,7 @@ enum Source {
     CondaForge(&'static str),
     /// A crate in `cluster/systems`.
     Example(&'static str),
-    /// A setting of the machine, as an instruction.
+    /// An instruction for configuring the machine.
     Setting(&'static str),
 }
 
@@ -107,8 +107,8 @@ requirements! {
 ///
 /// # Panics
 ///
-/// If a requirement is missing; the message names the package. Also if the calling test lacks `#[ignore]`, so that its
-/// author notices on a machine that has everything.
+/// If a requirement is missing; the message names the package. Also if the calling test lacks `#[ignore]`, so
+/// that its author notices even on a machine that has everything.
 #[track_caller]
 pub fn require(requirements: &[Requirement]) {
     let is_live_tier = std::env::args().any(|flag| flag == "--ignored" || flag == "--include-ignored");

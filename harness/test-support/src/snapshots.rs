@@ -1,4 +1,4 @@
-//! Snapshots of insta that contain their own input, so that a case and its result are read together.
+//! Insta snapshots that contain their own input, so that a case and its result can be read together.
 
 use std::fs;
 use std::path::Path;

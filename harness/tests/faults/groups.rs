@@ -1,4 +1,4 @@
-//! Faults that belong together, and faults that end on an event.
+//! Fault groups, and faults that end on an event.
 
 use crate::place::{Place, Run};
 use crate::primary::{descriptor, only};
@@ -22,12 +22,12 @@ fn a_group_waits_for_its_first_fault_and_has_one_primary() {
     let nothing = json!({"log": {"node": "n1", "line": "no node prints this"}});
     let faults = json!([
         {"start_ms": 1000, "end_ms": 1200, "fault": {"kind": "kill", "nodes": ["n4"]}},
-        // The others of the seventh group are n1, n2, n4 and n5, and it is the turn of the last one.
+        // For group 7, `another` chooses among n1, n2, n4 and n5, and the rotation selects the last.
         {"group": 7, "start_ms": 100, "end_ms": 400, "when": n4_is_back,
          "fault": {"kind": "pause", "nodes": ["another"]}},
         {"group": 7, "start_ms": 500, "end_ms": 900,
          "fault": {"kind": "packet", "links": [["another", "primary"]], "effect": {"does": "hold"}}},
-        // This one gives up, and takes the next one with it.
+        // This fault gives up, so the next fault of its group is skipped too.
         {"group": 8, "start_ms": 100, "end_ms": 200, "when": nothing, "patience_ms": 300, "give_up": true,
          "fault": {"kind": "pause", "nodes": ["n1"]}},
         {"group": 8, "start_ms": 150, "end_ms": 200, "fault": {"kind": "pause", "nodes": ["n1"]}},
@@ -45,7 +45,7 @@ fn a_group_waits_for_its_first_fault_and_has_one_primary() {
         evidence.starts_with("n3 is the primary of the group"),
         "{evidence}"
     );
-    // Alone it would have begun before the kill.
+    // Outside a group, fault 3 would have begun before the kill.
     assert!(requested_s(&run, 1) < requested_s(&run, 2) && requested_s(&run, 2) < requested_s(&run, 3));
     let schedule: Value = serde_json::from_str(&run.read("schedule.json")).unwrap();
     let mut planned = schedule["faults"].as_array().unwrap().iter();
@@ -69,7 +69,7 @@ fn a_group_waits_for_its_first_fault_and_has_one_primary() {
 fn a_fault_ends_when_its_event_happens() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    // Without their events, both would last until the end of the run.
+    // Without their events, both faults would last until the end of the run.
     let faults = json!([
         {"start_ms": 100, "end_ms": 60_000, "until": {"log": {"node": "n4", "line": "^listening on"}},
          "fault": {"kind": "packet", "links": [["n1", "n2"]], "effect": {"does": "hold"}}},

@@ -1,4 +1,4 @@
-//! Each kind of fault by itself, and all of them: felt by a correct system, which gets over them.
+//! Each kind of fault alone, and all kinds together: they take effect on a correct system, which recovers.
 
 use crate::page::is_silent;
 use crate::place::{HARNESS, Place, Run};
@@ -6,11 +6,11 @@ use serde_json::{Value, json};
 use std::process::Command;
 use test_support::{CHROMIUM, FAKETIME, FUSE, NAMESPACES, require};
 
-/// Enough for every fault to have an effect, and little enough for two runs at a time.
+/// A rate high enough for every fault to have an effect, and low enough for concurrent runs.
 const LOAD: [&str; 2] = ["--rate", "300"];
 
-/// A run of the correct system that is valid under one kind of fault: it was felt, of which the evidence has figures,
-/// and it was undone, after which every node answered again.
+/// Runs the correct system under one kind of fault. Asserts that the run is valid, that the fault took effect
+/// with numeric evidence, and that it was healed and every node responded again.
 fn is_felt_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
     let place = match kind {
         "clock" => Place::in_shared_memory(),
@@ -39,7 +39,7 @@ fn is_felt_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
     heals(&run);
 }
 
-/// What was done was undone, and every node answered again.
+/// Asserts that every started fault was healed, and that every node responded again.
 fn heals(run: &Run) {
     let steps = run.steps();
     let has = |id: &Value, step: &str| {
@@ -69,7 +69,8 @@ fn every_form_is_in_the_documentation() {
         let section = docs.split(&format!("### {kind}\n")).nth(1).unwrap();
         let section = section.split("\n#").next().unwrap();
         let row = format!("| `{form}`");
-        // The forms of a pause and of a termination are those of a kill, which are told once. So are those of clients.
+        // Pauses and terminations have the same forms as kills, which are documented once. The same holds for
+        // client faults.
         assert!(
             section.contains(&row) || ["pause", "terminate", "client-kill"].contains(&kind),
             "{kind}:{form} is not told"

@@ -1,7 +1,8 @@
-//! Faults through the program itself: that each kind is felt and heals, that a schedule is carried out as it is
-//! written, that triggers trigger, that power failures lose what was not synced, and that what cannot be is refused.
+//! End-to-end tests of faults: each kind takes effect and heals, schedules are executed as written, triggers
+//! fire, power failures lose unsynced data, and impossible faults are rejected.
 //!
-//! At most two runs of this file overlap, with small loads. More would slow each other down on a small machine.
+//! Only a few runs overlap (see `place`), with small loads. More would slow each other down on a small
+//! machine.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 

@@ -1,4 +1,4 @@
-//! The page of a run in a real browser, and the packets of a run in a file.
+//! The report of a run in a real browser, and packet captures.
 
 use crate::place::{Place, Run};
 use serde_json::json;
@@ -6,7 +6,7 @@ use std::fs;
 use std::process::Command;
 use test_support::{CHROMIUM, NAMESPACES, require};
 
-/// The report opens in a browser without a word on the console, and draws every fault that was in force.
+/// Asserts that the report opens in a browser, runs its script, and logs nothing to the console.
 pub fn is_silent(run: &Run) {
     let profile = tempfile::tempdir().unwrap();
     let output = Command::new("chromium")
@@ -31,7 +31,7 @@ pub fn is_silent(run: &Run) {
     assert!(became.contains(r#"data-theme="dark""#), "the script ran: {told}");
 }
 
-/// Walks over the blocks of a pcapng file and counts the packets; what is torn is a failure.
+/// Counts the packets in a pcapng file. Panics on a truncated block.
 fn packets(file: &[u8]) -> usize {
     const SECTION: u32 = 0x0a0d_0d0a;
     const PACKET: u32 = 6;
@@ -95,7 +95,7 @@ fn a_capture_has_the_packets_of_the_run_and_of_a_longer_one_more() {
 fn a_captured_violation_has_its_messages_in_the_report() {
     require(&[NAMESPACES, CHROMIUM]);
     let place = Place::new();
-    // n3 is told nothing by n1; what should have reached it is crossed out.
+    // Packets from n1 to n3 are dropped, and the report crosses them out.
     let cut = json!([{
         "start_ms": 1, "end_ms": 30_000,
         "fault": {"kind": "packet", "links": [["n1", "n3"]], "effect": {"does": "drop"}},
@@ -115,7 +115,7 @@ fn a_captured_violation_has_its_messages_in_the_report() {
         serde_json::from_slice(&fs::read(run.directory.join("results.json")).unwrap()).unwrap();
     assert_eq!(results["stopped"], "violation");
     let cut_short = " s of 30 s: stopped at the first violation (--fail-fast).";
-    // On the page flags are kept together.
+    // The page wraps flags in spans to prevent line breaks.
     let words = page.replace("<span class=\"word\">", "").replace("</span>", "");
     assert!(
         words.contains(cut_short) && run.text.contains(cut_short),

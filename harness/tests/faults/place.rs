@@ -1,4 +1,4 @@
-//! A folder of its own for each test, runs in it, and what a run has left there.
+//! Test fixtures: a temporary directory for each test, runs in it, and access to their results.
 
 use serde_json::{Value, json};
 use std::fs;
@@ -8,12 +8,12 @@ use std::sync::{Condvar, Mutex};
 
 pub const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
-/// Maximum number of runs at a time, with a small load each. More would slow each other down.
+/// Maximum number of concurrent runs, each with a small load. More would slow each other down.
 const RUNS_MAX: usize = 3;
 static RUNS: Mutex<usize> = Mutex::new(0);
 static RUN_ENDED: Condvar = Condvar::new();
 
-/// Permission for a run, returned on drop.
+/// A permit for one run, released on drop.
 struct Turn;
 
 impl Turn {
@@ -32,7 +32,7 @@ impl Drop for Turn {
     }
 }
 
-/// A folder of its own, with a store in it.
+/// A temporary directory with a store in it.
 pub struct Place {
     folder: tempfile::TempDir,
 }
@@ -44,14 +44,14 @@ impl Place {
         }
     }
 
-    /// One in memory, where nodes with clocks of their own have something else.
+    /// A directory in `/dev/shm`, which nodes with simulated clocks replace with a private mount.
     pub fn in_shared_memory() -> Place {
         Place {
             folder: tempfile::tempdir_in("/dev/shm").unwrap(),
         }
     }
 
-    /// Writes a file and gives its path.
+    /// Writes a file and returns its path.
     pub fn write(&self, name: &str, text: &str) -> String {
         let path = self.folder.path().join(name);
         fs::write(&path, text).unwrap();
@@ -62,7 +62,7 @@ impl Place {
         self.folder.path().join("store")
     }
 
-    /// `harness test` with these arguments, to its end.
+    /// Runs `harness test` with these arguments to completion.
     pub fn output(&self, arguments: &[&str]) -> Output {
         let _turn = Turn::wait();
         let mut command = Command::new(HARNESS);
@@ -74,7 +74,7 @@ impl Place {
         command.stdin(Stdio::null()).output().unwrap()
     }
 
-    /// The same, which has to leave results.
+    /// Like `output`, but the run must store results.
     pub fn run(&self, arguments: &[&str]) -> Run {
         let output = self.output(arguments);
         let text = [&output.stdout, &output.stderr].map(|it| String::from_utf8_lossy(it).into_owned());
@@ -97,17 +97,18 @@ impl Place {
     }
 }
 
-/// A run that is over.
+/// A finished run.
 pub struct Run {
     pub code: Option<i32>,
     pub results: Value,
-    /// What it said.
+    /// The run's stdout and stderr.
     pub text: String,
     pub directory: PathBuf,
 }
 
 impl Run {
-    /// Checks that the checker found the history valid. A short run on a busy machine may fail the rules of evidence.
+    /// Checks that the checker found the history valid. A short run on a busy machine may fail the evidence
+    /// rules.
     #[track_caller]
     pub fn assert_no_violation(&self) {
         assert_eq!(self.results["checks"][0]["verdict"], "valid", "{}", self.text);
@@ -124,13 +125,13 @@ impl Run {
         self.results["faults"].as_array().unwrap()
     }
 
-    /// The fault of this number.
+    /// The fault with this ID.
     pub fn fault(&self, id: u64) -> &Value {
         let found = self.faults().iter().find(|fault| fault["id"] == id);
         found.unwrap_or_else(|| panic!("no fault {id}:\n{}", self.text))
     }
 
-    /// What was seen of a fault, in one text.
+    /// The evidence of a fault, joined into one string.
     pub fn evidence(fault: &Value) -> String {
         let texts = fault["evidence"].as_array().unwrap().iter();
         texts
@@ -139,7 +140,7 @@ impl Run {
             .join("; ")
     }
 
-    /// What a rule of evidence says: whether it is fulfilled, and the words.
+    /// Whether an evidence rule is satisfied, and its description.
     pub fn rule(&self, name: &str) -> (bool, String) {
         let rules = self.results["coverage"]["evidence"].as_array().unwrap();
         let rule = rules.iter().find(|rule| rule["rule"] == name);

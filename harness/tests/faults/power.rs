@@ -1,4 +1,5 @@
-//! Power failures: named as such, and the only fault that finds what was answered before it was durable.
+//! Power failures: they are reported as such, and they are the only fault that detects a response sent before
+//! its data was durable.
 
 use crate::place::{Place, Run};
 use serde_json::json;
@@ -10,7 +11,7 @@ fn a_power_failure_is_named_everywhere_and_says_what_was_lost() {
     require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let faults = json!([
-        // Syncs take their time, so that something is unsynced at every moment.
+        // Syncs are slow, so that some data is unsynced at every moment.
         {"end_ms": 1500, "fault": {"kind": "disk", "nodes": ["n2"], "effect": {"does": "slow", "mean_ms": 20}}},
         {"start_ms": 800, "end_ms": 1200, "fault": {"kind": "kill", "nodes": ["n2"], "power": true}},
         {"start_ms": 1300, "end_ms": 1500, "fault": {"kind": "kill", "nodes": ["n1"]}},
@@ -44,7 +45,8 @@ fn what_was_answered_before_it_was_durable_is_found_when_power_fails() {
     require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let mut told = String::new();
-    // The system keeps its own timing; what the power failure leaves may also be what a node refuses to read.
+    // Try several seeds: the system's timing varies, and a power failure may also leave a log that the node
+    // refuses to read.
     for seed in ["1", "2", "3", "4", "5"] {
         let faults = [
             "--nemesis",

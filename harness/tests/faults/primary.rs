@@ -1,12 +1,12 @@
-//! Faults of the primary: the nodes are asked for it when the fault begins, the schedule keeps who it was, and a run whose
-//! descriptor does not tell how to ask is refused.
+//! Faults that target the primary: the nodes are queried when the fault begins, the schedule records which
+//! node was the primary, and a run in which no node claims the role is not valid.
 
 use crate::place::{Place, Run};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use test_support::{NAMESPACES, require};
 
-/// The built-in Paxos, in which no node is more than another, with a question that picks some.
+/// The built-in Paxos, which has no leader, with a `[node.primary]` query that selects some nodes.
 pub fn descriptor(place: &Place, primary: &str) -> String {
     let paxos = concat!(env!("CARGO_MANIFEST_DIR"), "/../cluster/systems/paxos.toml");
     let text = std::fs::read_to_string(paxos).unwrap();
@@ -20,7 +20,7 @@ fn schedule(run: &Run) -> Vec<Value> {
 
 const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "300", "--seed", "6"];
 
-/// A question that only one node answers with yes, by a program that leaves with 0. A busy machine takes its time.
+/// A primary query, by exit code, for which only `node` succeeds. The long timeout allows for a busy machine.
 pub fn only(node: &str) -> String {
     format!("command = [\"test\", \"{{node}}\", \"=\", \"{node}\"]\ntimeout_ms = 5000")
 }
@@ -32,7 +32,8 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
     let place = Place::new();
     let file = descriptor(&place, &only("n3"));
     let faults = json!([
-        // By its name, although it is the primary. The second one relies on the first, which pauses whoever could tell.
+        // These faults name n3, although it is the primary. The second relies on the first's query, because
+        // the first pauses the only node that would claim the role.
         {"group": 1, "start_ms": 700, "end_ms": 800, "fault": {"kind": "pause", "nodes": ["n3"]}},
         {"group": 1, "start_ms": 850, "end_ms": 950, "fault": {"kind": "pause", "nodes": ["n3"]}},
         {"start_ms": 1200, "end_ms": 1300, "fault": {"kind": "pause", "nodes": ["primary"]}},
@@ -62,7 +63,7 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
         assert!(evidence.starts_with("n3 claims to be the primary"), "{evidence}");
     }
 
-    // The schedule has the roles, and who had them.
+    // The schedule keeps the roles, and records which node had them.
     let executed = schedule(&run);
     assert_eq!(executed.len(), 5);
     for (planned, original) in executed.iter().zip(faults.as_array().unwrap()) {
@@ -89,7 +90,7 @@ fn faults_hit_the_primary_and_a_replay_hits_the_primary_of_its_own_run() {
         assert!(evidence.starts_with("n1 is the primary, as n3 was"), "{evidence}");
     }
 
-    // The whole run knows who leads.
+    // The primary is monitored during the whole run.
     let claims = run.results["primary"]["claims"].as_array().unwrap();
     assert!(
         !claims.is_empty() && claims.iter().all(|claim| claim["node"] == "n3"),
@@ -110,8 +111,8 @@ fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
     let turns = r#"command = ["sh", "-c", "[ $(($(date +%s) / 2 % 2 + 1)) = {index} ]"]"#;
     let log = "log = \"^listening on\"";
     let file = descriptor(&place, &format!("{turns}\ntimeout_ms = 5000\n{log}"));
-    // Without its event, the fault would last until the end of the run. The event may come at once, so the
-    // time after it has to suffice for some packets.
+    // Without its event, the fault would last until the end of the run. The event may occur immediately, so
+    // the time after it has to suffice for some packets.
     let faults = json!([
         {"start_ms": 100, "end_ms": 60_000, "until": {"new-primary": {"then_ms": 900}},
          "fault": {"kind": "packet", "links": [["others", "primary"]], "effect": {"does": "late", "apart_ms": 20}}},
@@ -199,7 +200,7 @@ fn several_are_hit_in_turn() {
 fn where_nobody_says_so_nothing_is_done_and_the_run_is_not_called_valid() {
     require(&[NAMESPACES]);
     let place = Place::new();
-    // Answers that mean no are in cluster/descriptor/tests/descriptor/primary.rs.
+    // Negative responses are tested in cluster/descriptor/tests/descriptor/primary.rs.
     for (primary, said) in [
         ("command = [\"false\"]", "n1: exit status 1; n2: exit status 1"),
         (

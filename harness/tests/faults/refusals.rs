@@ -1,10 +1,10 @@
-//! Faults that cannot be: refused with their place and the way out, before anything is started.
+//! Impossible faults are rejected before anything starts, with the location of the error and a fix.
 
 use crate::place::{HARNESS, Place};
 use std::process::{Command, Output, Stdio};
 use test_support::{ETCD, FAKETIME, FUSE, NAMESPACES, require};
 
-/// Refused with 254, in these words; nothing was started.
+/// Asserts exit code 254, an error that contains `words`, and that nothing was started.
 fn refused(place: &Place, arguments: &[&str], words: &[&str]) {
     let output = place.output(arguments);
     let told = String::from_utf8_lossy(&output.stderr).into_owned();
@@ -156,7 +156,8 @@ fn a_distribution_that_there_is_not_is_refused() {
     );
 }
 
-/// `harness` with these arguments, where `libfaketime` is elsewhere, or behind a /dev/fuse that is none.
+/// Runs `harness` in a mount namespace after the shell command `what`, which hides `libfaketime` or
+/// /dev/fuse.
 fn without(what: &str, arguments: &[&str]) -> Output {
     let mut command = Command::new("unshare");
     command.args(["--user", "--map-root-user", "--mount", "sh", "-c"]);
@@ -218,7 +219,7 @@ fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_do
 #[ignore = "needs namespaces, faketime, etcd"]
 fn a_program_whose_clock_cannot_be_changed_is_refused_before_anything_is_started() {
     require(&[NAMESPACES, FAKETIME, ETCD]);
-    // A Go program asks the kernel itself.
+    // A Go program gets the time from the kernel directly, bypassing libfaketime.
     let place = Place::new();
     let output = place.output(&["etcd", "--nemesis", "clock"]);
     let told = String::from_utf8_lossy(&output.stderr).into_owned();

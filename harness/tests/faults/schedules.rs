@@ -1,10 +1,10 @@
-//! `--schedule`: exactly the faults of a file, at their times, and a run's own file does it again.
+//! `--schedule`: runs exactly the faults of a file at their times, and a run's stored schedule repeats them.
 
 use crate::place::{Place, Run};
 use serde_json::{Value, json};
 use test_support::{NAMESPACES, require};
 
-/// The faults as they were asked for: number, what, to whom.
+/// The requested faults: the ID and definition of each.
 fn requested(run: &Run) -> Vec<(u64, Value)> {
     let steps = run.steps().into_iter();
     let requested = steps.filter(|step| step["step"] == "requested");
@@ -15,13 +15,15 @@ fn requested(run: &Run) -> Vec<(u64, Value)> {
     faults
 }
 
-/// A fault never begins before its time, nor ends before it; how late it may be depends on the machine.
+/// Asserts that a fault neither starts nor ends before its planned time. How late it is depends on the
+/// machine.
 fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64) {
     const LATE_MS: f64 = 2_000.0;
     let fault = run.fault(id);
     let since = |key: &str| (fault[key].as_f64().unwrap() - run.main_phase_s()) * 1000.0;
     for (at_ms, planned_ms) in [(since("started_s"), start_ms), (since("ended_s"), end_ms)] {
-        // Planned times count from the start of the main phase, a moment after the line that says so.
+        // Planned times count from the start of the main phase, a moment after the history line that
+        // announces it.
         let late_ms = at_ms - planned_ms as f64;
         assert!(
             (0.0..LATE_MS).contains(&late_ms),
@@ -45,7 +47,7 @@ fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
         "kind": "partition", "shape": "one", "sides": [["n5"], ["n1", "n2", "n3", "n4"]],
         "cut": [["n5", "n1"], ["n5", "n2"], ["n5", "n3"], ["n5", "n4"]],
     });
-    // Long enough to be felt on a machine that does something else for a second.
+    // The faults are long enough to take effect even if the machine stalls for a second.
     let faults = json!([
         {"start_ms": 500, "end_ms": 1500, "fault": pause},
         {"start_ms": 300, "end_ms": 2300, "fault": third_accept},
@@ -59,7 +61,8 @@ fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
     assert_at(&run, 1, 500, 1500);
     assert_at(&run, 2, 300, 2300);
     assert_at(&run, 3, 1000, 1600);
-    // Whatever counted was held. It is one message, but TCP sends it again, as often as it thinks fit.
+    // Every matching packet was held. There is only one message, but TCP may retransmit it any number of
+    // times.
     let evidence = Run::evidence(run.fault(2));
     let words: Vec<&str> = evidence
         .strip_prefix("on 1 link; ")
@@ -83,7 +86,7 @@ fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
             .contains(&json!("pause"))
     );
 
-    // The run's own schedule, in another store, gives the same.
+    // The run's stored schedule gives the same faults in another store.
     let stored = run.directory.join("schedule.json").display().to_string();
     let elsewhere = Place::new();
     let again = elsewhere.run(&[
@@ -179,7 +182,7 @@ fn a_slow_start_is_stopped_on_its_way_and_the_node_answers_later() {
             stopped_ms >= 400 && told.ends_with("during startup"),
             "{evidence}"
         );
-        // It was away for longer than it was stopped.
+        // The node was down for at least as long as it was stopped.
         let fault = run.fault(id);
         let away_s = fault["ended_s"].as_f64().unwrap() - fault["started_s"].as_f64().unwrap();
         assert!(away_s >= 0.4, "{fault}");

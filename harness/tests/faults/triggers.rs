@@ -1,4 +1,5 @@
-//! Faults that wait: for a line of a log, for operations, for a packet; and for what never comes.
+//! Triggered faults, which wait for a log line, for operations, for a packet, or for an event that never
+//! happens.
 
 use crate::place::{Place, Run};
 use serde_json::{Value, json};
@@ -10,7 +11,7 @@ fn step<'a>(steps: &'a [Value], id: u64, step: &str) -> &'a Value {
     found.unwrap_or_else(|| panic!("no step {step} of fault {id}: {steps:?}"))
 }
 
-/// The lines of a node's log: when each came, in seconds, and what it says.
+/// The lines of a node's log: the time in seconds, and the text.
 fn log(run: &Run, node: &str) -> Vec<(f64, String)> {
     let text = run.read(&format!("nodes/{node}/stderr.log"));
     let lines = text.lines().filter_map(|line| line.split_once(' '));
@@ -18,7 +19,7 @@ fn log(run: &Run, node: &str) -> Vec<(f64, String)> {
     timed.collect()
 }
 
-/// How many operations had begun at some time, by the history.
+/// Number of operations that had started at `at_s`, according to the history.
 fn begun_before(run: &Run, at_s: f64) -> usize {
     let history = run.read("history.jsonl");
     let events = history
@@ -30,7 +31,7 @@ fn begun_before(run: &Run, at_s: f64) -> usize {
         .count()
 }
 
-/// How many proposals were under way when a fault was requested.
+/// Number of proposals in flight when a fault was requested.
 fn proposals_under_way(run: &Run, id: u64) -> usize {
     let mut clients = BTreeSet::new();
     for line in run.read("history.jsonl").lines() {
@@ -55,25 +56,25 @@ fn a_fault_begins_when_what_it_waits_for_happens() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let faults = json!([
-        // When 200 operations have begun.
+        // Starts after 200 operations.
         {"end_ms": 200, "when": {"operations": 200}, "fault": {"kind": "kill", "nodes": ["n1"]}},
-        // When n1 is there again, which only the fault before brings about.
+        // Starts when n1 has restarted, which only the previous fault causes.
         {"start_ms": 50, "end_ms": 350, "when": {"log": {"node": "n1", "line": "^listening on 10\\.0\\.0\\.1:"}},
          "fault": {"kind": "kill", "nodes": ["n2"]}},
-        // The next packet with `accept` from n4 to n3 waits until n4 is dead.
+        // The next packet with `accept` from n4 to n3 is held until n4 is dead.
         {"start_ms": 50, "end_ms": 250,
          "when": {"packet": {"from": "n4", "to": "n3", "matching": {"payload": "accept"}, "held": true}},
          "fault": {"kind": "kill", "nodes": ["n4"]}},
-        // When it has waited long enough.
+        // Starts when its wait for the trigger times out.
         {"start_ms": 50, "end_ms": 100, "when": {"log": {"node": "n5", "line": "no node says this"}}, "patience_ms": 300,
          "fault": {"kind": "pause", "nodes": ["n5"]}},
-        // Never.
+        // These three never start.
         {"start_ms": 50, "end_ms": 100, "when": {"log": {"node": "n5", "line": "no node says this"}},
          "fault": {"kind": "pause", "nodes": ["n5"]}},
         {"end_ms": 100, "when": {"operations": 1_000_000_000}, "fault": {"kind": "pause", "nodes": ["n5"]}},
         {"end_ms": 100, "when": {"packet": {"from": "n4", "to": "n3", "matching": {"payload": "no node sends this"}}},
          "fault": {"kind": "pause", "nodes": ["n5"]}},
-        // When a proposal has succeeded and no other one is under way.
+        // Starts when a proposal has succeeded and no other is in flight.
         {"start_ms": 2500, "end_ms": 2600, "when": "acknowledged", "fault": {"kind": "pause", "nodes": ["n5"]}},
     ]);
     let run = place.run_schedule(&faults, &["--time-limit", "4", "--rate", "500", "--seed", "6"]);

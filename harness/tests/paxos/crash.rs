@@ -1,15 +1,16 @@
-//! Kill -9 at random moments, under load: no acknowledged decision is lost, and every log can be read.
+//! Kill -9 at random moments, under load: no acknowledged decision is lost, and every log stays readable.
 //!
 //! ```text
 //! clients:  propose  propose  read  propose …        (every acknowledged decision is kept in a list)
-//! killer:       n2 ✗       n1 ✗ n3 ✗    n2 ✗         (and each is started again at once)
+//! killer:       n2 ✗       n1 ✗ n3 ✗    n2 ✗         (and each is restarted immediately)
 //! ```
 //!
-//! The nodes make a checkpoint every few dozen decrees, so that kills hit those as well. A killed process loses no
-//! write that the operating system has taken: what a power failure loses is not shown here.
+//! The nodes write a checkpoint every few dozen decrees, so that kills hit checkpoints too. A killed process
+//! loses no write that the operating system has accepted, so this test does not cover power failures.
 //!
-//! `PAXOS_CRASH_SEED=7 cargo test -p harness --test paxos crash -- --ignored` kills by the schedule of that seed; when which request
-//! arrives is up to the machine all the same. `PAXOS_KILLS=1000` kills more often.
+//! `PAXOS_CRASH_SEED=7 cargo test -p harness --test paxos crash -- --ignored` uses the kill schedule of that
+//! seed; the timing of requests still depends on the machine. `PAXOS_KILLS=1000` increases the number of
+//! kills.
 
 use crate::nodes::{Answer, Cluster, Connection, Node, log_files};
 use rand::{RngExt, SeedableRng};
@@ -20,25 +21,26 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 const CLIENTS: u64 = 6;
-/// How many decisions are read back as soon as a majority was killed at once.
+/// Number of decisions that are read back right after a majority was killed at once.
 const LATEST: usize = 12;
 const CHECKPOINTS_ALL_THE_TIME: [&str; 2] = ["--checkpoint-bytes", "16384"];
 
-/// What the clients have been told so far.
+/// The responses that the clients have received so far.
 #[derive(Default)]
 struct Told {
     decisions: Mutex<BTreeMap<u64, u64>>,
-    /// The decrees of the latest of them, the latest last.
+    /// The decrees of the latest decisions, in chronological order.
     latest: Mutex<VecDeque<u64>>,
     /// The first few contradictions.
     contradictions: Mutex<Vec<String>>,
-    /// The next decree that nobody has asked about.
+    /// The next unused decree.
     fresh: AtomicU64,
     is_over: AtomicBool,
 }
 
 impl Told {
-    /// Takes note of an answer, which may contradict an earlier one. `was_decided`: before the question.
+    /// Records a response, which may contradict an earlier one. `was_decided` is true if the decree was known
+    /// to be decided before the request.
     fn note(&self, node: usize, decree: u64, was_decided: bool, answer: &Answer) {
         let mut decisions = self.decisions.lock().unwrap();
         match (decisions.get(&decree), answer.value()) {
@@ -78,7 +80,7 @@ impl Told {
         !self.contradictions.lock().unwrap().is_empty()
     }
 
-    /// A decree that is decided, one of the latest more often than not.
+    /// Picks a random decided decree, usually a recent one.
     fn decided(&self, random: &mut ChaCha8Rng) -> Option<u64> {
         let fresh = self.fresh.load(Ordering::Relaxed);
         let oldest = match random.random_bool(0.7) {
@@ -91,7 +93,7 @@ impl Told {
     }
 }
 
-/// Ends the clients, also when the killer panics.
+/// Stops the clients on drop, even if the killer panics.
 struct Over<'a>(&'a Told);
 
 impl Drop for Over<'_> {
@@ -100,7 +102,7 @@ impl Drop for Over<'_> {
     }
 }
 
-/// Asks one node after the other, without pause.
+/// Sends requests to random nodes, without pause.
 fn client(cluster: &Cluster, told: &Told, number: u64, mut random: ChaCha8Rng) {
     let mut connections: Vec<Option<Connection>> = (0..cluster.size()).map(|_| None).collect();
     let mut value = number;
@@ -111,12 +113,12 @@ fn client(cluster: &Cluster, told: &Told, number: u64, mut random: ChaCha8Rng) {
         let (decree, is_read) = match (random.random_range(0..10), old) {
             (0..2, Some(decree)) => (decree, true),
             (2, Some(decree)) => (decree, false),
-            // One that another client is at.
+            // A decree that another client is about to use.
             (3, _) => (told.fresh.load(Ordering::Relaxed), false),
             _ => (told.fresh.fetch_add(1, Ordering::Relaxed), false),
         };
         let Some(mut connection) = connections[node].take().or_else(|| cluster.connect(node).ok()) else {
-            // It is down.
+            // The node is down.
             std::thread::sleep(Duration::from_millis(1));
             continue;
         };
@@ -124,7 +126,7 @@ fn client(cluster: &Cluster, told: &Told, number: u64, mut random: ChaCha8Rng) {
             true => connection.read(&format!("d{decree}")),
             false => connection.propose(&format!("d{decree}"), value),
         };
-        // Without an answer the node has been killed.
+        // No response means that the node was killed.
         if let Ok(answer) = answer {
             if answer.status == 200 {
                 told.note(node, decree, old == Some(decree), &answer);
@@ -134,17 +136,17 @@ fn client(cluster: &Cluster, told: &Told, number: u64, mut random: ChaCha8Rng) {
     }
 }
 
-/// How the killer goes about it.
+/// The parameters of the killer.
 struct Killings {
     seed: u64,
-    /// How many processes that were up.
+    /// Number of kills of running processes.
     count: usize,
-    /// How often two nodes, and how often all of them at once.
+    /// Probabilities of killing two nodes, and all nodes, at once.
     two: f64,
     all: f64,
 }
 
-/// What has happened.
+/// The results of a test.
 struct Aftermath {
     kills: usize,
     decisions: usize,
@@ -165,8 +167,8 @@ fn kills() -> usize {
     std::env::var("PAXOS_KILLS").map_or(250, |count| count.parse().unwrap())
 }
 
-/// Load and kills, until there were as many as wanted or a contradiction is seen; then everything is read back from
-/// every node.
+/// Kills nodes under load until the planned count is reached or a contradiction is seen. Then reads all
+/// decisions back from every node.
 fn kill_under_load(cluster: &Cluster, killings: &Killings) -> Aftermath {
     let began = Instant::now();
     println!("PAXOS_CRASH_SEED={}", killings.seed);
@@ -201,7 +203,7 @@ fn kill_under_load(cluster: &Cluster, killings: &Killings) -> Aftermath {
             let latest = told.latest.lock().unwrap().clone();
             kill_and_start_again(cluster, &victims, &mut nodes, &mut starts);
             kills += victims.len();
-            // A node that is just reading its log is worth a kill as well, but does not count.
+            // Sometimes also kill a node while it reads its log. These kills are counted separately.
             if random.random_bool(0.2) {
                 std::thread::sleep(Duration::from_micros(random.random_range(0..20_000)));
                 kill_and_start_again(cluster, &victims, &mut nodes, &mut starts);
@@ -223,7 +225,7 @@ fn kill_under_load(cluster: &Cluster, killings: &Killings) -> Aftermath {
         }
     });
     let newest = |node| *log_files(&cluster.data(node)).last().unwrap();
-    // A log file is begun by every start and by every checkpoint.
+    // Every start and every checkpoint begins a new log file.
     let checkpoints = (0..cluster.size()).map(|node| newest(node) - starts[node].min(newest(node)));
     let checkpoints = checkpoints.sum();
     nodes.iter_mut().for_each(Node::stop);
@@ -247,7 +249,7 @@ fn kill_under_load(cluster: &Cluster, killings: &Killings) -> Aftermath {
     aftermath
 }
 
-/// All victims at once.
+/// Kills all victims at once, and restarts them.
 fn kill_and_start_again(cluster: &Cluster, victims: &[usize], nodes: &mut [Node], starts: &mut [u64]) {
     for node in victims {
         nodes[*node].kill();
@@ -259,7 +261,7 @@ fn kill_and_start_again(cluster: &Cluster, victims: &[usize], nodes: &mut [Node]
     }
 }
 
-/// Decisions that were acknowledged, as a node tells them now.
+/// Reads acknowledged decisions back from a node, and records the responses.
 fn read_back(cluster: &Cluster, node: usize, told: &Told, decrees: impl IntoIterator<Item = u64>) {
     let mut connection = cluster.connect(node).unwrap();
     for decree in decrees {
@@ -267,7 +269,7 @@ fn read_back(cluster: &Cluster, node: usize, told: &Told, decrees: impl IntoIter
             let answer = connection.read(&format!("d{decree}")).unwrap();
             (answer.status == 200).then_some(answer)
         };
-        // Proposers may have got into each other's way.
+        // Retry, because competing proposers may preempt each other.
         let answer = std::iter::repeat_with(read).take(10).flatten().next();
         let answer = answer.unwrap_or_else(|| panic!("n{}: no answer about d{decree}", node + 1));
         told.note(node, decree, true, &answer);

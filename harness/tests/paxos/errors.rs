@@ -1,4 +1,4 @@
-//! A disk that takes nothing more, a log that was changed, a directory that is in use: what a node makes of it.
+//! How a node handles a full disk, a corrupted log, and a data directory that is in use.
 
 use crate::nodes::{Cluster, Node, log_files};
 use serde_json::json;
@@ -7,12 +7,12 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// A value that fills a disk soon.
+/// A large value, which fills a disk quickly.
 fn large(number: u64) -> serde_json::Value {
     json!({ "number": number, "filling": "x".repeat(30_000) })
 }
 
-/// A node whose files do not grow beyond so many bytes: then writes fail with EFBIG.
+/// Starts a node with a file size limit of `bytes`. Writes beyond the limit fail with EFBIG.
 fn start_with_a_limit(cluster: &Cluster, node: usize, bytes: u64) -> Node {
     let limit = format!("trap '' XFSZ; ulimit -f {}", bytes / 512);
     let mut node = cluster.spawn_as(node, cluster.command_after(&limit, node));
@@ -23,7 +23,7 @@ fn start_with_a_limit(cluster: &Cluster, node: usize, bytes: u64) -> Node {
 const LOG_BYTES: u64 = 1 << 20;
 const NO_CHECKPOINTS: [&str; 2] = ["--checkpoint-bytes", "1000000000"];
 
-/// Proposes on decrees that are new, through a node, until it says that it is sick.
+/// Proposes on new decrees through one node, until the node `sick` reports that it is unhealthy.
 fn propose_until_sick(
     cluster: &Cluster,
     through: usize,
@@ -80,13 +80,13 @@ fn a_node_whose_log_cannot_grow_stops_as_an_acceptor_and_the_others_go_on() {
         decided.insert(decree, answer.json()["value"].clone());
     }
     assert_is_idle(&nodes[2]);
-    // What it has learned, it tells; for the rest there are others, and it says so.
+    // The node still serves the decisions that it has learned, and rejects other requests with the reason.
     let answer = cluster.read(2, "until-n3-0");
     assert_eq!(answer.json()["value"], decided["until-n3-0"]);
     let answer = cluster.propose(2, "never-heard-of", 17);
     assert_eq!(answer.outcome(), "failed");
     assert!(answer.body.contains("stopped as an acceptor"), "{answer:?}");
-    // Its promise would make a majority. It gives none.
+    // Its promise would complete a majority, but it makes none.
     nodes[1].stop();
     let answer = cluster.propose(0, "with-the-sick-one", 17);
     assert_eq!(answer.outcome(), "failed", "no accept was sent: {answer:?}");
@@ -155,7 +155,7 @@ fn a_node_whose_table_cannot_grow_stops_as_an_acceptor_and_says_why() {
         }
         wait_for_a_short_log(&cluster, 2);
     }
-    // It takes no more: neither its log nor its memory grows.
+    // The node accepts nothing more: neither its log nor its memory grows.
     let files = log_files(&cluster.data(2));
     for number in 0..100 {
         let decree = format!("afterwards-{number}");
@@ -174,8 +174,8 @@ fn a_node_whose_table_cannot_grow_stops_as_an_acceptor_and_says_why() {
     assert_all_there(&cluster, &decided);
 }
 
-/// Waits until a checkpoint has begun a new log file: on a busy machine checkpoints fall behind, and the log would be the
-/// file that cannot grow. Or until the node is sick, which it may be by now.
+/// Waits until a checkpoint has started a new log file, or the node has become unhealthy. On a busy machine
+/// checkpoints fall behind, and the log instead of the table would hit the size limit.
 fn wait_for_a_short_log(cluster: &Cluster, node: usize) {
     let data = cluster.data(node);
     for _ in 0..1000 {
@@ -189,7 +189,7 @@ fn wait_for_a_short_log(cluster: &Cluster, node: usize) {
     panic!("the log of n{} stays long", node + 1);
 }
 
-/// A node that nobody asks anything takes no time of the processor worth mentioning.
+/// Asserts that a node without requests uses almost no CPU time.
 fn assert_is_idle(node: &Node) {
     let path = format!("/proc/{}/stat", node.pid());
     let ticks = || -> u64 {
@@ -205,7 +205,7 @@ fn assert_is_idle(node: &Node) {
     assert!(took < 20, "{took} ticks in one second");
 }
 
-/// Every file of a directory.
+/// The contents of every file in a directory.
 fn contents(directory: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
     let paths = fs::read_dir(directory)
         .unwrap()

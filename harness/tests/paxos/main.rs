@@ -1,7 +1,6 @@
-//! The built-in Paxos as processes: what its nodes remember, what they say when something is wrong, how they treat
-//! clients, and how much memory they take.
+//! The built-in Paxos as real processes: durability, error reporting, client handling and memory usage.
 //!
-//! Read first: [`nodes`], which starts them.
+//! Read first: [`nodes`], which starts the processes.
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 

@@ -1,4 +1,4 @@
-//! How a node treats its clients, the slow ones too, and how it leaves.
+//! How a node handles its clients, including slow ones, and how it shuts down.
 
 use crate::nodes::{Cluster, Connection, STOP_MAX, proposal};
 use nix::sys::signal::Signal;
@@ -12,7 +12,7 @@ fn sigterm_ends_a_node_well_and_in_time_although_connections_are_open_and_idle()
     let cluster = Cluster::of(1, &[]);
     let mut nodes = cluster.start_all();
     let mut idle: Vec<Connection> = (0..50).map(|_| cluster.connect(0).unwrap()).collect();
-    // Half of them have been of use before.
+    // Half of the connections have served a request.
     for connection in idle.iter_mut().skip(25) {
         assert_eq!(connection.read("1").unwrap().value(), None);
     }
@@ -29,7 +29,7 @@ fn sigterm_tells_whoever_waits_for_a_majority_what_is_certain() {
             .write(&proposal(&format!("d{number}"), &17.into()))
             .unwrap();
     }
-    // They wait for 800 ms, and are told the same then.
+    // The requests time out after 800 ms, with the same outcome.
     let began = Instant::now();
     while cluster.metric(0, "paxos_requests_waiting") < 20.0 && began.elapsed() < Duration::from_millis(600) {
     }
@@ -63,7 +63,7 @@ fn clients_that_stall_hold_up_nobody() {
         assert_eq!(cluster.propose(node, &format!("d{node}"), 42).value(), Some(42));
     }
     assert_eq!(cluster.read(1, "1").value(), None, "half a request is none");
-    // Nobody has waited until these clients were cut off.
+    // The requests above completed while the stalled clients were still connected.
     let last = stalled.last_mut().unwrap();
     last.write(&whole[whole.len() - 2..]).unwrap();
     assert_eq!(last.answer().unwrap().value(), Some(17));
@@ -76,7 +76,7 @@ fn a_client_that_stalls_is_cut_off_and_its_request_has_failed() {
     let cluster = Cluster::of(1, &[]);
     let _nodes = cluster.start_all();
     std::thread::scope(|scope| {
-        // A body that trickles: it is never whole, though there is always something new.
+        // A request body that trickles in: new bytes keep arriving, but it is never complete.
         scope.spawn(|| {
             let mut connection = cluster.connect(0).unwrap();
             let length = "content-length: 1000";
@@ -94,7 +94,7 @@ fn a_client_that_stalls_is_cut_off_and_its_request_has_failed() {
             let rest = connection.answer();
             assert!(rest.is_err(), "and the connection is closed: {rest:?}");
         });
-        // A header that trickles.
+        // A header that trickles in.
         scope.spawn(|| {
             let mut connection = cluster.connect(0).unwrap();
             connection.write("GET /decrees/1 HTTP/1.1\r\nx: ").unwrap();
@@ -111,8 +111,8 @@ fn a_client_that_stalls_is_cut_off_and_its_request_has_failed() {
 #[test]
 fn connections_beyond_the_limit_are_closed_and_the_others_served() {
     let cluster = Cluster::of(1, &[]);
-    // Clients get a quarter of so few file descriptors. With the usual limit, the first connections would time out on a
-    // busy machine before the last ones are open.
+    // Clients get a quarter of the 160 file descriptors. With the usual limit, the first connections would
+    // time out on a busy machine before the last ones are open.
     let mut node = cluster.spawn_as(0, cluster.command_after("ulimit -n 160", 0));
     node.wait_until_ready();
     let mut connections: Vec<Connection> = (0..60).map(|_| cluster.connect(0).unwrap()).collect();
@@ -135,7 +135,8 @@ fn a_node_with_few_file_descriptors_keeps_some_for_its_log_and_its_peers() {
     nodes.push(cluster.spawn_as(2, command));
     nodes[2].wait_until_ready();
     let stalled: Vec<Connection> = (0..200).map(|_| cluster.connect(2).unwrap()).collect();
-    // The others are needed for this one, which has to take new connections of peers and to begin new log files.
+    // Stopping another node makes this node necessary for a majority. It has to accept new peer connections
+    // and start new log files.
     nodes[1].stop();
     for number in 0..100 {
         assert_eq!(
@@ -178,7 +179,7 @@ fn what_is_too_large_or_makes_no_sense_has_failed() {
     ];
     for request in requests {
         let mut connection = cluster.connect(0).unwrap();
-        // It need not take all of it.
+        // The node may close the connection before it has read the whole request.
         let _ = connection.write(&request);
         let shown = &request[..request.len().min(120)];
         let answer = connection
@@ -246,7 +247,7 @@ fn no_bug_comes_from_the_environment() {
     node.stop();
 }
 
-/// Every sample of Prometheus' text format by its name with its labels. Panics on any line that is not of that format.
+/// Parses Prometheus' text format into samples, by name and labels. Panics on any malformed line.
 fn samples(text: &str) -> BTreeMap<String, f64> {
     let is_name = |name: &str| {
         !name.is_empty()

@@ -1,16 +1,17 @@
-//! A node's memory does not grow with the number of decided decrees: what is decided leaves it for the table.
+//! A node's memory does not grow with the number of decided decrees, because they move from memory to the
+//! on-disk table.
 //!
-//! `PAXOS_DECREES=1000000 cargo test -p harness --test paxos long_run -- --ignored --nocapture` measures a node with the usual
-//! settings; docs/internals/paxos.md has the figures.
+//! `PAXOS_DECREES=1000000 cargo test -p harness --test paxos long_run -- --ignored --nocapture` measures a
+//! node with the default settings; docs/internals/paxos.md has the figures.
 
 use crate::nodes::{Cluster, Connection, Node, proposal};
 use std::time::Instant;
 
 const THREADS: u64 = 4;
-/// Requests that are under way at the same time, for each thread.
+/// Number of concurrent requests per thread.
 const CONNECTIONS: u64 = 64;
 
-/// Has so many new decrees decided, from a number on.
+/// Decides `count` new decrees, numbered from `from`.
 fn decide(cluster: &Cluster, from: u64, count: u64) {
     std::thread::scope(|scope| {
         for thread in 0..THREADS {
@@ -27,7 +28,7 @@ fn decide(cluster: &Cluster, from: u64, count: u64) {
                     }
                     for (number, connection) in batch.iter().zip(&mut connections) {
                         let mut answer = connection.answer().unwrap();
-                        // The disk may have been busy for longer than a request waits.
+                        // The disk may have been busy for longer than the request timeout.
                         while answer.status == 503 {
                             answer = connection.propose(&name(*number), *number).unwrap();
                         }
@@ -43,7 +44,7 @@ fn name(number: u64) -> String {
     format!("d{number}")
 }
 
-/// How much memory a process takes, in KiB: all that is resident, and the most that ever was.
+/// The current and the peak resident memory of a node, in KiB.
 fn memory(node: &Node) -> (u64, u64) {
     let text = std::fs::read_to_string(format!("/proc/{}/status", node.pid())).unwrap();
     let field = |name: &str| {
@@ -54,8 +55,8 @@ fn memory(node: &Node) -> (u64, u64) {
     (field("VmRSS:"), field("VmHWM:"))
 }
 
-/// By how much a node grows from its first 20,000 decrees to three times as many, in KiB, and how many of these are
-/// in its memory then.
+/// A node's memory growth from 20,000 to 60,000 decrees, in KiB, and the number of decrees in its memory at
+/// the end.
 fn growth(checkpoint_bytes: u64) -> (u64, f64) {
     let cluster = Cluster::of(1, &["--checkpoint-bytes", &checkpoint_bytes.to_string()]);
     let mut nodes = cluster.start_all();

@@ -1,7 +1,7 @@
-//! Nodes as processes of their own, on a loopback address that nobody else uses, and a client that blocks.
+//! Test fixtures: nodes as separate processes on a private loopback address, and a blocking client.
 //!
-//! A node that ends without having been told to fails the test, which shows what it wrote to standard error.
-//! Whatever happens, no process outlives its [`Node`].
+//! A node that exits unexpectedly fails the test, which then shows the node's stderr. No process outlives its
+//! [`Node`].
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -17,19 +17,20 @@ use std::time::{Duration, Instant};
 
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
-/// How long a node may take to start. Long: the machine may be busy with other tests.
+/// Time limit for a node to start. It is long because the machine may be busy with other tests.
 const START_MAX: Duration = Duration::from_secs(20);
-/// How long a stop may take. After five seconds, idle connections would end by themselves.
+/// Time limit for a node to stop. It is below five seconds, after which idle connections would time out
+/// anyway.
 pub const STOP_MAX: Duration = Duration::from_secs(4);
-/// How long an answer may take; a node gives one within a second.
+/// Time limit for a response. A node normally responds within a second.
 const ANSWER_MAX: Duration = Duration::from_secs(5);
 
-/// The nodes' addresses and directories. Starting them is up to the test.
+/// The nodes' addresses and directories. The test starts the nodes itself.
 pub struct Cluster {
     folder: tempfile::TempDir,
-    /// Where each node listens for clients, and where for the others.
+    /// The client address and the peer address of each node.
     addresses: Vec<(SocketAddr, SocketAddr)>,
-    /// What every node is started with besides.
+    /// Extra arguments for every node.
     pub arguments: Vec<String>,
 }
 
@@ -51,17 +52,17 @@ impl Cluster {
         self.addresses.len()
     }
 
-    /// Where a node listens for clients.
+    /// The client address of a node.
     pub fn address(&self, node: usize) -> SocketAddr {
         self.addresses[node].0
     }
 
-    /// Where a node keeps what it remembers.
+    /// The data directory of a node.
     pub fn data(&self, node: usize) -> PathBuf {
         self.folder.path().join(name(node))
     }
 
-    /// Where all that a node writes to standard error goes.
+    /// The file that receives a node's stderr.
     pub fn stderr(&self, node: usize) -> PathBuf {
         self.folder.path().join(format!("{}.stderr", name(node)))
     }
@@ -71,12 +72,12 @@ impl Cluster {
         self.through(Command::new(HARNESS), node, &self.data(node))
     }
 
-    /// The command that starts a node on somebody else's directory.
+    /// The command that starts a node on the given data directory.
     pub fn command_on(&self, node: usize, data: &Path) -> Command {
         self.through(Command::new(HARNESS), node, data)
     }
 
-    /// The command that starts a node from a shell that has done something before.
+    /// The command that starts a node after running the shell command `shell`.
     pub fn command_after(&self, shell: &str, node: usize) -> Command {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("{shell}; exec \"$0\" \"$@\""), HARNESS]);
@@ -98,7 +99,7 @@ impl Cluster {
         command
     }
 
-    /// Starts a node, and does not wait for it.
+    /// Starts a node without waiting for it.
     pub fn spawn(&self, node: usize) -> Node {
         self.spawn_as(node, self.command(node))
     }
@@ -114,7 +115,7 @@ impl Cluster {
         }
     }
 
-    /// Starts a node and waits until it answers.
+    /// Starts a node and waits until it responds.
     pub fn start(&self, node: usize) -> Node {
         let mut node = self.spawn(node);
         node.wait_until_ready();
@@ -132,24 +133,24 @@ impl Cluster {
         Connection::to(self.address(node))
     }
 
-    /// Asks over a new connection.
+    /// Proposes a number over a new connection.
     pub fn propose(&self, node: usize, decree: &str, value: u64) -> Answer {
         self.propose_json(node, decree, &value.into())
     }
 
-    /// Asks over a new connection.
+    /// Proposes a JSON value over a new connection.
     pub fn propose_json(&self, node: usize, decree: &str, value: &Value) -> Answer {
         let mut connection = self.connect(node).unwrap();
         connection.write(&proposal(decree, value)).unwrap();
         connection.answer().unwrap()
     }
 
-    /// Asks over a new connection.
+    /// Reads a decree over a new connection.
     pub fn read(&self, node: usize, decree: &str) -> Answer {
         self.connect(node).unwrap().read(decree).unwrap()
     }
 
-    /// Asks over a new connection.
+    /// Sends a GET request over a new connection.
     pub fn get(&self, node: usize, path: &str) -> Answer {
         self.connect(node).unwrap().get(path).unwrap()
     }
@@ -171,8 +172,8 @@ fn name(node: usize) -> String {
     format!("n{}", node + 1)
 }
 
-/// A loopback address of this cluster's own. On 127.0.0.1, a client's outgoing connection could take the port of a
-/// node while that is down.
+/// A loopback address for this cluster alone. On 127.0.0.1, a client's outgoing connection could take the
+/// port of a node that is down.
 fn loopback() -> IpAddr {
     static CLUSTERS: AtomicU32 = AtomicU32::new(0);
     let cluster = CLUSTERS.fetch_add(1, Ordering::Relaxed) % 200;
@@ -180,7 +181,7 @@ fn loopback() -> IpAddr {
     Ipv4Addr::new(127, 16 + cluster as u8, a ^ b, c.clamp(1, 254)).into()
 }
 
-/// A process. Killed when dropped.
+/// A node process, which is killed on drop.
 pub struct Node {
     child: Child,
     name: String,
@@ -207,14 +208,14 @@ impl Node {
         }
     }
 
-    /// A node that has ended by itself is a failure.
+    /// Panics if the node has exited.
     pub fn assert_up(&mut self) {
         if let Some(status) = self.child.try_wait().unwrap() {
             panic!("{} has ended by itself: {status}\n{}", self.name, self.stderr());
         }
     }
 
-    /// All that it has written to standard error, in all its lives.
+    /// The node's stderr, across all restarts.
     pub fn stderr(&self) -> String {
         fs::read_to_string(&self.stderr).unwrap()
     }
@@ -227,7 +228,7 @@ impl Node {
         kill(Pid::from_raw(self.child.id().try_into().unwrap()), signal).unwrap();
     }
 
-    /// SIGKILL, to a process that is up until then.
+    /// Asserts that the node is up, and sends it SIGKILL.
     pub fn kill(&mut self) {
         self.assert_up();
         self.child.kill().unwrap();
@@ -244,7 +245,7 @@ impl Node {
         );
     }
 
-    /// Waits until it has ended.
+    /// Waits until the node has exited.
     pub fn wait(&mut self, at_most: Duration) -> ExitStatus {
         let deadline = Instant::now() + at_most;
         loop {
@@ -261,7 +262,7 @@ impl Node {
         }
     }
 
-    /// SIGTERM, upon which it ends well and in time.
+    /// Sends SIGTERM, and asserts that the node exits with code 0 in time.
     pub fn stop(&mut self) {
         self.signal(Signal::SIGTERM);
         let status = self.wait(STOP_MAX);
@@ -271,13 +272,13 @@ impl Node {
 
 impl Drop for Node {
     fn drop(&mut self) {
-        // It may have ended already.
+        // The node may have exited already.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// What a node has answered.
+/// A node's HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answer {
     pub status: u16,
@@ -289,14 +290,14 @@ impl Answer {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
 
-    /// The value in it; none when the decree is undecided.
+    /// The value in the response; `None` if the decree is undecided.
     pub fn value(&self) -> Option<u64> {
         assert_eq!(self.status, 200, "{self:?}");
         let value = self.json()["value"].clone();
         (!value.is_null()).then(|| value.as_u64().unwrap_or_else(|| panic!("{self:?}")))
     }
 
-    /// What has become of a request that was not answered with a value: `failed` or `unknown`.
+    /// The outcome of a request that returned no value: `failed` or `unknown`.
     pub fn outcome(&self) -> String {
         assert_ne!(self.status, 200, "{self:?}");
         self.json()["outcome"]
@@ -306,7 +307,7 @@ impl Answer {
     }
 }
 
-/// A connection that stays open. Requests may be written ahead of the answers.
+/// A keep-alive connection. Requests may be pipelined.
 pub struct Connection {
     stream: BufReader<TcpStream>,
 }
@@ -340,7 +341,7 @@ impl Connection {
         self.stream.get_mut().write_all(text.as_bytes())
     }
 
-    /// The next answer.
+    /// Reads the next response.
     pub fn answer(&mut self) -> io::Result<Answer> {
         let status = self.line()?;
         let status = status.split(' ').nth(1).and_then(|it| it.parse().ok());
@@ -371,7 +372,7 @@ impl Connection {
     }
 }
 
-/// A proposal as it goes over the wire.
+/// The HTTP request for a proposal.
 pub fn proposal(decree: &str, value: &Value) -> String {
     let body = json!({ "value": value }).to_string();
     let length = body.len();

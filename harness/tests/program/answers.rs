@@ -1,5 +1,5 @@
-//! Answers that leave the outcome of an operation open, for the client programs and descriptors of
-//! `harness init`: redirects, and errors of a gateway.
+//! Responses that leave the outcome of an operation unknown, for the client programs and descriptors of
+//! `harness init`: redirects and gateway errors.
 
 use crate::place::{GO_CACHE, HARNESS, Place, err, nothing_is_wrong, out};
 use serde_json::{Value, json};
@@ -8,7 +8,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use test_support::{CURL, GO, JAVA, NAMESPACES, PYTHON, require};
 
-/// A server that answers an update with the status in its value. A redirect leads to a read, which
+/// A server that responds to an update with the status given in its value. A redirect leads to a read, which
 /// succeeds.
 const SERVER: &str = r#"
 import re, sys
@@ -36,7 +36,7 @@ struct Ended(Child);
 
 impl Drop for Ended {
     fn drop(&mut self) {
-        // It may have ended.
+        // The process may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -49,12 +49,12 @@ fn first_line(child: &mut Child) -> String {
     line
 }
 
-/// The answers of a client program to operations, one after another.
+/// The outcomes that a client program reports for a sequence of operations.
 fn answers(program: &[&str], folder: &Path, ip: &str, operations: &[(&str, Value)]) -> Vec<String> {
     let mut child = Command::new(program[0])
         .args(&program[1..])
         .current_dir(folder)
-        // The variables of the user must not matter.
+        // The user's environment variables must not matter.
         .env("HOME", folder)
         .env("http_proxy", format!("http://{ip}:9"))
         .env("HTTP_PROXY", format!("http://{ip}:9"))
@@ -134,7 +134,7 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
 #[ignore = "needs namespaces, Python"]
 fn a_408_of_a_gateway_has_an_unknown_outcome_under_the_rules_of_init() {
     require(&[NAMESPACES, PYTHON]);
-    // Every tenth write takes effect, but has the answer of a gateway that timed out.
+    // Every tenth write takes effect, but gets a gateway's timeout response.
     let server = r#"
 import json, sys
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer

@@ -1,4 +1,5 @@
-//! Services that run already (`attach`) get only faults that the harness can undo. No test here contacts a host.
+//! Already running services (`attach`) get only faults that the harness can undo. No test here contacts a
+//! host.
 
 use crate::place::{Place, err};
 

@@ -1,4 +1,4 @@
-//! `harness campaign`: parallel runs with one list of violations, continued and merged afterwards.
+//! `harness campaign`: parallel runs with one list of violations, which are then resumed and merged.
 
 use crate::place::{CERTAIN_BUG, LIGHT, Place, err, out};
 use serde_json::Value;

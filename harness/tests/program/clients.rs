@@ -1,4 +1,5 @@
-//! Client programs: those that `harness init` writes, one in Rust, and those that do everything wrong.
+//! Client programs: the templates of `harness init`, the Rust example, and programs that violate the
+//! protocol.
 
 use crate::place::{GO_CACHE, Place, ROOT, err, nothing_is_wrong, out};
 use serde_json::Value;
@@ -26,7 +27,7 @@ fn tested(place: &Place, descriptor: &str, more: &str) -> (Option<i32>, Value) {
     place.tested(&arguments)
 }
 
-/// The example was worked with, and nothing was found wrong with it.
+/// Runs the example, and asserts that its operations succeed without a violation.
 fn is_right(place: &Place, descriptor: &str) {
     let (_, results) = tested(
         place,
@@ -45,7 +46,7 @@ fn the_example_in_python_works_at_once_and_a_kill_shows_when_it_keeps_nothing() 
     is_right(&place, &descriptor);
     let log = place.read("clients/0.log");
     assert!(log.contains("started, pid"), "{log}");
-    // With its folder it is right under kills as well; without, it keeps everything in memory.
+    // With a data directory, the server also survives kills. Without one, it keeps everything in memory.
     let kills = "--workload register --nemesis kill --time-limit 3";
     nothing_is_wrong(&tested(&place, &descriptor, kills).1, &["read", "write"]);
     let text = std::fs::read_to_string(&descriptor).unwrap();
@@ -81,7 +82,8 @@ fn a_run_keeps_what_it_was_about_and_that_works_without_the_originals() {
     nothing_is_wrong(&results, &["read", "write"]);
 }
 
-/// Checks that the example in a language works after these commands have run in its folder without any output.
+/// Checks that the example in a language works, after running these commands in its directory. The commands
+/// must print nothing.
 fn example_works(language: &str, commands: &[&[&str]]) {
     let place = Place::new();
     let descriptor = example(&place, language);
@@ -164,7 +166,7 @@ fn a_client_in_rust_is_built_outside_the_workspace_and_works() {
         .output()
         .unwrap();
     assert!(built.status.success(), "{}", err(&built));
-    // As it is, but for where it was built.
+    // Use the example's descriptor, changing only the paths.
     let text = std::fs::read_to_string(format!("{example}/system.toml")).unwrap();
     let program = target.join("debug/rust-client");
     let text = text
@@ -228,7 +230,8 @@ fn init_overwrites_nothing_and_writes_all_or_none() {
     }
 }
 
-/// A client that does what it is told in a variable to do wrong, once in a while, and is right otherwise.
+/// A client that violates the protocol in one of several ways, chosen by the operation ID, and otherwise
+/// works correctly.
 const WRONG: &str = r#"
 import json, sys, time
 sys.path.insert(0, sys.argv[1])

@@ -13,7 +13,7 @@ use test_support::{CURL, ETCD, FAKETIME, FUSE, GO, NAMESPACES, PYTHON, REDIS, re
 /// A server with registers in a file, on one node. Its second argument is a bug.
 const SERVER: &str = include_str!("conformance/server.py");
 
-/// Writes the descriptor of the server with this bug; with an empty one, it is correct.
+/// Writes the descriptor of the server with this bug. With an empty `bug`, the server is correct.
 fn descriptor(place: &Place, bug: &str) -> String {
     let server = place.write("server.py", SERVER);
     let operation = |f: &str, method: &str, more: &str| {
@@ -94,7 +94,7 @@ fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
     );
     let helpers = [
         (on_time, "it ended while its clock was wrong"),
-        // Before the node is ready, or after it.
+        // The helper may exit before or after the node is ready.
         (on_plain_disks, ": helper ended"),
     ];
     two_at_a_time(helpers, |(script, words)| {
@@ -139,7 +139,7 @@ fn paxos_passes_all_checks() {
 fn unknown_answers_after_a_restart_are_retried() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    // After each start, the server answers five times with a status that no rule matches.
+    // After each start, the server responds five times with a status that no rule matches.
     let text = assert_passes(
         &place,
         &descriptor(&place, "mute at first"),
@@ -186,7 +186,7 @@ fn the_checks_begin_when_the_first_election_is_over() {
         r#", { status = 503, outcome = "fail" }"#,
         r#", { status = "5xx", outcome = "info" }"#,
     ];
-    // Most of the time, they wait.
+    // The cases mostly wait, so they run in parallel.
     std::thread::scope(|scope| {
         for rule in rules {
             scope.spawn(move || {

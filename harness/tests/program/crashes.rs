@@ -1,10 +1,11 @@
-//! Nodes that exit by themselves are told first, and are not started again.
+//! Crashed nodes are reported first, and are not restarted.
 
 use crate::place::{Place, err, out};
 use std::process::Output;
 use test_support::{PYTHON, require};
 
-/// Issues numbers. n1 ends after the 20th, or when it starts again, in the way that its argument names.
+/// A node that issues IDs. n1 exits after its 20th ID or on restart, with the exit code or signal in its
+/// argument.
 const NODE: &str = r#"
 import json, os, signal, sys
 when, how = sys.argv[1:]
@@ -31,7 +32,7 @@ for line in sys.stdin:
     print(json.dumps({"src": me, "dest": message["src"], "body": answer}), flush=True)
 "#;
 
-/// Runs three nodes that end like this.
+/// Runs three nodes with `ending` as their arguments.
 fn run(place: &Place, options: &str, ending: &str) -> Output {
     let node = place.write("node.py", NODE);
     let load = "--node-count 3 --time-limit 2 --rate 150 --client-timeout 1s --recovery-time 2s";
@@ -42,7 +43,7 @@ fn run(place: &Place, options: &str, ending: &str) -> Output {
     command.output().unwrap()
 }
 
-/// The times that a node was started.
+/// The number of times that a node was started.
 fn starts(place: &Place, node: &str) -> usize {
     let log = place.read(&format!("nodes/{node}/stderr.log"));
     log.matches("[harness] started").count()

@@ -117,8 +117,7 @@ fn assert_stream_matches(events: &[Value], results: &Value, history: &[Value]) {
     assert!(times.windows(2).all(|pair| pair[0] <= pair[1]), "{times:?}");
     let of_type = |kind: &str| -> Vec<&Value> { events.iter().filter(|it| it["type"] == kind).collect() };
     assert_eq!(events[0]["type"], "run_started");
-    // The load of the machine is only known at the end, and the version of the system once it has
-    // started.
+    // The machine's load is known only at the end, and the system's version only after it has started.
     let mut run = results["run"].clone();
     assert!(run["environment"]["load_max"].is_number(), "{run}");
     run["environment"]["load_max"] = Value::Null;
@@ -153,7 +152,7 @@ fn assert_stream_matches(events: &[Value], results: &Value, history: &[Value]) {
         .into_iter()
         .map(|it| &it["done"])
         .collect();
-    // Progress comes every second.
+    // Progress events come every second, so only the first and the last are predictable.
     let ends = (done.first(), done.last());
     assert_eq!(ends, (Some(&&json!(0)), Some(&&results["ops"]["total"])));
 }
@@ -185,7 +184,7 @@ fn json_is_one_document_and_a_valid_run_has_no_annotation() {
     assert_eq!(results["files"]["witness"], witness);
     let orders = place.read(witness).lines().count();
     assert_eq!(results["checks"][0]["keys"]["valid"], orders);
-    // The hash is that of the tested program.
+    // The hash belongs to the tested program.
     let system = &results["system"];
     assert_eq!(system["name"], "paxos");
     assert!(
@@ -310,7 +309,7 @@ fn the_schema_accepts_every_descriptor_and_refuses_broken_ones() {
     ];
     let systems = fs::read_dir(Path::new(ROOT).join("cluster/systems")).unwrap();
     let systems = systems.map(|entry| entry.unwrap().path());
-    // The other entries are folders with client programs.
+    // The other entries are directories with client programs.
     paths.extend(systems.filter(|path| path.extension().is_some_and(|it| it == "toml")));
     assert!(paths.len() > 4, "{paths:?}");
     for path in paths {
@@ -337,7 +336,7 @@ fn the_schema_accepts_every_descriptor_and_refuses_broken_ones() {
     }
 }
 
-/// Whether the program accepts these arguments, otherwise its error.
+/// `Ok` if the harness accepts these arguments, and otherwise its error message.
 fn reads(place: &Place, arguments: &[&str]) -> Result<(), String> {
     let output = place.run(arguments);
     match output.status.code() {

@@ -1,8 +1,8 @@
-//! Runs of earlier versions can be read, and those of later versions are refused.
+//! Runs of earlier versions can be read, and runs of later versions are refused.
 //!
-//! `earlier/` has an invalid and a valid run of the first released version (commit 1ee83a8),
-//! without their pages and logs. Only the path of the nodes' program was changed. Never update
-//! these files: every later version has to read them.
+//! `earlier/` has an invalid and a valid run of the first released version (commit 1ee83a8), without their
+//! pages and logs. Only the path of the nodes' program was changed. Never update these files: every later
+//! version has to read them.
 
 use crate::place::{Place, ROOT, err, out};
 use serde_json::{Value, json};
@@ -52,7 +52,7 @@ fn a_run_of_the_first_version_is_listed_shown_checked_and_exported() {
         let before = fs::read_to_string(&proof).unwrap();
         let (code, text) = run_command(&place, &["check", id]);
         assert_eq!(code, Some(verdict), "{text}");
-        // The new proof has a version, which the first one lacks.
+        // The new proof has a version field, which the original lacks.
         let after = fs::read_to_string(&proof).unwrap();
         assert_eq!(after.replace("\"v\":1,", ""), before);
         for format in ["perfetto", "edn", "csv"] {
@@ -78,7 +78,7 @@ fn a_run_of_the_first_version_is_replayed_with_its_own_faults() {
     require(&[NAMESPACES]);
     let place = stored();
     let (code, text) = run_command(&place, &["replay", INVALID, "--times", "1"]);
-    // Whether the race of the planted bug comes back is not the subject here.
+    // This test does not depend on whether the planted bug's race recurs.
     let has_violation = place.results()["verdict"] == "invalid";
     assert_eq!(code == Some(1), has_violation, "{text}");
     assert!(text.contains(" of 1 replay had a violation"), "{text}");
@@ -116,7 +116,7 @@ fn a_lost_message_is_still_found_where_an_earlier_version_left_the_nodes_running
     }
     event(json!(0), "invoke", "dequeue", Value::Null);
     event(json!(0), "ok", "dequeue", Value::Null);
-    // This version ended the history here.
+    // The earlier version ended the history here.
     let lines: Vec<String> = lines.iter().map(Value::to_string).collect();
     fs::write(run.join("history.jsonl"), lines.join("\n") + "\n").unwrap();
     let options = fs::read_to_string(run.join("options.json")).unwrap();
@@ -136,7 +136,7 @@ fn a_lost_message_is_still_found_where_an_earlier_version_left_the_nodes_running
 fn set_version(path: &Path, schema: &str) {
     let mut document: Value = serde_json::from_slice(&fs::read(path).unwrap()).unwrap();
     document.as_object_mut().unwrap().remove("schema");
-    // The harness writes it first.
+    // The harness writes `schema` as the first field.
     let rest = document.to_string();
     fs::write(path, format!("{{\"schema\":\"{schema}\",{}", &rest[1..])).unwrap();
 }

@@ -107,8 +107,7 @@ fn sigterm_ends_a_run_with_143() {
     );
 }
 
-/// Runs a shell script. `$1` is a folder with its own file system of this size, and `$2` the
-/// harness.
+/// Runs a shell script. `$1` is a directory on a separate file system of this size, and `$2` is the harness.
 fn on_a_small_disk(place: &Place, size: &str, script: &str) -> Output {
     let small = place.folder.path().join("small");
     fs::create_dir(&small).unwrap();

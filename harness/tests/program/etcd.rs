@@ -1,4 +1,4 @@
-//! A real system that is not ours: etcd, by its descriptor, found right and found wrong.
+//! etcd through its built-in descriptor: valid where it promises linearizability, and invalid elsewhere.
 
 use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
 use serde_json::Value;
@@ -20,7 +20,7 @@ const LOAD: [&str; 8] = [
 fn etcd_keeps_its_promise_while_members_are_cut_off_and_killed() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
-    // Elections take longer than faults do by default.
+    // Elections take longer than the default fault duration.
     let what =
         "test etcd --workload cas-register --nemesis partition,kill --nemesis-interval 1s --time-limit 8";
     let arguments: Vec<&str> = what.split(' ').chain(LOAD).collect();
@@ -49,7 +49,7 @@ fn etcd_keeps_its_promise_while_members_come_and_go() {
         !done.is_empty() && done.iter().all(|fault| fault["confirmed"] == true),
         "{faults:?}"
     );
-    // Who has seen it go, who has seen it come, and that it works again.
+    // The evidence shows the removal, the new member, and that the node responds again.
     let history = place.read("history.jsonl");
     for words in ["members, without id ", " with id ", "answering after"] {
         assert!(history.contains(words), "{words}");
@@ -75,7 +75,7 @@ fn reads_that_etcd_calls_serializable_are_found_stale() {
 #[ignore = "needs namespaces, etcd, luck"]
 fn a_late_answer_makes_etcd_return_an_old_value_and_one_that_is_too_late_does_not() {
     require(&[NAMESPACES, ETCD]);
-    // About three rounds a run. A busy machine may spoil a round, but hardly fifteen.
+    // A run has about three rounds. A busy machine may spoil one round, but hardly all fifteen.
     const SEEDS: u32 = 5;
     let place = Place::new();
     let tested = |scenario: &str, time_limit: &str, seed: u32| {
@@ -98,7 +98,7 @@ fn a_late_answer_makes_etcd_return_an_old_value_and_one_that_is_too_late_does_no
     assert!(faults.iter().any(has_late_answers), "{faults:?}");
 }
 
-/// The workloads that etcd has beside registers, each with what it asks.
+/// etcd's workloads besides registers, each with its functions.
 const OBJECTS: [(&str, &[&str]); 10] = [
     ("multi-key", &["txn"]),
     ("txn", &["txn"]),
@@ -132,7 +132,7 @@ fn etcd_keeps_its_promise_about_everything_that_it_has() {
 fn faults_hit_the_leader_of_etcd() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
-    // Far enough apart for an election in between.
+    // The faults are far enough apart for an election in between.
     let whom = r#"{"faults": [
         {"id": 1, "start_ms": 1000, "end_ms": 2500, "fault": {"kind": "partition", "shape": "primary",
          "sides": [["primary"], ["others"]], "cut": [["primary", "others"], ["others", "primary"]]}},
@@ -140,7 +140,7 @@ fn faults_hit_the_leader_of_etcd() {
     let whom = place.write("primary.json", whom);
     let what = "test etcd --workload register --time-limit 10 --schedule";
     let arguments: Vec<&str> = what.split(' ').chain([whom.as_str()]).chain(LOAD).collect();
-    // On a busy machine an election may take longer, but hardly three times.
+    // On a busy machine an election may take too long, but hardly in all three attempts.
     let found = (0..3).find_map(|_| {
         let (_, results) = place.tested(&arguments);
         nothing_is_wrong(&results, &["read", "write"]);

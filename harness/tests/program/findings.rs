@@ -143,7 +143,7 @@ fn minidb_bugs() -> Vec<String> {
         .collect()
 }
 
-/// Each example names its bugs in its docstring, as `` `--bug NAME` ``.
+/// Each example lists its bugs in its docstring, as `` `--bug NAME` ``.
 fn maelstrom_bugs() -> Vec<String> {
     let mut names = Vec::new();
     for path in files(&Path::new(ROOT).join("cluster/systems/maelstrom"), "py") {

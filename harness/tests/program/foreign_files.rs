@@ -1,6 +1,5 @@
-//! Small history files of other programs, each with the correct result of `harness check`: a
-//! verdict on the intended history, or an error with the cause and a way out. No file may be
-//! misread silently.
+//! Small history files from other tools, each with the correct result of `harness check`: a verdict on the
+//! intended history, or an error with the cause and a fix. No file may be misread silently.
 
 use crate::place::{Place, err, out};
 
@@ -10,12 +9,12 @@ const UNKNOWN: i32 = 2;
 const REFUSED: i32 = 255;
 
 struct Case {
-    /// The peculiarity of the file.
+    /// What is unusual about the file.
     about: &'static str,
     file: &'static str,
     options: &'static str,
     code: i32,
-    /// Part of the output, on either stream.
+    /// Expected text in stdout or stderr.
     output: &'static str,
 }
 
@@ -25,7 +24,7 @@ const STALE_TRANSACTION: &str = "{:type :invoke :process 0 :value [[:append x 5]
 {:type :invoke :process 1 :value [[:r x nil]]}
 {:type :ok :process 1 :value [[:r x []]]}";
 
-/// A counter that goes down.
+/// A counter that is decremented.
 const DECREMENT: &str = r#"{"process":0,"type":"invoke","f":"add","value":7}
 {"process":0,"type":"ok","f":"add","value":7}
 {"process":0,"type":"invoke","f":"dec","value":2}

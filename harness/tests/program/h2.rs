@@ -1,9 +1,10 @@
-//! H2, a database that is not built in, by the example in `docs/`: fewer than 30 lines, and no program.
+//! H2, a database that is not built in, tested with the example in `docs/`: fewer than 30 lines, and no
+//! client program.
 
 use crate::place::{Place, ROOT, nothing_is_wrong};
 use test_support::{H2, JAVA, NAMESPACES, require};
 
-/// It writes to the disk half a second after a commit.
+/// Kills for H2, which writes to disk half a second after a commit.
 const KILLS: &str = r#"{"faults": [
   {"start_ms": 1500, "end_ms": 1600, "fault": {"kind": "kill", "nodes": ["n1"]}},
   {"start_ms": 5000, "end_ms": 5100, "fault": {"kind": "kill", "nodes": ["n1"]}}]}"#;

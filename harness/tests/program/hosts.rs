@@ -1,7 +1,7 @@
 //! Nodes on other machines: `--hosts`, `harness doctor --hosts` and `harness heal`.
 //!
-//! Each test has machines of its own, made of network namespaces; see `lab`. `HOST_KILLS=100` kills more
-//! runs at random moments, and `HOST_SEEDS=20` tests more seeds.
+//! Each test builds its machines from network namespaces; see `lab`. `HOST_KILLS=100` kills more runs at
+//! random moments, and `HOST_SEEDS=20` tests more seeds.
 
 mod faults;
 mod lab;
@@ -92,7 +92,7 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
     let services = Services::start(&lab);
     lab.write_hosts("attach = { port = 7000 }");
     let before = services.pids();
-    // Decrees are decided once. With the keys of the first run, the second one would see its values.
+    // Decrees are decided once, so a second run that reused the first run's keys would see its values.
     for seed in 1..=2 {
         let results = tested(
             &lab,
@@ -124,7 +124,7 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
         "{told}"
     );
 
-    // With a command to start them, they can be killed, and run at the end, however the run ends.
+    // With a start command, the services can be killed, and they are running again however the run ends.
     lab.write_hosts(&format!(
         "attach = {{ port = 7000, start = \"{}\" }}",
         services.script.display()
@@ -159,10 +159,10 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
     }
 }
 
-/// A cluster that somebody else has started: Paxos, with a node on each host.
+/// A cluster that the harness did not start: Paxos, with a node on each host.
 struct Services<'a> {
     lab: &'a Lab,
-    /// Starts the node of the host on which it runs.
+    /// A script that starts the node of the host on which it runs.
     script: PathBuf,
 }
 
@@ -181,7 +181,7 @@ impl Services<'_> {
         let services = Services { lab, script };
         for host in 1..=3 {
             let start = services.script.display().to_string();
-            // It outlives this command, and ends with the test.
+            // The node outlives this command, and ends with the test.
             let _ = lab
                 .command_on(host, &["sh", "-c", &format!("{start} &")])
                 .status()
@@ -200,7 +200,7 @@ impl Services<'_> {
             .collect()
     }
 
-    /// Whether all three run, and none is stopped.
+    /// Whether all three nodes are running, and none is stopped.
     fn are_running(&self) -> bool {
         let is_stopped = |pid: &u32| {
             let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
@@ -242,7 +242,7 @@ fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
         .unwrap();
     let has_table = || lab.left().iter().any(|left| left.contains("table ip harness_"));
     wait_until("packets are dropped", has_table);
-    // An agent that is stopped does not notice that its reaper is gone, so nobody undoes anything.
+    // A stopped agent does not notice that its reaper is gone, so nothing undoes the faults.
     let agents = agents(&lab);
     agents.iter().for_each(|pid| signal(*pid, Signal::SIGSTOP));
     agents.iter().copied().for_each(kill);
@@ -299,7 +299,7 @@ fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
     assert_eq!(lab.left(), Vec::<String>::new());
 
     for (hosts, expected) in [
-        // A transport that stays here reaches this machine, or one host twice.
+        // A local transport reaches this machine, and two names may reach the same host.
         (
             "transport = \"env HOST={host}\"\n[[host]]\nname = \"a\"\naddress = \"10.99.0.254\"",
             "is this machine",
@@ -367,7 +367,7 @@ fn every_host_is_without_faults_ten_seconds_after_any_part_was_killed() {
             .stderr(Stdio::piped())
             .spawn()
             .unwrap();
-        // From the connection on, up to the middle of a run. No moment is special.
+        // Kill at an arbitrary moment between the first connection and the middle of the run.
         wait_until("a host was reached", || !agents(&lab).is_empty());
         std::thread::sleep(Duration::from_millis(number.wrapping_mul(7919) % 4000));
         match victim {
@@ -382,20 +382,20 @@ fn every_host_is_without_faults_ten_seconds_after_any_part_was_killed() {
         if victim != Victim::Harness {
             assert_eq!(output.status.code(), Some(255), "{victim:?}: {}", err(&output));
             let told = out(&output) + &err(&output);
-            // The wording differs if some hosts were still to be reached.
+            // The wording differs if some hosts were not connected yet.
             assert!(told.contains("the connection"), "{victim:?}: {told}");
         }
     }
 }
 
-/// What is killed while a run disturbs hosts.
+/// The component that is killed while a run injects faults on hosts.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Victim {
     Harness,
     Agent,
-    /// The program that connects to a host.
+    /// The ssh process that connects to a host.
     Connection,
-    /// The network between the harness and the hosts, without any sign of it.
+    /// The network between the harness and the hosts, which fails silently.
     Network,
 }
 
@@ -404,7 +404,7 @@ fn agents(lab: &Lab) -> Vec<u32> {
     pids(&format!("agent --folder {}", lab.path("remote").display()))
 }
 
-/// Those of the programs that connect to them.
+/// The process IDs of the ssh connections to the hosts.
 fn connections(lab: &Lab) -> Vec<u32> {
     pids(&format!("ssh -F {} n", lab.path("ssh_config").display()))
 }
@@ -420,7 +420,7 @@ fn kill(pid: u32) {
     signal(pid, Signal::SIGKILL);
 }
 
-/// Signals a process, unless it has ended since it was listed.
+/// Signals a process, unless it has exited since it was listed.
 fn signal(pid: u32, signal: Signal) {
     let sent = nix::sys::signal::kill(Pid::from_raw(pid.cast_signed()), signal);
     assert!(matches!(sent, Ok(()) | Err(Errno::ESRCH)), "{sent:?}");

@@ -1,5 +1,5 @@
-//! Systems in container images, without Docker: the same verdicts as for installed programs. The images are made of this
-//! machine's own programs, in the form of the official ones.
+//! Systems in container images, without Docker: the same verdicts as for installed programs. The images are
+//! built from this machine's programs, with the layout of the official images.
 
 use crate::place::{HARNESS, Place, err, nothing_is_wrong, out};
 use images::testing::{Layer, TestImage};
@@ -37,8 +37,8 @@ const TOOLS: &[&str] = &[
     "/usr/bin/tr",
 ];
 
-/// An entrypoint as official images have it: as root it gives the data to the user of the service, and starts again as that
-/// user.
+/// An entrypoint in the style of official images: as root, it gives the data to the service's user, and
+/// re-executes as that user.
 const ENTRYPOINT: &str = r#"#!/bin/sh
 set -e
 if [ "$(id -u)" = 0 ]; then
@@ -61,7 +61,7 @@ fn save(archive: &Path, files: &[&str], user: &str, mut config: Value) {
                 .map(str::to_owned),
         );
     }
-    // In Debian these folders are links.
+    // In Debian these directories are symlinks.
     let merged = |path: &String| match ["/bin/", "/sbin/", "/lib/", "/lib64/"]
         .iter()
         .any(|old| path.starts_with(old))
@@ -105,7 +105,7 @@ fn save_redis(archive: &Path) {
     save(archive, &programs, "redis", config);
 }
 
-/// Runs the harness with a cache of images of its own.
+/// Runs the harness with a separate image cache.
 fn run(place: &Place, arguments: &[&str]) -> Output {
     let mut command = place.command(arguments);
     command.env("XDG_CACHE_HOME", place.folder.path().join("cache"));
@@ -239,7 +239,8 @@ fn redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
     assert_eq!(code, Some(1), "{results}");
 }
 
-/// A Redis Cluster. Its nodes know nothing of each other before somebody creates it. Each serves a third of the keys.
+/// A Redis Cluster. Its nodes do not know each other until `setup` creates the cluster. Each serves a third
+/// of the keys.
 const REDIS_CLUSTER: &str = r#"
 name = "redis-cluster"
 description = "Redis Cluster without replicas"
@@ -259,7 +260,7 @@ command = ["SET", "{key}", "{value}"]
 answers = [ { reply = "+OK", outcome = "ok" }, { reply = ["-MOVED *", "-CLUSTERDOWN *"], outcome = "fail" } ]
 "#;
 
-/// Runs a descriptor as user 65534, who has a cache and a store in a folder of its own.
+/// Runs a descriptor as user 65534, with a cache and a store in a directory that this user owns.
 fn as_nobody(place: &Place, descriptor: &str) -> Output {
     let folder = place.folder.path();
     let script = "cp \"$1\" harness; chmod 755 . harness; chown -R 65534 .
@@ -271,7 +272,7 @@ fn as_nobody(place: &Place, descriptor: &str) -> Output {
         .current_dir(folder)
         .env("HOME", folder)
         .env_remove("XDG_CACHE_HOME");
-    // Root may have directories in its own that nobody else may look into.
+    // Root's PATH may contain directories that other users cannot read.
     command
         .env("PATH", "/usr/sbin:/usr/bin:/sbin:/bin")
         .output()
@@ -294,7 +295,7 @@ fn an_image_that_changes_its_user_works_for_ordinary_users_who_have_ids_for_it()
         .filter(|line| !line.starts_with("setup") && !line.starts_with("peers"));
     let one_redis: String = lines.map(|line| format!("{line}\n")).collect();
     let descriptor = place.write("redis.toml", &one_redis);
-    // By default the nodes are the user who owns the data, which takes no further ids.
+    // By default the nodes run as the user who owns the data, which needs no subordinate IDs.
     let output = as_nobody(&place, &descriptor);
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let as_root = one_redis.replace("[node]\n", "[node]\nuser = \"root\"\n");
@@ -323,7 +324,7 @@ fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
     assert!(told.contains("ended: exit status 0"), "{told}");
 }
 
-/// The newest of this machine's versions, which are folders.
+/// The path of the newest installed version, where each version is a subdirectory.
 fn newest(folder: &str) -> Option<String> {
     let versions = std::fs::read_dir(folder).into_iter().flatten().flatten();
     versions.map(|version| version.path().display().to_string()).max()

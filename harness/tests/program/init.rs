@@ -45,7 +45,7 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
         Some("store/current/\nstore/campaigns/\n")
     );
     assert!(!field(&documents[0], &["on", "schedule"]).is_null());
-    // This folder is no clone of the harness, so the user has to name its repository.
+    // This directory is not a clone of the harness, so the user has to name its repository.
     says("run", "cargo install --locked --git URL harness");
     assert!(out(&output).contains("Replace URL"), "{}", out(&output));
     // Existing files are not overwritten.
@@ -269,7 +269,7 @@ fn a_new_descriptor_is_checked_at_once_if_its_program_exists() {
         out(&wrong)
     );
     assert!(place.folder.path().join("false/system.toml").is_file());
-    // A program that does not exist yet is no error.
+    // A program that does not exist yet is not an error.
     let later = start("no-such-program-yet");
     assert_eq!(later.status.code(), Some(0), "{}{}", out(&later), err(&later));
     let words = "Not checked yet: the program of the nodes, no-such-program-yet, does not exist";

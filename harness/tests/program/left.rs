@@ -1,5 +1,5 @@
-//! `--leave-db-running`: nodes that continue after their run, can be reached from this machine, and
-//! end with a signal.
+//! `--leave-db-running`: nodes that keep running after their run, are reachable from this machine, and stop
+//! on a signal.
 
 use crate::place::{CERTAIN_BUG, LIGHT, Place, err, processes_of};
 use nix::sys::signal::{Signal, kill};
@@ -11,10 +11,10 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStderr, Stdio};
 use std::time::Duration;
 
-/// A run whose nodes continue, and its output about them.
+/// A run whose nodes keep running, and its output about them.
 struct DetachedRun {
     child: Child,
-    /// No pipe: long results would fill it while the test still waits for stderr.
+    /// A file instead of a pipe, which long results would fill while the test still waits for stderr.
     stdout: PathBuf,
     stderr: BufReader<ChildStderr>,
     text: String,

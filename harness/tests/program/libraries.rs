@@ -1,5 +1,4 @@
-//! The example services on openraft and OmniPaxos: right when they ask a quorum, and stale when they read their
-//! own state.
+//! The example services on openraft and OmniPaxos: valid with quorum reads, and stale with local reads.
 
 use crate::place::{Place, nothing_is_wrong, out};
 use test_support::{NAMESPACES, OMNIPAXOS, OPENRAFT, require};

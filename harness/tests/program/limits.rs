@@ -68,7 +68,8 @@ fn init_leaves_no_file_that_blocks_the_next_attempt() {
         .metadata()
         .unwrap()
         .len();
-    // The limit counts blocks of 512 bytes. The second one suffices for the descriptor, but not for all files.
+    // The limit counts blocks of 512 bytes. The second limit suffices for the descriptor, but not for all
+    // files.
     for blocks in [0, descriptor_bytes.div_ceil(512)] {
         let place = Place::new();
         let failed = run_with_limit(&place, &format!("trap '' XFSZ; ulimit -f {blocks}"), arguments);

@@ -1,4 +1,4 @@
-//! Nodes with Maelstrom's protocol: the examples in `cluster/systems/maelstrom`, without and with a
+//! Nodes that speak Maelstrom's protocol: the examples in `cluster/systems/maelstrom`, with and without a
 //! bug.
 
 use crate::place::{Place, ROOT, err, out, two_at_a_time};
@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::process::Output;
 use test_support::{PYTHON, require};
 
-/// Runs an example, `file -- arguments of the node`, with these options.
+/// Runs an example with these options. `node` is the file name, followed by the node's arguments.
 fn run(place: &Place, node: &str, options: &str) -> Output {
     let (file, arguments) = node.split_once(' ').unwrap_or((node, ""));
     let program = format!("{ROOT}/cluster/systems/maelstrom/{file}");
@@ -160,8 +160,8 @@ fn additions_that_a_killed_node_loses_are_missing_in_the_end() {
     });
 }
 
-/// Shorter commands of the Gossip Glomers challenges and of Maelstrom's transactions on lists. Each
-/// has a correct node, a wrong one, and the violation.
+/// Shortened commands of the Gossip Glomers challenges and of Maelstrom's list transactions: the options, the
+/// node, its bug, and the violation that the bug causes.
 const CHALLENGES: [(&str, &str, &str, &str); 9] = [
     (
         "-w echo --node-count 1 --time-limit 2",
@@ -249,7 +249,7 @@ fn each_challenge_accepts_a_correct_node_and_refuses_a_wrong_one() {
     }
 }
 
-/// A broadcast without the given topology: the first node sends each message to all others.
+/// A broadcast node that ignores the given topology: the first node sends each message to all others.
 const THROUGH_A_HUB: &str = r#"#!/usr/bin/env python3
 import json, sys
 known, me, nodes = [], "", []
@@ -297,7 +297,7 @@ fn nodes_have_maelstroms_names_and_no_faults_by_default() {
         remarks.contains("per operation; elements reached every node after"),
         "{remarks}"
     );
-    // No packet is longer than its readers support.
+    // No captured packet exceeds the length that pcap readers support.
     let capture = std::fs::read(place.latest().join("capture.pcapng")).unwrap();
     let (mut at, mut cut) = (0, 0);
     let word = |at: usize| u32::from_ne_bytes(capture[at..at + 4].try_into().unwrap()) as usize;
@@ -311,7 +311,7 @@ fn nodes_have_maelstroms_names_and_no_faults_by_default() {
     assert!(cut > 0, "messages of 400,000 bytes were sent");
 }
 
-/// An echo node that only answers if a variable of the caller reaches it, and none of the harness does.
+/// An echo node that works only if it gets the caller's environment variables, but not the harness's.
 const WITH_GREETING: &str = r#"#!/usr/bin/env python3
 import json, os, sys
 if os.environ.get("GREETING") != "hello" or "HARNESS_RATE" in os.environ:
@@ -329,7 +329,7 @@ fn a_command_for_maelstrom_runs_as_it_was_typed_or_copied() {
     require(&[PYTHON]);
     let place = Place::new();
     let node = executable(&place, WITH_GREETING);
-    // A name without a folder, and dashes in the place of hyphens.
+    // A program name without a directory, and typographic dashes instead of hyphens.
     let options = "test -w echo --bin node.sh --node-count 2 --latency 5 –-latency-dist exponential —-nemesis partition \
                    --nemesis-interval fixed:500ms --time-limit 3 --progress none";
     let mut command = place.command(&options.split_whitespace().collect::<Vec<_>>());
@@ -344,7 +344,7 @@ fn a_command_for_maelstrom_runs_as_it_was_typed_or_copied() {
     assert!(typed.contains(&node) && !typed.contains("hello"), "{typed}");
 }
 
-/// Writes a node in shell.
+/// Writes a node as a shell script.
 fn script(place: &Place, text: &str) -> String {
     executable(place, &format!("#!/bin/sh\n{text}\n"))
 }

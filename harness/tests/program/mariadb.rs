@@ -1,5 +1,6 @@
-//! MariaDB as Debian packages it, by its descriptor: with Galera, reads are stale without any fault, unless all statements
-//! wait for the cluster. Transactions are checked at the level that MariaDB promises with its settings.
+//! Debian's MariaDB through its built-in descriptor: with Galera, reads are stale without any fault, unless
+//! all statements wait for the cluster. Transactions are checked at the level that MariaDB promises with its
+//! settings.
 
 use crate::place::{Place, nothing_is_wrong};
 use serde_json::Value;
@@ -17,7 +18,7 @@ fn reads_of_mariadb_are_stale_unless_they_wait_for_the_cluster() {
     require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let cluster = "--node-count 2 --concurrency 4n";
-    // A read has to come within the moment by which its node is behind.
+    // A read has to arrive during the short time that its node lags.
     let until_found = "--rate 1000 --time-limit 20 --fail-fast --test-count 4";
     let (code, results) = tested(&place, &format!("{cluster} {until_found}"));
     assert_eq!(code, Some(1), "{results}");

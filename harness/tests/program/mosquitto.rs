@@ -1,5 +1,5 @@
-//! Mosquitto as Debian packages it, by its descriptor and its client program: bridges deliver messages with
-//! either QoS, and a broker that is killed loses those that it has acknowledged.
+//! Debian's Mosquitto through its built-in descriptor and client program: bridges deliver messages with
+//! either QoS, and a killed broker loses messages that it has acknowledged.
 
 use crate::place::{Place, ROOT, nothing_is_wrong};
 use serde_json::{Value, json};
@@ -18,7 +18,7 @@ fn tested(place: &Place, more: &[&str]) -> (Option<i32>, Value) {
 fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
     require(&[NAMESPACES, MOSQUITTO, PYTHON]);
     for workload in ["queue", "queue/qos1"] {
-        // A bridge that connects late would overrun the default limit.
+        // A bridge that connects late would exceed the default limit.
         let unlimited = "max_inflight_messages=0";
         let options = [
             "mosquitto",
@@ -40,7 +40,7 @@ fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
 fn a_mosquitto_that_is_killed_loses_the_messages_that_wait_for_its_bridge() {
     require(&[NAMESPACES, MOSQUITTO, PYTHON]);
     let place = Place::new();
-    // The built-in descriptor waits 20 seconds for messages that are missing.
+    // The built-in descriptor waits 20 seconds for missing messages.
     let systems = format!("{ROOT}/cluster/systems");
     let text = fs::read_to_string(format!("{systems}/mosquitto.toml")).unwrap();
     let text = text.replace("redelivery_ms = 20000", "redelivery_ms = 3000");

@@ -1,5 +1,5 @@
-//! NATS with JetStream, by its descriptor and its client program: found right when it is left alone, and found to lose what it
-//! acknowledged when the power fails, because it syncs every two minutes.
+//! NATS with JetStream, through its built-in descriptor and client program. It is valid without faults, and
+//! loses acknowledged writes in a power failure, because it syncs only every two minutes.
 
 use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
 use serde_json::Value;
@@ -12,8 +12,8 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
     place.tested(&arguments)
 }
 
-/// A put that expects a number is acknowledged by NATS 2.9 although another put has come meanwhile, without any fault. Later
-/// versions refuse it.
+/// Whether NATS is version 2.9, which acknowledges a conditional put although another put has intervened,
+/// without any fault. Later versions refuse it.
 fn is_2_9() -> bool {
     let output = Command::new("nats-server").arg("--version").output().unwrap();
     out(&output).contains("v2.9.")
@@ -34,13 +34,14 @@ fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_
         );
         let (code, results) = tested(&place, &more);
         if workload == "cas-register" && is_2_9() && code == Some(1) {
-            // Mostly two that both replaced the same; or one replaced what a write had overwritten, which is lost then.
+            // Usually two compare-and-sets replaced the same value, or one replaced a value that a write had
+            // overwritten, which loses that write.
             assert_eq!(results["violations"][0]["shrink"]["verified"], true, "{results}");
             were_of_use(&results, functions);
         } else {
             nothing_is_wrong(&results, functions);
         }
-        // What the clients were stays with the run.
+        // The run keeps a copy of the client program.
         assert!(place.read("system/nats/client.py").contains("$JS.API."));
     }
 }
@@ -49,7 +50,7 @@ fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_
 #[ignore = "needs namespaces, NATS, Python, luck"]
 fn whoever_leads_the_stream_of_nats_is_found() {
     require(&[NAMESPACES, NATS, PYTHON]);
-    // A busy machine may be too slow to ask in time, but hardly four times.
+    // A busy machine may be too slow to query the primary in time, but hardly in all four attempts.
     let is_found = (0..4).any(|_| {
         let place = Place::new();
         tested(
@@ -66,7 +67,7 @@ fn whoever_leads_the_stream_of_nats_is_found() {
 fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
     require(&[NAMESPACES, NATS, PYTHON, FUSE]);
     let place = Place::new();
-    // A busy machine may spoil a round, but hardly four.
+    // A busy machine may spoil one run, but hardly all four.
     let (code, results) = tested(
         &place,
         "--schedule nats-7567 --rate 300 --concurrency 10n --time-limit 20 --fail-fast --test-count 4",

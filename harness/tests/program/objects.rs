@@ -1,11 +1,12 @@
-//! Every workload with a server that has all objects, without and with a bug.
+//! Every workload against a server that has all objects, with and without a bug.
 
 use crate::place::{Place, ROOT, err, out, two_at_a_time};
 use serde_json::Value;
 use std::process::Output;
 use test_support::{NAMESPACES, PYTHON, require};
 
-/// Each workload with its object on the server, the functions without a result, and those with one.
+/// Each workload with its object on the server, its functions without a result, and its functions with a
+/// result.
 const OBJECTS: [(&str, &str, &[&str], &[&str]); 11] = [
     ("register", "register", &["write"], &["read"]),
     ("cas-register", "register", &["write"], &["read"]),
@@ -20,7 +21,7 @@ const OBJECTS: [(&str, &str, &[&str], &[&str]); 11] = [
     ("unique-ids", "unique-ids", &[], &["generate"]),
 ];
 
-/// The descriptor of the server with this bug; with an empty one, it is correct.
+/// The descriptor of the server with this bug. With an empty `bug`, the server is correct.
 pub fn descriptor(bug: &str) -> String {
     let mut text = format!(
         r#"
@@ -119,7 +120,7 @@ fn every_workload_finds_the_bugs_of_a_server() {
         ("unique-ids", "repeated", ""),
     ];
     two_at_a_time(wrong, |(workload, bug, counted)| {
-        // The server shows its bug at certain times, so on a busy machine a run may miss it.
+        // The bug depends on timing, so a run on a busy machine may miss it.
         let runs = (0..3).map(|_| {
             let place = Place::new();
             let output = run(&place, workload, bug);

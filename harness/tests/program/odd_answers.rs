@@ -1,14 +1,18 @@
-//! Answers that a protocol does not allow, or that can be read in two ways: each leaves one outcome
-//! unknown, and the run goes on to its verdict.
+//! Responses that violate a protocol or are ambiguous: each leaves one outcome unknown, and the run still
+//! reaches a verdict.
 
 use crate::place::{Place, nothing_is_wrong};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, require};
 
-/// Keeps a value for each path over HTTP, with one oddity: `busy` loses elements and answers one read of
-/// a set with a text, `twice` repeats some answers a little later and is slow with the last reads, and
-/// `keys` has two values in each. `broken` and `stale` repeat one answer at once. Besides, `broken` is one
-/// answer behind on early connections and closes them before that shows, and `stale` keeps only first writes.
+/// An HTTP server that stores a value for each path, with one quirk:
+///
+/// - `busy` loses elements, and responds to one read of a set with a string;
+/// - `twice` repeats some responses a little later, and is slow with the last reads;
+/// - `keys` has a duplicate JSON key in each response;
+/// - `broken` repeats one response immediately. On early connections it is also one response behind, and
+///   closes them before that can be detected;
+/// - `stale` repeats one response immediately, and keeps only the first write to each path.
 const HTTP: &str = r#"
 import json, socket, sys, threading, time
 odd, values, lock, count, reads = sys.argv[2], {}, threading.Lock(), 0, 0
@@ -50,7 +54,8 @@ listener = socket.create_server((sys.argv[1], 7000))
 while True: threading.Thread(target=serve, args=(listener.accept()[0],), daemon=True).start()
 "#;
 
-/// Keeps values over PostgreSQL's protocol. Every tenth `COMMIT` is rolled back, and the answer says so.
+/// A server that stores values over PostgreSQL's protocol. Every tenth `COMMIT` is rolled back, and the
+/// response says so.
 const POSTGRES: &str = r#"
 import socket, struct, sys, threading
 values, lock, commits = {}, threading.Lock(), 0
@@ -105,7 +110,7 @@ sql = "SELECT key{key}"
 answers = [ { rows = "*", outcome = "ok", value = { at = "/0/content", missing = "null" } } ]
 "#;
 
-/// Tests a server with this oddity. Returns the exit code and the results.
+/// Tests a server with this quirk. Returns the exit code and the results.
 fn test(odd: &str, server: &str, functions: &str) -> (Option<i32>, Value) {
     let place = Place::new();
     let server = place.write("server.py", server);
@@ -123,7 +128,7 @@ fn over_http(odd: &str, workload: &str, update: &str) -> (Option<i32>, Value) {
     test(odd, HTTP, &functions)
 }
 
-/// Whether an error of operations contains these words.
+/// Whether some operation's error contains these words.
 fn has_error(results: &Value, words: &str) -> bool {
     let errors = results["errors"].as_array().into_iter().flatten();
     let mut texts = errors.filter_map(|row| row["error"].as_str());
@@ -143,7 +148,7 @@ fn one_odd_answer_does_not_hide_lost_elements() {
     );
 }
 
-/// Tests a server that sends extra answers, which the results must mention.
+/// Tests a server that sends extra responses, which the results must mention.
 fn expect_with_extra_answers(odd: &str, is_invalid: bool) {
     let (code, results) = over_http(odd, "register", "write");
     assert_eq!(code == Some(1), is_invalid, "{results}");

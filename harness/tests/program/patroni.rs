@@ -1,10 +1,10 @@
-//! PostgreSQL with Patroni, as Debian packages them: a leader that is cut off for longer than a failover loses what it
-//! acknowledged meanwhile, and no process of the servers is left behind.
+//! Debian's PostgreSQL with Patroni: a leader that is partitioned for longer than a failover loses the writes
+//! that it acknowledged meanwhile, and no server process is left behind.
 
 use crate::place::{Place, processes_of};
 use test_support::{ETCD, NAMESPACES, PATRONI, POSTGRES, require};
 
-/// The leader is alone from the first second on, until after another one was elected.
+/// The leader is isolated from the first second until after another leader has been elected.
 const CUT: &str = r#"{"faults": [{"start_ms": 1000, "end_ms": 31000, "fault": {"kind": "partition", "shape": "primary",
   "sides": [["primary"], ["others"]], "cut": [["primary", "others"], ["others", "primary"]]}}]}"#;
 

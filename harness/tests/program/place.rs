@@ -14,15 +14,15 @@ pub const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 /// Cache of the Go compiler, which otherwise compiles the standard library for each test.
 pub const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
 
-/// Operations per second for runs that are not about their load. With the default, a run would keep
-/// all processors of a small machine busy.
+/// Operations per second for runs that do not test load. With the default rate, a run would keep all
+/// processors of a small machine busy.
 pub const LIGHT: &str = "300";
 
 /// A planted bug that needs no fault and no race: it shows as soon as a decree gets a second proposal.
 pub const CERTAIN_BUG: &str = "answer-own-value";
 
-/// Checks that the checker found the history of a run valid, and that each function succeeded at least once. The rules of
-/// evidence are left out, because a short run on a busy machine may fail them.
+/// Checks that the checker found the history of a run valid, and that each function succeeded at least once.
+/// The evidence rules are ignored, because a short run on a busy machine may fail them.
 pub fn nothing_is_wrong(results: &Value, functions: &[&str]) {
     assert_eq!(results["checks"][0]["verdict"], "valid", "{results}");
     assert_eq!(
@@ -41,8 +41,8 @@ pub fn were_of_use(results: &Value, functions: &[&str]) {
     }
 }
 
-/// The PATH with Python itself in place of a launcher. That of pyenv takes eight times as long as Python to start, for
-/// every client and node.
+/// The PATH with Python itself in place of a launcher. pyenv's launcher takes eight times as long as Python
+/// to start, for every client and node.
 static PATH: LazyLock<OsString> = LazyLock::new(|| {
     let mut folders: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap()).collect();
     let question = ["-c", "import os, sys; print(os.path.dirname(sys.executable))"];
@@ -156,7 +156,7 @@ pub fn err(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// Command lines with the directory of this test: those of the harness, its reaper and its nodes.
+/// The command lines that contain this test's directory: the harness, its reaper and its nodes.
 pub fn processes_of(place: &Place) -> Vec<String> {
     let name = place.folder.path().display().to_string();
     let entries = fs::read_dir("/proc").unwrap().flatten();
@@ -167,7 +167,8 @@ pub fn processes_of(place: &Place) -> Vec<String> {
         .collect()
 }
 
-/// Tests each case, two at a time. For runs that mostly wait, and together need less than a processor.
+/// Tests each case, two at a time. Use it for runs that mostly wait, and together need less than one
+/// processor.
 pub fn two_at_a_time<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(T) + Sync) {
     let cases = Mutex::new(Vec::from_iter(cases).into_iter());
     let next = || cases.lock().unwrap().next();
@@ -178,7 +179,7 @@ pub fn two_at_a_time<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(
     });
 }
 
-/// Waits for at most a minute.
+/// Waits until a condition holds. Panics after a minute.
 pub fn wait_until(what: &str, mut is_so: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
     while !is_so() {

@@ -1,4 +1,5 @@
-//! PostgreSQL as Debian packages it, by its descriptor and in SQL alone: its primary is found right, a hot standby stale.
+//! Debian's PostgreSQL through its built-in SQL descriptor: the primary is linearizable, and a hot standby is
+//! stale.
 
 use crate::place::{Place, err, nothing_is_wrong};
 use serde_json::Value;
@@ -20,7 +21,7 @@ fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
     nothing_is_wrong(&results, &["read", "write", "cas"]);
     let version = results["system"]["version"].as_str().unwrap_or_default();
     assert!(version.starts_with("postgres (PostgreSQL) "), "{version}");
-    // The standby refuses, and says why.
+    // The standby refuses writes, with an error code.
     let history = place.read("history.jsonl");
     assert!(history.contains("25006: cannot execute"), "{results}");
     let (code, results) = tested(

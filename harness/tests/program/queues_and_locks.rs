@@ -1,11 +1,13 @@
-//! Queues and locks as brokers and leases promise them: what is allowed is no violation, and what is missing is counted.
+//! Queues and locks with the guarantees of brokers and leases: permitted behaviour is not a violation, and
+//! missing messages are counted.
 
 use crate::objects::descriptor;
 use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
 use std::process::Output;
 use test_support::{ETCD, NAMESPACES, PYTHON, require};
 
-/// A client's history: each line has a process, a function, its argument and the answer; `!` marks a message as redelivered.
+/// Builds a history from a script. Each entry has a process, a function, its argument, the outcome and the
+/// result; `!` marks a message as redelivered.
 fn history(script: &str) -> String {
     let mut lines = Vec::new();
     for (number, line) in script.split(';').enumerate() {
@@ -95,7 +97,7 @@ fn a_message_that_may_be_lost_or_taken_leaves_the_verdict_open() {
     );
 }
 
-/// A run of the server that has all objects, on one node for two seconds. `bug` is that of the server.
+/// A two-second run of the objects server on one node, with the given server bug.
 fn run(place: &Place, bug: &str, more: &str) -> Output {
     let system = place.write("objects.toml", &descriptor(bug));
     let mut arguments = vec!["test", &system];
@@ -159,7 +161,7 @@ fn clients_that_hold_a_lock_are_paused_and_killed() {
     for part in ["client-pause", "client-kill", "client-end", "which held a lock"] {
         assert!(history.contains(part), "no {part}: {told}");
     }
-    // Another model answers, and leaves the verdict of the run alone.
+    // A check with another model prints a verdict, but leaves the run's stored verdict unchanged.
     let stored = place.read("results.json");
     let other = out(&place.run(&["check", "latest", "--model", "reentrant-mutex"]));
     assert!(

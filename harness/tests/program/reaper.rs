@@ -1,4 +1,4 @@
-//! The reaper does not outlive what it cleans up after, even if it is slow.
+//! The reaper does not outlive the process that it cleans up after, even if the reaper is slow.
 
 use crate::place::{HARNESS, LIGHT, Place, processes_of, wait_until};
 use nix::sys::signal::{Signal, kill};
@@ -7,7 +7,8 @@ use std::fs;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// Stops the reaper of a process until shortly after `is_late`. Returns what is left when `end` has returned.
+/// Stops the reaper of a process until shortly after `is_late` returns true. Returns the processes that
+/// remain when `end` has returned.
 fn left_by_a_slow_reaper(
     place: &Place,
     child: Child,

@@ -3,7 +3,8 @@
 use crate::place::{Place, err, out};
 use std::path::PathBuf;
 
-/// The histories of this repository, or those of another folder with a `verdicts.tsv`.
+/// The directory of this repository's histories, or the directory in `HARNESS_HISTORIES`, which needs a
+/// `verdicts.tsv`.
 fn folder() -> PathBuf {
     std::env::var_os("HARNESS_HISTORIES").map_or_else(
         || {

@@ -1,4 +1,4 @@
-//! `--redact`: a secret is in no output for readers, but stays in the record of the run.
+//! `--redact`: a secret appears in no human-readable output, but stays in the run's raw records.
 
 use crate::place::{LIGHT, Place, err, loners, out};
 use std::fs;
@@ -6,8 +6,8 @@ use std::path::Path;
 
 const SECRET: &str = "s3cret";
 
-/// Writes a descriptor whose nodes print the secret and then run `then`. The descriptor does not
-/// have the secret itself.
+/// Writes a descriptor whose nodes print the secret and then run `then`. The descriptor itself does not
+/// contain the secret.
 fn descriptor_with_secret(place: &Place, then: &str) -> String {
     let secret_file = place.write("secret", &format!("login token={SECRET} decree=1\n"));
     let shell =
@@ -16,7 +16,7 @@ fn descriptor_with_secret(place: &Place, then: &str) -> String {
     place.write("secret.toml", &text)
 }
 
-/// All files below a folder that have the secret.
+/// All files below a directory that contain the secret.
 fn files_with_secret(folder: &Path) -> Vec<String> {
     let mut found = Vec::new();
     let mut folders = vec![folder.to_owned()];
@@ -72,7 +72,7 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
         let copies = [junit, summary].map(|file| fs::read_to_string(file).unwrap());
         format!("{}{}{}", out(&output), err(&output), copies.concat())
     };
-    // Without --redact, it is visible.
+    // Without --redact, the secret is visible.
     assert!(test(&[]).contains(SECRET));
     fs::remove_dir_all(place.store()).unwrap();
     fs::remove_file(place.folder.path().join("step.md")).unwrap();
@@ -101,7 +101,7 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
     );
     let kept = files_with_secret(&run);
     assert!(kept.contains(&"nodes/n1/stderr.log".to_owned()), "{kept:?}");
-    // Only the logs of the nodes have it.
+    // Only the nodes' logs contain the secret.
     let text: Vec<&String> = kept.iter().filter(|file| !file.starts_with("nodes/")).collect();
     assert!(text.is_empty(), "{text:?}");
 }
@@ -109,7 +109,7 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
 #[test]
 fn reports_of_a_violation_are_redacted() {
     let place = Place::new();
-    // Every node decides alone. The noun of its objects is redacted, too.
+    // Every node decides alone. The word "decree" is redacted too.
     let descriptor = descriptor_with_secret(&place, r#"exec \"$@\""#);
     let run = |redact: &[&str]| {
         let load = ["--nemesis", "none", "--time-limit", "1", "--rate", LIGHT];
@@ -144,7 +144,7 @@ fn reports_of_a_violation_are_redacted() {
         .map(|it| it.to_string())
         .collect();
     assert!(problems.is_empty(), "{problems:?}");
-    // The history has it, and the same verdict.
+    // The node's log keeps the secret, and the counterexample still gives the same verdict.
     assert!(
         fs::read_to_string(run.join("nodes/n1/stderr.log"))
             .unwrap()

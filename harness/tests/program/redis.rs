@@ -1,5 +1,5 @@
-//! Redis with Sentinel, by its descriptor: two processes on each node, commands over RESP, and acknowledged writes that it
-//! loses behind a partition.
+//! Redis with Sentinel through its built-in descriptor: two processes on each node, commands over RESP, and
+//! acknowledged writes that are lost in a partition.
 
 use crate::place::{Place, nothing_is_wrong};
 use serde_json::Value;
@@ -22,7 +22,7 @@ fn nothing_is_wrong_with_a_redis_that_is_left_alone() {
         let ok = results["ops"]["by_f"][f]["ok"].as_u64().unwrap();
         assert!(ok > 10, "{f}: {ok} of them ok");
     }
-    // Its sentinels are at work.
+    // The sentinels are running.
     let log = place.read("nodes/n2/sentinel.stdout.log");
     assert!(
         log.contains("+monitor master main 10.0.0.1 6379 quorum 2"),
@@ -30,7 +30,7 @@ fn nothing_is_wrong_with_a_redis_that_is_left_alone() {
     );
 }
 
-/// Debian's Redis links jemalloc, which would ask libfaketime for the time too early.
+/// Debian's Redis links jemalloc, which would call libfaketime before it is initialised.
 #[test]
 #[ignore = "needs namespaces, faketime, Redis"]
 fn the_clocks_of_redis_can_be_wrong() {

@@ -1,4 +1,4 @@
-//! Errors in arguments, descriptors and histories: each names its position and a way out.
+//! Errors in arguments, descriptors and histories: each names its location and a fix.
 
 use crate::place::{Place, err, loners, out};
 use std::path::Path;
@@ -148,7 +148,7 @@ fn doctor_checks_the_command_line_of_a_test_without_running_it() {
         assert_eq!(output.status.code(), Some(254), "{typed}");
         assert!(err(&output).contains(words), "{}", err(&output));
     }
-    // No proxy network supports packet loss.
+    // The proxy network never supports packet loss.
     let refused = asked("test --network proxy --nemesis packet:loss");
     assert_eq!(refused.status.code(), Some(255), "{}", out(&refused));
     assert!(

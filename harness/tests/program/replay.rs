@@ -1,5 +1,4 @@
-//! `harness replay`: the same operations with the same faults, and how often the violation comes
-//! back.
+//! `harness replay`: the same operations with the same faults, and how often the violation recurs.
 
 use crate::place::{CERTAIN_BUG, LIGHT, Place, err, out};
 use crate::stored::{AGREED, TWICE};
@@ -119,7 +118,7 @@ fn a_violation_that_does_not_come_back_is_reported_as_such() {
         &place,
         r#"["test","--nemesis","kill","--time-limit","1","--rate","300","--node-count","3","--evidence","off"]"#,
     );
-    // Its faults came from a scenario.
+    // The run's faults came from a scenario.
     let scenario = r#""scenario":{"name":"q5-old-proposer","about":"Late proposals."},"system""#;
     let options = fs::read_to_string(run.join("options.json")).unwrap();
     fs::write(

@@ -1,5 +1,5 @@
-//! The scenarios of the built-in Paxos: each is right about the correct system. `tests/scorecard.rs` looks for their
-//! bugs. Those of other systems are tested with these.
+//! The scenarios of the built-in Paxos: the correct system passes each of them. `tests/scorecard.rs` checks
+//! that they find their bugs. The scenarios of other systems are tested in those systems' modules.
 
 use crate::place::{LIGHT, Place, err, loners, out, two_at_a_time};
 use serde_json::Value;
@@ -17,7 +17,7 @@ fn names(place: &Place) -> Vec<String> {
 /// Checks that the correct system passes a scenario. Returns whether a third of the faults had an effect.
 fn passes_and_feels(name: &str) -> bool {
     let place = Place::new();
-    // One of them takes five seconds to be done once.
+    // One scenario needs five seconds for a single round.
     let seconds = if name.starts_with("q10") { 6 } else { 2 };
     let typed = format!("test --schedule {name} --time-limit {seconds} --rate {LIGHT} --evidence relaxed");
     let output = place.run(&typed.split(' ').collect::<Vec<_>>());
@@ -29,7 +29,7 @@ fn passes_and_feels(name: &str) -> bool {
         told.contains(&format!("The faults are those of {name}: ")),
         "{told}"
     );
-    // On a busy machine not all of them begin in so short a time.
+    // On a busy machine, not all faults start in so short a run.
     let mut faults = results["faults"].as_array().unwrap().clone();
     faults.retain(|fault| !fault["started_s"].is_null());
     assert_eq!(faults.is_empty(), name == "q2-contended", "{told}");

@@ -1,11 +1,11 @@
-//! SeaweedFS by its descriptor and its client program: of the clients that create an object with `If-None-Match`,
-//! one succeeds.
+//! SeaweedFS through its built-in descriptor and client program: of the clients that create an object with
+//! `If-None-Match`, exactly one succeeds.
 
 use crate::place::{Place, nothing_is_wrong};
 use test_support::{ETCD, NAMESPACES, PYTHON, SEAWEEDFS, require};
 
-/// Objects with content need volumes, for which a new cluster takes 15 seconds more. Several filers disagree
-/// about their locks while they join, so there is one.
+/// The objects are empty, because content needs volumes, which take a new cluster 15 seconds more. There is
+/// one filer, because several disagree about their locks while they join.
 #[test]
 #[ignore = "needs namespaces, etcd, SeaweedFS, Python"]
 fn one_gateway_of_seaweedfs_creates_an_object_once() {

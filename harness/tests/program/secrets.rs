@@ -53,7 +53,7 @@ fn assert_hidden(what: &str, text: &str) {
 fn secrets_in_options_are_in_no_output_or_report() {
     let password = format!("password={SECRET}");
     let url = format!("backup=https://app:{SECRET}@backup/db");
-    // The expression is the secret itself.
+    // The regular expression is the secret itself.
     for options in [&["--set", &password, "--redact", SECRET][..], &["--set", &url]] {
         let place = Place::new();
         for format in ["json", "ndjson"] {

@@ -1,4 +1,4 @@
-//! Several runs in a row, and options that are not about faults.
+//! Series of runs, and options unrelated to faults.
 
 use crate::place::{CERTAIN_BUG, LIGHT, Place, err, out};
 use serde_json::Value;

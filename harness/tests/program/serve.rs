@@ -130,7 +130,7 @@ fn two_runs_are_compared_side_by_side() {
     }
 }
 
-/// Stores a campaign of 100 runs in which so many had a stale read, and its smallest run.
+/// Stores a campaign of 100 runs, `stale` of which had a stale read, and its smallest run.
 fn put_campaign(place: &Place, id: &str, stale: u64) {
     let command = ["test", "mydb"];
     let finding = json!({
@@ -213,7 +213,7 @@ fn campaigns_are_shown_beside_the_runs_and_compared() {
         "20261219T011700Z-5/..%2F..%2F..%2Fsecret",
     ] {
         let answer = server.get(&format!("/campaigns/{outside}"));
-        // A name alone is redirected to its folder, which does not exist.
+        // A bare name is redirected to its directory, which does not exist.
         assert!(
             answer.status != 200 && !answer.body.contains("s3cret"),
             "{outside}"
@@ -383,7 +383,7 @@ fn a_run_in_progress_is_followed_until_its_report() {
     );
     let report = server.get(&format!("/runs/paxos/{id}/report.html"));
     assert_eq!(report.status, 200);
-    // On a machine without namespaces, one line says so.
+    // On a machine without namespaces, one line reports the proxy fallback.
     let is_quiet = err(&ended).lines().all(|line| line.starts_with("network: proxy"));
     assert!(is_quiet, "-q: {}", err(&ended));
 }

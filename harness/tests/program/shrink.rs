@@ -61,7 +61,7 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
             .ends_with(format!("{}-shrunk", run.file_name().unwrap().to_str().unwrap()))
     );
 
-    // One failing run has become a run like any other, and the rest is gone.
+    // One failing run is now a regular run in the store, and the others are deleted.
     let remaining = Path::new(text("directory"));
     assert_eq!(json(&remaining.join("results.json"))["verdict"], "invalid");
     assert_eq!(faults(&remaining.join("schedule.json")), left);
@@ -76,7 +76,7 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
     let report = out(&place.run(&["export", "issue", &run.display().to_string()]));
     let is_measured = smallest["rate"]["runs"].as_u64() > Some(0);
     assert_eq!(report.contains(" with these faults"), is_measured, "{report}");
-    // It leaves out those that began after the violation.
+    // The report omits the faults that began after the violation.
     let results = json(&remaining.join("results.json"));
     let end_s = results["violations"][0]["window_s"][1].as_f64().unwrap();
     let rows = results["faults"].as_array().unwrap().iter();

@@ -3,7 +3,7 @@
 use crate::place::{Place, err, out};
 use serde_json::Value;
 
-/// Writes and reads of a register with three values. The last read returns an old one.
+/// Writes and reads of a register with three values. The last read returns a stale value.
 fn history() -> String {
     let mut lines = Vec::new();
     let mut index = 0;
@@ -47,7 +47,7 @@ const CAVEAT: &str = "It may not be the smallest counterexample.";
 
 #[test]
 fn with_repeated_values_a_counterexample_begins_with_the_possible_states() {
-    // Also without time to shrink.
+    // This also holds without time to shrink.
     for more in [&[][..], &["--algorithm", "search", "--shrink-budget", "0.000001"]] {
         let (text, violation) = checked(more);
         assert_eq!(violation["core"].as_array().unwrap().len(), 1, "{text}");

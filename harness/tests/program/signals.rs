@@ -89,7 +89,7 @@ fn a_second_ctrl_c_ends_a_run_without_a_display() {
     assert_nothing_left(&place);
 }
 
-/// Starts a command on a terminal, and checks that SIGTERM ends it once it is under way.
+/// Starts a command on a terminal, and checks that SIGTERM ends it once it is running.
 fn assert_ends_at_sigterm(arguments: &str, wait: impl Fn(&Place, &Terminal)) {
     let place = Place::new();
     let terminal = on_a_terminal(&place, arguments);
@@ -123,7 +123,7 @@ fn serve_ends_at_sigterm_on_a_terminal() {
     });
 }
 
-/// Starts a run in a pipe, under another program, and waits until clients work.
+/// Starts a run with piped output under another program, and waits until clients have recorded operations.
 fn start_under(place: &Place, program: &[&str]) -> Child {
     let arguments = [
         "test",

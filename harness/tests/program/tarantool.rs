@@ -1,4 +1,4 @@
-//! Tarantool with synchronous replication, through its client program in Lua: correct without faults, but plain
+//! Tarantool with synchronous replication, through its Lua client program: valid without faults, but plain
 //! reads return values that the master rolls back.
 
 use crate::place::{Place, nothing_is_wrong};

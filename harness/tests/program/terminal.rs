@@ -104,14 +104,14 @@ impl Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
-        // It may have ended.
+        // The process may have exited already.
         let _ = killpg(Pid::from_raw(self.child.id().cast_signed()), Signal::SIGKILL);
         let _ = self.child.wait();
     }
 }
 
-/// Opens both ends of a pseudo-terminal: the keyboard and screen, and the device for programs. Other tests start
-/// processes at the same time, so both ends are closed on exec from the start.
+/// Opens both ends of a pseudo-terminal: the master (keyboard and screen), and the device for programs. Other
+/// tests start processes concurrently, so both ends are close-on-exec from the start.
 fn open_pseudo_terminal() -> (File, File) {
     let master = posix_openpt(OFlag::O_RDWR | OFlag::O_NOCTTY | OFlag::O_CLOEXEC).unwrap();
     grantpt(&master).unwrap();
@@ -201,7 +201,8 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
         screen.contains("code 0"),
         "once is no reason to lose the verdict:\n{screen}"
     );
-    // The system never recovers. After the first Ctrl-C, the run waits for it until the second.
+    // The system never recovers. After the first Ctrl-C, the run waits for the recovery until the second
+    // Ctrl-C.
     let descriptor = place.write("nowhere.toml", &loners("nowhere"));
     let arguments = format!(
         "test '{descriptor}' --node-count 1 --nemesis none --time-limit 60 --recovery-time 60 --rate 300"

@@ -1,5 +1,5 @@
-//! Transactions: the small database that comes with the harness, found right at its level, and wrong at a stronger one and
-//! with a bug.
+//! Transactions on the built-in minidb: valid at its isolation level, and invalid at a stronger level or with
+//! a bug.
 
 use crate::place::{Place, err, nothing_is_wrong};
 use serde_json::Value;
@@ -50,7 +50,7 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
         report.contains(r#"class="edge value""#) && report.contains(" missed "),
         "{sentence}"
     );
-    // The stored level decides again, and at its own level the database is right.
+    // A new check uses the stored level. At the level that it implements, the database is valid.
     let again = place.run(&["check", "latest"]);
     assert_eq!(again.status.code(), Some(1), "{}", err(&again));
     place.expect(0, "check latest --isolation snapshot-isolation --evidence off");

@@ -1,4 +1,4 @@
-//! Systems that stop answering: their runs are not valid, and say since when.
+//! Systems that stop responding: their runs are not valid, and report the time of the last response.
 
 use crate::place::Place;
 use serde_json::Value;
@@ -6,11 +6,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use test_support::{PYTHON, require};
 
-/// What a node does with the other requests: nothing, or it refuses them.
+/// How a node treats the other requests: it ignores or refuses them.
 const IS_SILENT: &str = "continue";
 const REFUSES: &str = r#"kind, answer = "", {"type": "error", "code": 11, "in_reply_to": body["msg_id"]}"#;
 
-/// A register for Maelstrom. It answers the requests with a number for which this is true.
+/// A Maelstrom register. It serves a request if the Python expression `answers` is true for the request's
+/// number.
 fn node(place: &Place, answers: &str, otherwise: &str) -> String {
     let text = format!(
         r#"#!/usr/bin/env python3

@@ -1,4 +1,4 @@
-//! Upgrades: nodes change to other versions in the course of a run.
+//! Upgrades: nodes change to other versions during a run.
 
 use crate::place::{LIGHT, Place, err, nothing_is_wrong, out, two_at_a_time};
 use serde_json::Value;
@@ -124,7 +124,7 @@ fn a_version_that_does_not_start_is_named_first_and_the_old_one_goes_on() {
     nothing_is_wrong(&results, &["propose", "read"]);
 }
 
-/// Version 3 can only follow version 2, before and after which something has to be done.
+/// Version 3 can only follow version 2, which has pre- and post-upgrade hooks.
 const VERSIONS: &str = r#"
 [[node.version]]
 name = "1"

@@ -1,5 +1,5 @@
-//! Valkey with Sentinel and as a cluster: both are correct without faults, and answer with old values when a primary hands
-//! its keys over. Failure detection is slowed down, so that a busy machine causes no failover.
+//! Valkey with Sentinel and as a cluster: both are valid without faults, and return stale values when a
+//! primary hands over its keys. Failure detection is slowed down, so that a busy machine causes no failover.
 
 use crate::place::{Place, nothing_is_wrong};
 use serde_json::Value;
@@ -28,7 +28,7 @@ fn nothing_is_wrong_with_a_valkey_that_is_left_alone() {
     let more = "--workload cas-register --nemesis none --time-limit 2";
     let (_, results) = tested(&place, SENTINEL, more);
     nothing_is_wrong(&results, &["read", "write"]);
-    // The run began when the sentinels could fail over.
+    // The run began only after the sentinels were able to fail over.
     let log = place.read("nodes/n2/sentinel.stdout.log");
     assert!(log.contains("+slave slave 10.0.0.3:6379"), "{log}");
 }

@@ -205,7 +205,7 @@ fn a_node_that_does_not_start_is_reported_with_its_stderr() {
         "{text}"
     );
     assert!(text.contains("No operations were recorded."), "{text}");
-    // The page has the same text, and stays the same when it is written again.
+    // The report has the same text, which survives regenerating it.
     let folder = text
         .lines()
         .find_map(|line| line.trim().strip_prefix("files "))
@@ -271,7 +271,7 @@ fn a_single_node_has_the_default_faults_that_apply_to_it() {
         kinds.contains("kill") && !kinds.contains("partition"),
         "{kinds:?}"
     );
-    // By name, a fault that does not apply is refused.
+    // An inapplicable fault is refused if it is requested by name.
     let output = place.run(&["test", "--node-count", "1", "--nemesis", "partition"]);
     assert_eq!(output.status.code(), Some(254));
     assert!(

@@ -1,5 +1,5 @@
-//! Watches: those of etcd, ZooKeeper and PostgreSQL are right, etcd's known mistakes are found, and so is each one that
-//! is planted in minidb or in a Redis that publishes its changes.
+//! Watches: etcd, ZooKeeper and PostgreSQL are valid, etcd's known bugs are found, and so is each bug planted
+//! in minidb or in a Redis that publishes its changes.
 
 use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
 use serde_json::Value;
@@ -51,7 +51,7 @@ fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_
         .output()
         .unwrap();
     if out(&version).contains(" 3.4.23\n") {
-        // Each run has it with some luck only.
+        // Each run triggers the bug only with some probability.
         let (_, code, results) =
             tested("test etcd --schedule etcd-15220 --time-limit 8 --test-count 6 --progress none");
         assert_eq!(code, Some(1), "{results}");
@@ -65,7 +65,7 @@ fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_
 fn every_planted_mistake_is_found_and_told() {
     require(&[NAMESPACES, PYTHON]);
     let run = |bug: &str| {
-        // These need two hundred revisions, or a subscriber that comes back.
+        // These bugs need two hundred revisions, or a subscriber that resumes.
         let operations = if ["none", "stuck", "resume-gap"].contains(&bug) {
             800
         } else {
@@ -92,7 +92,7 @@ fn every_planted_mistake_is_found_and_told() {
             let violations = results["violations"].as_array().unwrap();
             violations.iter().any(|violation| violation["code"] == code)
         };
-        // On a busy machine a run may be too short for it.
+        // On a busy machine, a run may be too short to trigger the bug.
         let runs = std::iter::repeat_with(|| run(bug)).take(4);
         let mut runs = runs.skip_while(|(_, _, results)| !is_found(results));
         let (place, exit, results) = runs.next().unwrap_or_else(|| panic!("{bug} was never found"));
@@ -118,7 +118,7 @@ fn every_planted_mistake_is_found_and_told() {
     });
 }
 
-/// The history file alone gives the same verdict, and exports have the events.
+/// Asserts that the history file alone gives the same verdict, and that exports contain the events.
 fn is_kept_by_the_history(place: &Place, sentence: &str) {
     let file = place.latest().join("history.jsonl").display().to_string();
     let again = place.run(&["check", &file]);
@@ -150,7 +150,8 @@ fn events(place: &Place, f: &str) -> usize {
     history.lines().filter(is_event).count()
 }
 
-/// The client notes how far it can see, and the checker that the events had come by then.
+/// The client records the latest revision that it can read, and the checker verifies that the events had
+/// arrived by then.
 #[test]
 #[ignore = "needs namespaces, ZooKeeper, Python"]
 fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {

@@ -1,5 +1,5 @@
-//! ZooKeeper as Debian packages it, by its descriptor and its client program: reads after `sync` are found right, those of what a
-//! server has are found stale.
+//! Debian's ZooKeeper through its built-in descriptor and client program: reads after `sync` are
+//! linearizable, and local reads are stale.
 
 use crate::place::{Place, err, nothing_is_wrong};
 use serde_json::Value;
@@ -27,11 +27,11 @@ fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
             ),
         );
         nothing_is_wrong(&results, functions);
-        // What the clients were stays with the run.
+        // The run keeps a copy of the client program.
         assert!(place.read("system/zookeeper/client.py").contains("SYNC"));
         let version = results["system"]["version"].as_str().unwrap_or_default();
         assert!(version.starts_with("Apache ZooKeeper, version 3."), "{version}");
-        // Its leader was found.
+        // The leader was found.
         let told = place.read("history.jsonl");
         assert_eq!(
             told.contains("claims to be the primary"),
@@ -46,7 +46,7 @@ fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
 fn reads_of_what_a_server_of_zookeeper_has_are_found_stale() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let place = Place::new();
-    // Followers hear of writes late.
+    // Followers receive writes late.
     let (code, results) = tested(
         &place,
         "--workload register/local --nemesis packet:delay --time-limit 20 --fail-fast",

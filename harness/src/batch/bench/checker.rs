@@ -60,7 +60,7 @@ pub fn select_cases(options: &CheckerBenchOptions) -> Result<Vec<Case>> {
     }
 }
 
-/// The part before the number of clients in the names of the cases, each once.
+/// The distinct prefixes of the case names, up to the number of clients.
 fn model_names(cases: &[Case]) -> Vec<String> {
     let is_clients = |part: &str| {
         part.strip_suffix('p')
@@ -103,12 +103,13 @@ pub async fn run(options: &CheckerBenchOptions, cases: &[Case], stop: &Stop) -> 
 
 enum CaseResult {
     Measured(Box<Row>),
-    /// The checking process failed. That is a result too, so the other cases still run.
+    /// The checker process failed. The failure is recorded as a result, and the other cases still run.
     Failed(String),
     Stopped,
 }
 
-/// A file that rejects writes once the user stops the benchmark: a large history takes a while.
+/// A file that rejects writes once the user stops the benchmark, because writing a large history takes a
+/// while.
 struct StoppableFile {
     file: File,
     stop: Stop,

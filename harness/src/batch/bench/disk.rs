@@ -19,7 +19,8 @@ const IN_MEMORY: [&str; 2] = ["tmpfs", "ramfs"];
 pub struct FileSystem {
     /// `ext4`, `xfs`, `tmpfs`, or `unknown`.
     pub kind: String,
-    /// Whether it is in memory. Then nothing is durable, and the results do not apply to a disk.
+    /// Whether the file system is in memory. If so, nothing is durable, and the results do not apply to a
+    /// disk.
     pub in_memory: bool,
 }
 
@@ -63,8 +64,8 @@ pub fn file_system(folder: &Path) -> Result<FileSystem> {
     })
 }
 
-/// Finds the file system of a device in `mountinfo`. The third field of a line is the device, the
-/// first one after the dash the file system.
+/// Finds the file system type of a device in `mountinfo`. The third field of a line is the device, and the
+/// first field after the dash is the type.
 fn find_kind(mounts: &str, major: u64, minor: u64) -> Option<&str> {
     let device = format!("{major}:{minor}");
     let line = mounts
@@ -75,7 +76,7 @@ fn find_kind(mounts: &str, major: u64, minor: u64) -> Option<&str> {
 
 /// Measures the speed of syncs with new files in `folder`. `time` limits each of the two parts.
 pub fn measure(folder: &Path, write_bytes: usize, writers: u8, time: Duration) -> Result<Disk> {
-    // Otherwise the first sync would also write what the nodes have left in the page cache.
+    // Otherwise the first sync would also flush the nodes' dirty pages.
     let cannot_sync = || format!("cannot sync the file system of {}", folder.display());
     nix::unistd::syncfs(File::open(folder).with_context(cannot_sync)?).with_context(cannot_sync)?;
     let alone = syncs_per_s(&folder.join("alone"), write_bytes, time)?;

@@ -78,7 +78,7 @@ pub struct LogFigures {
     pub bytes_per_sync: Option<f64>,
     /// Average duration of a sync.
     pub sync_ms: f64,
-    /// Part of the time that a node's log spent on writes and syncs, from 0 to 1.
+    /// Fraction of the time that a node's log spent on writes and syncs, from 0 to 1.
     pub busy: f64,
 }
 
@@ -104,12 +104,12 @@ pub struct Limits {
     /// syncs. Ideally, each sync writes the records of all clients, and takes as long as on this
     /// disk with as many concurrent writers as there are nodes.
     pub sync_decrees_per_s: f64,
-    /// Throughput as a part of `sync_decrees_per_s`.
+    /// Throughput as a fraction of `sync_decrees_per_s`.
     pub sync_ratio: f64,
     /// Decrees per second if nodes and clients had all processors to themselves, with the measured
     /// CPU time per decree.
     pub processor_decrees_per_s: f64,
-    /// Throughput as a part of `processor_decrees_per_s`.
+    /// Throughput as a fraction of `processor_decrees_per_s`.
     pub processor_ratio: f64,
     /// The bottleneck.
     pub bound_by: Bound,
@@ -119,7 +119,7 @@ pub struct Limits {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Bound {
-    /// The processors were busy, whatever used them.
+    /// The processors were saturated, possibly by other programs.
     Processor,
     /// The logs synced all the time.
     Sync,
@@ -133,7 +133,7 @@ pub struct Comparison {
     pub node_count: u8,
     pub system: String,
     pub against: String,
-    /// Throughput of `system` divided by that of `against`, for each round.
+    /// Throughput of `system` divided by the throughput of `against`, for each round.
     pub ratios: Vec<f64>,
     pub median: f64,
 }
@@ -157,7 +157,7 @@ impl Document {
     }
 }
 
-/// What a measurement is about.
+/// The parameters of a measurement.
 pub struct Setup {
     pub system: BenchSystem,
     pub version: Option<String>,

@@ -1,7 +1,7 @@
-//! The clients: each proposes in a closed loop, over its own connection and for its own decrees.
+//! The clients: each proposes in a closed loop, over a separate connection and for a separate set of decrees.
 //!
-//! They share the CPUs with the nodes, so they do little: one HTTP connection without a pool, and
-//! no check of an answer beyond its status and, where it is predictable, its body.
+//! They share the CPUs with the nodes, so they are minimal: one HTTP connection without a pool, and no check
+//! of a response beyond its status and, where it is predictable, its body.
 
 use super::system;
 use crate::cli::BenchSystem;
@@ -20,7 +20,7 @@ use tokio::task::JoinSet;
 
 /// Pause after an error, so that clients do not flood a system that refuses everything.
 const ERROR_PAUSE: Duration = Duration::from_millis(10);
-/// Time limit for the answers that are outstanding at the end.
+/// Time limit for the responses that are outstanding at the end.
 const LAST_ANSWERS_MAX: Duration = Duration::from_secs(10);
 
 /// The running clients. Dropping this stops them.
@@ -36,7 +36,7 @@ struct Phase {
     is_over: AtomicBool,
 }
 
-/// What the clients measured while counting.
+/// The clients' measurements after the warm-up.
 #[derive(Debug, Default)]
 pub struct Stats {
     /// Latency of each decided proposal; sorted once the clients are merged.
@@ -64,7 +64,7 @@ impl Load {
         Load { clients: set, phase }
     }
 
-    /// Ends the warm-up: from now on, answers count.
+    /// Ends the warm-up and starts counting responses.
     pub fn start_counting(self) -> CountingLoad {
         self.phase.is_counting.store(true, Ordering::Relaxed);
         CountingLoad {
@@ -81,7 +81,7 @@ pub struct CountingLoad {
 }
 
 impl CountingLoad {
-    /// Stops counting answers, while the clients go on. Returns the duration of the count.
+    /// Stops counting responses, while the clients keep running. Returns the duration of the count.
     pub fn stop_counting(&self) -> Duration {
         self.load.phase.is_counting.store(false, Ordering::Relaxed);
         self.start.elapsed()
@@ -141,7 +141,7 @@ async fn run_client(system: BenchSystem, node: SocketAddr, client: usize, phase:
     stats
 }
 
-/// Sends one proposal and checks the answer. Opens the connection if there is none.
+/// Sends one proposal and checks the response. Opens the connection if there is none.
 async fn propose(
     system: BenchSystem,
     node: SocketAddr,
@@ -178,7 +178,7 @@ impl Connection {
         let (sender, connection) = http1::handshake(TokioIo::new(stream))
             .await
             .with_context(cannot_connect)?;
-        // Its errors also reach the request that waits for an answer.
+        // Connection errors also reach the pending request.
         tokio::spawn(connection);
         Ok(Connection {
             sender,

@@ -16,7 +16,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Time until all nodes have to be ready.
+/// Time limit for all nodes to become ready.
 const READY_MAX: Duration = Duration::from_secs(20);
 /// Pause between two readiness probes.
 const PROBE_INTERVAL: Duration = Duration::from_millis(50);
@@ -27,7 +27,7 @@ const LOG_LINES: usize = 5;
 
 /// Running nodes.
 pub struct Nodes {
-    // Fields are dropped in this order: first the processes, then the folder they write to.
+    // Fields are dropped in this order: first the processes, then the directory they write to.
     processes: Vec<Process>,
     addresses: Vec<Addresses>,
     data: TempDir,
@@ -45,8 +45,8 @@ impl Drop for Process {
 }
 
 impl Nodes {
-    /// Starts the nodes, with their data in a new folder in `parent`. Must be called from the main
-    /// thread: the kernel kills the nodes when the thread that started them ends.
+    /// Starts the nodes, with their data in a new directory in `parent`. Must be called from the main thread:
+    /// the kernel kills the nodes when the thread that started them ends.
     pub fn start(system: BenchSystem, count: u8, parent: &Path) -> Result<Nodes> {
         let program = system::find(system)?;
         let harness = process::program()?;
@@ -70,7 +70,7 @@ impl Nodes {
                 .stdin(Stdio::null())
                 .stdout(log.try_clone()?)
                 .stderr(log)
-                // Ctrl-C on the terminal must reach only this program, which then stops them.
+                // Ctrl-C on the terminal must reach only this program, which then stops the nodes.
                 .process_group(0);
             // The user's settings for etcd must not change the measurement.
             for (name, _) in std::env::vars_os() {
@@ -158,7 +158,7 @@ impl Nodes {
         }
     }
 
-    /// Stops the nodes. Dropping the returned folder deletes their data.
+    /// Stops the nodes. Dropping the returned directory deletes their data.
     pub fn stop(self) -> TempDir {
         self.data
     }

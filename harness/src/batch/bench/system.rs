@@ -19,7 +19,7 @@ pub struct Addresses {
 pub struct Proposal {
     pub path: String,
     pub body: String,
-    /// The only correct answer, if it is predictable.
+    /// The only correct response, if it is predictable.
     pub answer: Option<String>,
 }
 
@@ -96,7 +96,7 @@ pub fn arguments(system: BenchSystem, node: usize, all: &[Addresses], data: &Pat
 /// Whether this body of `/health`, with status 200, means that the node is ready.
 pub fn is_ready(system: BenchSystem, body: &str) -> bool {
     match system {
-        // The status alone says so.
+        // Status 200 is sufficient.
         BenchSystem::Paxos => true,
         BenchSystem::Etcd => body.contains("\"true\""),
     }
@@ -127,8 +127,8 @@ pub fn proposal(system: BenchSystem, client: usize, number: u64) -> Proposal {
     }
 }
 
-/// Number of consecutive syncs for which a proposal waits. With Paxos, acceptors sync the promise,
-/// then the acceptance. In etcd, leader and followers sync the log entry at the same time.
+/// Number of consecutive syncs that a proposal waits for. Paxos acceptors sync the promise, then the
+/// acceptance. In etcd, the leader and the followers sync the log entry at the same time.
 pub fn consecutive_syncs(system: BenchSystem) -> f64 {
     match system {
         BenchSystem::Paxos => 2.0,

@@ -23,7 +23,6 @@ pub fn line(measured: &Measurement) -> String {
     )
 }
 
-/// Formats the tables.
 pub fn human(document: &Document) -> String {
     let mut text = format!(
         " BENCH  {} clients in closed loops, {} s after {} s of warm-up; data on {}\n\n",

@@ -27,13 +27,13 @@ struct MachineTime {
 /// Usage between two snapshots.
 #[derive(Clone, Debug)]
 pub struct Usage {
-    /// Wall-clock time between them.
+    /// Wall-clock time between the snapshots.
     pub wall_s: f64,
     /// Syncs of all nodes.
     pub log: LogCounters,
     pub nodes_s: f64,
     pub clients_s: f64,
-    /// Part of the machine's CPU time that any process used, from 0 to 1.
+    /// Fraction of the machine's CPU time that was used by any process, from 0 to 1.
     pub machine_busy: f64,
     /// Number of CPUs, as the ratio of CPU time to wall-clock time.
     pub processors: f64,

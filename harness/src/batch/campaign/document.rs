@@ -1,8 +1,7 @@
-//! `campaign.json`: the planned runs of a campaign, those that have ended, and the distinct
-//! violations.
+//! `campaign.json`: the planned runs of a campaign, the finished runs, and the distinct violations.
 //!
-//! The format is stable: within `harness.campaign/v1`, fields are only added, and enums may get new
-//! values. `harness schema campaign` prints its JSON Schema.
+//! The format is stable: within `harness.campaign/v1`, fields are only added, and enums may get new values.
+//! `harness schema campaign` prints its JSON Schema.
 
 use super::findings;
 use crate::batch::replay;
@@ -29,33 +28,33 @@ pub fn schema() -> serde_json::Value {
 pub struct Campaign {
     /// Always `harness.campaign/v1` in this version.
     pub schema: String,
-    /// Name of the campaign's directory: start time in UTC, seed and part.
+    /// Name of the campaign's directory: start time in UTC, seed and shard.
     pub id: String,
     /// Version of the harness.
     pub harness: String,
     /// Start time in UTC.
     pub started_at: String,
-    /// Time spent so far, in seconds. For a merged campaign, the sum of its parts.
+    /// Time spent so far, in seconds. For a merged campaign, the sum over its shards.
     pub took_s: f64,
-    /// Whether the campaign has reached its limit. False if it was stopped, or a part is missing.
+    /// Whether the campaign has reached its limit. False if it was stopped or a shard is missing.
     pub complete: bool,
     /// Reasons why the campaign is not complete, as sentences.
     pub remarks: Vec<String>,
     /// Seed from which the seeds of the runs are derived.
     pub seed: u64,
-    /// The part that this document covers, such as `2/8`; null for the whole campaign.
+    /// The shard that this document covers, such as `2/8`; null for the whole campaign.
     #[schemars(with = "Option<String>")]
     pub shard: Option<Shard>,
-    /// Maximum number of runs over all parts; null for no limit.
+    /// Maximum number of runs over all shards; null for no limit.
     pub runs_max: Option<u64>,
-    /// Value of `took_s` from which no more runs start; null for no limit.
+    /// No more runs start once `took_s` reaches this value; null for no limit.
     pub time_max_s: Option<f64>,
-    /// Combinations of system, workload and faults. Run `index` has the one at `index` modulo their
-    /// number.
+    /// Combinations of system, workload and faults. A run uses the combination at its `index` modulo the
+    /// number of combinations.
     pub combinations: Vec<Combination>,
     /// Distinct violations and crashes: the worst first, then the most frequent.
     pub findings: Vec<Finding>,
-    /// The runs that have ended, in chronological order.
+    /// The finished runs, in chronological order.
     pub runs: Vec<RunRow>,
 }
 
@@ -66,7 +65,7 @@ pub struct Combination {
     pub system: String,
     /// The workload.
     pub workload: String,
-    /// The faults: the value of `--nemesis`, or `schedule` and that of `--schedule`.
+    /// The faults: the value of `--nemesis`, or the word `schedule` followed by the value of `--schedule`.
     pub nemesis: String,
     /// The arguments of `harness` for such a run, without `--seed`.
     pub command: Vec<String>,
@@ -101,13 +100,13 @@ pub struct RunRow {
     pub faults: usize,
     /// Duration of the whole run, in seconds.
     pub took_s: f64,
-    /// Duration of its main phase, in seconds. Absent if unknown.
+    /// Duration of the run's main phase, in seconds. Absent if unknown.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub main_phase_s: Option<f64>,
     /// The arguments of `harness` that repeat this run, without secrets. Absent for valid runs.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub command: Vec<String>,
-    /// Directory of the run, if it was kept. In a campaign's own file it is relative to that file.
+    /// Directory of the run, if it was kept. In a stored `campaign.json`, the path is relative to that file.
     pub directory: Option<String>,
 }
 
@@ -120,8 +119,8 @@ pub struct ViolationKind {
     pub sentence: String,
     /// Number of operations in the smallest counterexample of this kind; null if there is none.
     pub operations: Option<usize>,
-    /// For a crash: how the program ended and the line of its log that tells why, without numbers. Absent
-    /// for a violation.
+    /// For a crash: how the program exited and the log line that gives the cause, without numbers. Absent for
+    /// a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,
 }
@@ -135,7 +134,7 @@ pub struct Finding {
     pub workload: String,
     /// Stable code of the kind of violation, such as `register.stale-read`, or `crash`.
     pub code: String,
-    /// For a crash: what such crashes have in common, as in `runs`. Absent for a violation.
+    /// For a crash: the signature shared by these crashes, as in `runs`. Absent for a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub signature: Option<String>,
     /// The problem in one sentence, from the smallest run.
@@ -144,7 +143,7 @@ pub struct Finding {
     pub invalid: usize,
     /// Number of runs of this system and workload that have a verdict.
     pub runs: usize,
-    /// The same numbers by faults.
+    /// The same numbers for each set of faults.
     pub rates: Vec<Rate>,
     /// The run with the smallest counterexample and, among those, the fewest faults.
     pub smallest: SmallestRun,
@@ -161,18 +160,18 @@ pub struct Rate {
     pub runs: usize,
 }
 
-/// The run that shows a violation best.
+/// The run that shows a violation most clearly.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SmallestRun {
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
-    /// Number of operations in its counterexample; null if it has none.
+    /// Number of operations in the counterexample; null if there is none.
     pub operations: Option<usize>,
-    /// Number of its faults.
+    /// Number of faults in the run.
     pub faults: usize,
-    /// The arguments of `harness` that repeat it.
+    /// The arguments of `harness` that repeat the run.
     pub command: Vec<String>,
-    /// Its directory, as in `runs`.
+    /// Directory of the run, as in `runs`.
     pub directory: Option<String>,
 }
 
@@ -220,7 +219,7 @@ impl Campaign {
         Ok(campaign)
     }
 
-    /// The indexes of the runs that this part still lacks, in ascending order.
+    /// The indexes of this shard's unfinished runs, in ascending order.
     pub fn pending(&self) -> impl Iterator<Item = u64> + use<> {
         let done: HashSet<u64> = self.runs.iter().map(|run| run.index).collect();
         let (shard, round_length) = (self.shard, self.combinations.len() as u64);
@@ -253,8 +252,8 @@ impl Campaign {
         self.findings = findings::group(&self.runs);
     }
 
-    /// Replaces the directories of the runs, which are relative to the campaign's, by paths that
-    /// the user can open. Omits missing ones, since artifacts of CI jobs may lack them.
+    /// Replaces the run directories, which are relative to the campaign directory, with paths that the user
+    /// can open. Omits missing directories, since CI artifacts may lack them.
     pub fn locate_runs(&mut self, campaign_directory: &Path) {
         for run in &mut self.runs {
             let path = run.directory.take().map(|name| campaign_directory.join(name));

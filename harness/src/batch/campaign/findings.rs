@@ -1,12 +1,12 @@
-//! Distinct violations and crashes: the same code in the same system and workload counts as one, however
-//! many runs had it. Crashes also need the same signature.
+//! Deduplicates violations and crashes: the same code in the same system and workload is one finding, however
+//! many runs had it. Crashes must also have the same signature.
 
 use super::document::{Finding, Rate, RunRow, SmallestRun, ViolationKind};
 use checker::Severity;
 use results::Outcome;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// What problems that count as one have in common, beside the system and the workload.
+/// The code and signature, which identify a finding together with the system and the workload.
 type Kind<'a> = (&'a str, Option<&'a str>);
 
 fn kind(problem: &ViolationKind) -> Kind<'_> {
@@ -37,7 +37,7 @@ pub fn group(runs: &[RunRow]) -> Vec<Finding> {
     findings
 }
 
-/// Summarizes the problems of this kind. `runs` are those of a system and workload.
+/// Summarizes the problems of one kind. `runs` are the runs of one system and workload.
 fn finding(runs: &[&RunRow], wanted: Kind<'_>) -> Option<Finding> {
     let problem = |run: &RunRow| run.problems().find(|problem| kind(problem) == wanted).cloned();
     let mut rates: BTreeMap<&str, (usize, usize)> = BTreeMap::new();

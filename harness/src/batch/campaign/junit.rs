@@ -1,5 +1,5 @@
-//! The summary of a campaign as JUnit, for CI servers: a test case for each combination of system,
-//! workload and faults, so that its names stay the same every night.
+//! The summary of a campaign as JUnit XML, for CI servers. Each combination of system, workload and faults is
+//! a test case, so that test names stay the same from night to night.
 
 use super::document::{Campaign, Combination, RunRow};
 use super::summary;
@@ -10,8 +10,8 @@ use results::junit::problem;
 use results::text::{line, permitted};
 use std::time::Duration;
 
-/// Formats the document. A combination with a violation is a failure. One with a crash or a failed run,
-/// or without any valid run, is an error.
+/// Formats the campaign. A combination with a violation is a failure. A combination with a crash, with a run
+/// that ended in an error, or without any valid run is an error.
 pub fn junit(campaign: &Campaign) -> Result<String> {
     let mut suite = TestSuite::new("campaign");
     for combination in &campaign.combinations {

@@ -1,4 +1,4 @@
-//! Joins the parts of a campaign that ran on several machines.
+//! Merges the shards of a campaign that ran on several machines.
 
 use super::document::{Campaign, Combination};
 use crate::plan::shard::Shard;
@@ -6,7 +6,7 @@ use anyhow::{Context, Result, bail, ensure};
 use results::text::listed;
 use std::collections::HashSet;
 
-/// Joins the parts. A run that occurs in several of them counts once.
+/// Merges the shards. A run that occurs in several shards counts once.
 pub fn merge(parts: Vec<Campaign>) -> Result<Campaign> {
     let missing = missing_parts(&parts)?;
     let mut parts = parts.into_iter();
@@ -32,15 +32,16 @@ pub fn merge(parts: Vec<Campaign>) -> Result<Campaign> {
     Ok(merged)
 }
 
-/// What a campaign tests. The commands may differ between machines, for example in the network.
+/// The system, workload and faults of each combination. The commands are not compared, because they may
+/// differ between machines, for example in the network backend.
 fn names(campaign: &Campaign) -> Vec<(&str, &str, &str)> {
     campaign.combinations.iter().map(Combination::names).collect()
 }
 
-/// A remark about the parts that are missing, as after a failed CI job.
+/// A remark that lists the missing shards, for example after a failed CI job.
 fn missing_parts(parts: &[Campaign]) -> Result<Option<String>> {
     let shards: Vec<Shard> = parts.iter().filter_map(|part| part.shard).collect();
-    // A campaign that is no part has all runs.
+    // An unsharded campaign has all runs.
     let Some(first) = shards.first().filter(|_| shards.len() == parts.len()) else {
         return Ok(None);
     };
@@ -70,7 +71,7 @@ mod tests {
     use super::*;
     use results::Outcome;
 
-    /// A finished part in which every run has the same violation.
+    /// A finished shard in which every run has the same violation.
     fn part(part: u32, parts: u32) -> Campaign {
         let mut campaign = campaign();
         campaign.shard = Some(Shard { part, parts });

@@ -1,4 +1,4 @@
-//! The web page of a campaign: `report.html` in its directory, and the same in `harness serve`.
+//! The web page of a campaign, which is saved as `report.html` in its directory and shown by `harness serve`.
 
 use super::document::{self, Campaign, Combination, Finding, RunRow};
 use super::summary::{
@@ -18,8 +18,8 @@ pub fn save(campaign: &Campaign, directory: &Path) -> Result<()> {
     Ok(directory.write(FILE, browse::file(&view(campaign))?.as_bytes())?)
 }
 
-/// Reads the campaigns of a store, newest first, at most `count`. Those that this version cannot read are
-/// omitted. With `from`, the first one has this name, or there are none.
+/// Reads at most `count` campaigns of a store, newest first, and skips any that this version cannot read.
+/// With `from`, the list starts at the campaign of that name, and is empty if there is none.
 pub fn newest(store: &Path, from: Option<&str>, count: usize) -> Vec<browse::Campaign> {
     let mut names = names(store);
     names.sort_unstable_by(|a, b| b.cmp(a));
@@ -30,7 +30,7 @@ pub fn newest(store: &Path, from: Option<&str>, count: usize) -> Vec<browse::Cam
         let directory = store.join("campaigns").join(name);
         let campaign = Campaign::read(&directory).ok()?;
         Some(browse::Campaign {
-            // The name of the directory, which a copy may have changed.
+            // Use the directory name, which may differ from the stored ID after a copy.
             id: name.clone(),
             is_in_progress: RunDir::at(&directory).is_in_progress(),
             ..view(&campaign)
@@ -39,14 +39,14 @@ pub fn newest(store: &Path, from: Option<&str>, count: usize) -> Vec<browse::Cam
     campaigns.take(count).collect()
 }
 
-/// Finds the directory of a campaign by its name, which is compared with those in the store and never
-/// used as a path.
+/// Finds the directory of a campaign by name. The name is compared with the store's entries and never used
+/// directly as a path.
 pub fn find(store: &Path, name: &str) -> Option<PathBuf> {
     let name = names(store).into_iter().find(|known| known == name)?;
     Some(store.join("campaigns").join(name))
 }
 
-/// Names of the directories of all campaigns in a store, without links.
+/// Names of all campaign directories in a store, excluding symlinks.
 fn names(store: &Path) -> Vec<String> {
     let entries = std::fs::read_dir(store.join("campaigns"))
         .into_iter()
@@ -58,7 +58,7 @@ fn names(store: &Path) -> Vec<String> {
         .collect()
 }
 
-/// The campaign in words. Its runs have directories relative to its own.
+/// Converts a campaign to its view model. Run directories are relative to the campaign directory.
 fn view(campaign: &Campaign) -> browse::Campaign {
     let mut worst_first = WORST_FIRST.into_iter();
     let verdict = worst_first.find(|verdict| campaign.runs.iter().any(|run| run.verdict == *verdict));

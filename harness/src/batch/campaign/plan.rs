@@ -17,13 +17,13 @@ const SINGLE_RUN_ONLY: [&str; 3] = ["seed", "leave_db_running", "keep_data"];
 /// Options of a run that define its faults.
 const FAULTS: [&str; 2] = ["nemesis", "schedule"];
 
-/// Operations per second, unless the user or a schedule decides. It leaves the processors room for
-/// several clusters, and so for more faults.
+/// Default operations per second, unless the user or a schedule sets the rate. This low rate leaves enough
+/// CPU for several clusters, and so for more faults.
 const RATE: f64 = 100.0;
 
 /// The reason why a campaign cannot start.
 pub enum Refusal {
-    /// The options after `--` are no valid command line of `harness test`.
+    /// The options after `--` are not a valid command line for `harness test`.
     CommandLine(ParseError),
     /// Any other reason.
     Invalid(anyhow::Error),
@@ -72,7 +72,7 @@ pub fn plan(options: &CampaignOptions, started: jiff::Timestamp) -> Result<Campa
     Ok(campaign)
 }
 
-/// The number of parallel runs. On other machines, they would disturb the same nodes.
+/// The number of parallel runs. With `--hosts` it is 1, because parallel runs would disturb the same nodes.
 pub fn jobs(requested: Jobs, combinations: &[Combination]) -> Result<Jobs> {
     let is_on_hosts = |combination: &Combination| {
         replay::split(&combination.command)
@@ -95,7 +95,7 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
         let base = parse(options, system, None, None)?;
         crate::process::redaction::configure(results::Redaction::requested(base.redact.as_deref()));
         check_test_args(options, &base)?;
-        // Options after `--` override those of the campaign from the environment and `harness.toml`.
+        // Options after `--` override campaign options that come from the environment or `harness.toml`.
         let workloads = match is_typed(&base.origins, "workload") {
             true => Vec::new(),
             false => workloads(options, &base)?,
@@ -188,7 +188,7 @@ pub fn check_origins(origins: &Origins) -> Result<()> {
     Ok(())
 }
 
-/// Rejects options after `--` that do not define a run, or that contradict those before it.
+/// Rejects options after `--` that do not define a run, or that contradict the options before `--`.
 fn check_test_args(options: &CampaignOptions, config: &RunConfig) -> Result<()> {
     check_origins(&config.origins)?;
     for (before, after) in [
@@ -204,7 +204,7 @@ fn check_test_args(options: &CampaignOptions, config: &RunConfig) -> Result<()> 
     Ok(())
 }
 
-/// The requested workloads. `all` stands for those of the system, without variants.
+/// The requested workloads. `all` stands for all workloads of the system, without variants.
 fn workloads(options: &CampaignOptions, config: &RunConfig) -> Result<Vec<String>> {
     if !options.workload.iter().any(|workload| workload == "all") {
         return Ok(options.workload.clone());
@@ -254,7 +254,7 @@ mod tests {
     use super::*;
 
     fn plan(arguments: &str) -> Result<Campaign, String> {
-        // Not with the `harness.toml` of the working directory.
+        // Ignore any `harness.toml` in the working directory.
         let words = ["harness", "campaign", "--config", ""]
             .into_iter()
             .chain(arguments.split_whitespace());

@@ -1,5 +1,5 @@
-//! Retention of runs: the smallest run of each distinct violation or crash, and the first few that are
-//! undecided. All others are deleted at once, so that the disk does not fill up.
+//! Run retention: keeps the smallest run of each distinct violation or crash, and the first few undecided
+//! runs. All other runs are deleted immediately, so that the disk does not fill up.
 
 use super::document::Campaign;
 use crate::batch::child;
@@ -31,8 +31,8 @@ pub fn delete_obsolete(campaign: &mut Campaign, campaign_directory: &Path) {
     }
 }
 
-/// Deletes a run, which has the directory `system/id`. A campaign that continues may come from
-/// another machine, so its file must not be able to name any other directory.
+/// Deletes the run in the directory `system/id`. A resumed campaign may come from another machine, so its
+/// file must not be able to name any other directory.
 fn delete(campaign_directory: &Path, directory: &str) {
     let directory = Path::new(directory);
     let is_plain = directory

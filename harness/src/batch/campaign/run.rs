@@ -1,5 +1,5 @@
-//! One run of a campaign: executes it in a temporary store, summarizes its results, and moves it to
-//! the campaign if it is not valid.
+//! One run of a campaign: executes it in a temporary store, summarizes its results, and moves it to the
+//! campaign directory unless it is valid and free of crashes.
 
 use super::document::{Combination, RunRow, ViolationKind};
 use super::summary::name_of_run;
@@ -13,7 +13,7 @@ use results::{Outcome, Results, Store};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-/// Directory for the runs in progress, in that of the campaign.
+/// Subdirectory of the campaign for the runs in progress.
 pub const RUNNING: &str = ".running";
 
 #[derive(Clone, Debug)]
@@ -24,7 +24,7 @@ pub struct Job {
 }
 
 impl Job {
-    /// Title for the progress: `etcd · register · kill · seed 12`.
+    /// Title for the progress display: `etcd · register · kill · seed 12`.
     pub fn title(&self) -> String {
         let Combination {
             system,
@@ -87,7 +87,7 @@ impl Job {
     }
 }
 
-/// The reason of a verdict. For a run with too little evidence, it is what was missing first.
+/// The reason for a verdict. For a run with too little evidence, this is the first missing piece of evidence.
 fn reason(results: &Results) -> &str {
     let reason = &results.reason;
     match reason.detail.first() {
@@ -122,7 +122,7 @@ fn violations(results: &Results) -> Vec<ViolationKind> {
     kinds
 }
 
-/// Lists the crashes in a run. Those with the same signature count once.
+/// Lists the crashes in a run, deduplicated by signature.
 fn crashes(results: &Results) -> Vec<ViolationKind> {
     let mut kinds: Vec<ViolationKind> = Vec::new();
     for crash in &results.crashes {
@@ -145,13 +145,14 @@ fn move_run(folder: &Path, campaign_directory: &Path, results: Option<&Results>)
     let run = Store::at(folder).find("latest").ok()?;
     match Store::at(campaign_directory).adopt(&run) {
         Ok(moved) => {
-            // Its summaries name its directory. If that fails, they are only out of date.
+            // The run's summaries contain its directory. If rewriting them fails, they are merely out of
+            // date.
             let _ = results.map(|results| ci::write_files(results, &moved));
             let name = moved.path().strip_prefix(campaign_directory).ok()?;
             Some(name.display().to_string())
         }
         Err(error) => {
-            // The result stands without its files.
+            // The result remains valid without the run's files.
             eprintln!("warning: cannot keep {}: {error}", run.path().display());
             None
         }

@@ -1,7 +1,7 @@
 //! The summary of a campaign, for a terminal and in Markdown: the tested combinations, each distinct
 //! violation or crash, and a few undecided runs.
 //!
-//! `campaign.json` may come from another machine, so all its texts are made printable here.
+//! `campaign.json` may come from another machine, so this module sanitizes all of its text.
 
 use super::document::{Campaign, Combination, Finding, Rate, RunRow, SmallestRun};
 use crate::batch::series::{Tally, finds_per_hour};
@@ -83,7 +83,7 @@ pub fn markdown(campaign: &Campaign) -> String {
     sections.join("\n\n") + "\n"
 }
 
-/// Describes a violation in several lines: the first one is its title, the others are indented.
+/// Describes a finding in several lines: a title, followed by indented details.
 pub fn describe(finding: &Finding) -> String {
     let smallest = &finding.smallest;
     let mut text = format!("{}\n    {}\n\n", title(finding), line(&finding.sentence));
@@ -124,7 +124,7 @@ pub fn headline(campaign: &Campaign) -> String {
     }
 }
 
-/// Seed, part and duration, how well the time was used, then the remarks.
+/// Seed, shard and duration, then time utilisation, then the remarks.
 pub fn facts(campaign: &Campaign) -> Vec<String> {
     let part = campaign
         .shard
@@ -218,7 +218,7 @@ pub fn repeat(run: &SmallestRun) -> String {
     format!("harness {}", visible(&command(&run.command), 2000))
 }
 
-/// The runs without a verdict, except for those with a crash, which are among the findings.
+/// The runs without a verdict, except runs with a crash, which are listed among the findings.
 pub fn undecided_runs(campaign: &Campaign) -> impl Iterator<Item = &RunRow> {
     campaign.runs.iter().filter(|run| match run.verdict {
         Outcome::Unknown => run.crashes.is_empty(),

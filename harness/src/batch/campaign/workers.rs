@@ -1,5 +1,5 @@
-//! Executes the pending runs of a campaign, several in parallel, until it reaches a limit, the user
-//! stops it, or nothing works.
+//! Executes the pending runs of a campaign in parallel, until it reaches a limit, the user stops it, or runs
+//! keep ending in errors.
 
 use super::document::{Campaign, Combination, RunRow};
 use super::run::{Job, RUNNING};
@@ -14,20 +14,20 @@ use results::text::visible;
 use std::path::Path;
 use std::time::Instant;
 
-/// After this many errors in a row, further runs would most likely fail too. Every combination gets
-/// a chance first. One that begins with so many errors is left out.
+/// After this many consecutive errors, further runs would most likely fail too. The campaign stops only after
+/// every combination has had a chance. A combination that begins with this many errors is skipped.
 const CONSECUTIVE_ERRORS_MIN: usize = 3;
 
 struct Runs<'a> {
     campaign: &'a mut Campaign,
     directory: &'a Path,
     display: &'a Display,
-    /// Indexes of the runs that have not begun.
+    /// Indexes of the runs that have not started.
     pending: Box<dyn Iterator<Item = u64>>,
     started: Instant,
-    /// Time that the campaign had taken before it was continued.
+    /// Time that the campaign had taken before it was resumed.
     earlier_s: f64,
-    /// Number of runs that had ended by then.
+    /// Number of runs that had finished before the campaign was resumed.
     earlier_runs: usize,
     /// Number of errors since the last verdict.
     errors: usize,
@@ -35,7 +35,7 @@ struct Runs<'a> {
 }
 
 impl Runs<'_> {
-    /// The combinations with nothing but errors since the campaign was begun or continued.
+    /// The combinations that have produced only errors since the campaign was started or resumed.
     fn hopeless(&self) -> Vec<Combination> {
         let runs = &self.campaign.runs[self.earlier_runs..];
         let is_hopeless = |combination: &&Combination| {
@@ -52,7 +52,7 @@ impl Runs<'_> {
 }
 
 impl Jobs for Runs<'_> {
-    /// Without a row if the user stopped the run.
+    /// The row is `None` if the user stopped the run.
     type Ended = (Job, Option<RunRow>);
 
     fn begin(&mut self, stop: &Stop) -> Option<impl Future<Output = Self::Ended> + Send + 'static> {
@@ -102,7 +102,7 @@ pub async fn run_all(
     stop: &Stop,
     display: &Display,
 ) -> Result<()> {
-    // A campaign that was killed may have left some files.
+    // A killed campaign may have left files behind.
     let _ = std::fs::remove_dir_all(directory.join(RUNNING));
     let mut runs = Runs {
         pending: Box::new(campaign.pending()),

@@ -21,7 +21,7 @@ pub fn schema() -> serde_json::Value {
 pub struct Scorecard {
     /// Always `harness.scorecard/v1` in this version.
     pub schema: String,
-    /// Name of the scorecard's folder: start time in UTC and first seed.
+    /// Name of the scorecard's directory: start time in UTC and first seed.
     pub id: String,
     /// Version of the harness.
     pub harness: String,
@@ -47,7 +47,7 @@ pub struct Scorecard {
     pub bugs: Vec<BugRow>,
     /// Results for the correct system, then for each bug, on each schedule.
     pub scores: Vec<Score>,
-    /// The runs that have ended, in chronological order.
+    /// The finished runs, in chronological order.
     pub runs: Vec<RunRow>,
 }
 
@@ -56,40 +56,39 @@ pub struct Scorecard {
 pub struct ScheduleRow {
     /// `default`, `classic`, `none`, `scenario`, `own`.
     pub name: String,
-    /// Its `--nemesis`; empty for `scenario`, where each run's `command` has a `--schedule`.
+    /// The value of `--nemesis`; empty for `scenario`, where each run's `command` has a `--schedule`.
     pub nemesis: String,
-    /// Its `--nemesis-interval`; 0 for `scenario`.
+    /// The value of `--nemesis-interval`, in seconds; 0 for `scenario`.
     pub nemesis_interval_s: f64,
 }
 
 /// A bug.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct BugRow {
-    /// Its name, as in `--bug`.
+    /// The name of the bug, as in `--bug`.
     pub name: String,
     /// The question about Paxos that the bug answers wrongly.
     pub question: String,
-    /// The rule that it breaks.
+    /// The rule that the bug breaks.
     pub rule: String,
     /// Description of the wrong behaviour.
     pub sentence: String,
-    /// The fault without which clients cannot notice the bug, unless partitions, kills or pauses
-    /// suffice.
+    /// The fault that is needed for clients to notice the bug; null if partitions, kills or pauses suffice.
     pub needs: Option<String>,
-    /// The run that found it in the shortest time. This run is kept.
+    /// The run that found the bug in the shortest time. This run is kept.
     pub quickest: Option<Quickest>,
 }
 
 /// The run that found a bug in the shortest time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Quickest {
-    /// Its schedule.
+    /// The schedule of the run.
     pub schedule: String,
-    /// Its seed.
+    /// The seed of the run.
     pub seed: u64,
     /// Time until the violation, as in `runs`.
     pub time_s: f64,
-    /// Its folder.
+    /// The directory of the run.
     pub directory: String,
 }
 
@@ -110,9 +109,9 @@ pub struct Score {
     pub unknown: usize,
     /// Number of runs that ended in an error.
     pub error: usize,
-    /// Seconds from the start of the main phase to the last answer of the counterexample.
+    /// Seconds from the start of the main phase to the last response in the counterexample.
     pub time_s: Option<Spread>,
-    /// Number of operations that had begun by then.
+    /// Number of operations that had started by then.
     pub operations: Option<Spread>,
     /// Number of runs for each kind of violation. `progress`: the system made no progress;
     /// `recovered`: nodes did not recover; `crash` and `no-unexpected-exit`: a node crashed.
@@ -147,18 +146,18 @@ pub struct RunRow {
     /// The kind of violation, such as `decree.two-decisions`, or `progress`, `recovered`, `crash` or
     /// `no-unexpected-exit`.
     pub kind: Option<String>,
-    /// Seconds from the start of the main phase to the last answer of the counterexample. For
-    /// `progress` and `recovered`, the duration of the main phase.
+    /// Seconds from the start of the main phase to the last response in the counterexample. For `progress`
+    /// and `recovered`, the duration of the main phase.
     pub time_s: Option<f64>,
-    /// Number of operations that had begun by then.
+    /// Number of operations that had started by then.
     pub operations: Option<usize>,
-    /// The kinds of faults that were in force then, or healed less than two seconds before.
+    /// The kinds of faults that were active then, or were healed less than two seconds earlier.
     pub faults: Vec<String>,
     /// The reason for the verdict, in one sentence.
     pub sentence: String,
     /// Duration of the whole run, including start and check.
     pub took_s: f64,
-    /// Its folder, if it was kept.
+    /// Directory of the run, if it was kept.
     pub directory: Option<String>,
     /// The arguments of `harness` that repeat this run.
     pub command: Vec<String>,

@@ -15,7 +15,7 @@ use std::path::Path;
 /// A fault counts as present at the violation if it was healed at most this long before.
 const AFTERMATH_NS: u64 = 2_000_000_000;
 
-/// Creates the row of a run. `directory` is the folder that the run created, if any.
+/// Creates the row of a run. `directory` is the directory that the run created, if any.
 pub fn row(job: &Job, results: Result<Results>, directory: Option<&Path>, took_s: f64) -> RunRow {
     let mut row = RunRow {
         bug: job.bug.map(|bug| bug.name().to_owned()),
@@ -47,7 +47,7 @@ pub fn row(job: &Job, results: Result<Results>, directory: Option<&Path>, took_s
     row
 }
 
-/// Fills in the verdict and the details of a violation. Reads the history only if they need it.
+/// Fills in the verdict and the details of a violation. Reads the history only if the details need it.
 fn fill(
     row: &mut RunRow,
     job: &Job,
@@ -67,7 +67,7 @@ fn fill(
             };
             fill_finding(row, &read_history()?, at_ns, code, sentence);
         }
-        // In the correct system, a crash is no bug: the nodes may stop on purpose.
+        // For the correct system, a crash does not count as a bug: its nodes may stop on purpose.
         Outcome::Unknown if job.bug.is_some() && !results.crashes.is_empty() => {
             let crash = &results.crashes[0];
             fill_finding(
@@ -89,7 +89,7 @@ fn fill(
             } else {
                 row.sentence = results.reason.detail.first().unwrap_or(&row.sentence).clone();
             }
-            // In the correct system this is no bug, only a lack of evidence.
+            // For the correct system, this is only a lack of evidence, not a bug.
             if let Some(rule) = failed_liveness
                 && job.bug.is_some()
             {
@@ -107,7 +107,7 @@ fn fill(
     Ok(())
 }
 
-/// Adds a finding that was complete at this time.
+/// Records a finding that was complete at `at_ns`.
 fn fill_finding(row: &mut RunRow, history: &History, at_ns: u64, code: &str, sentence: &str) {
     row.found = true;
     row.kind = Some(code.to_owned());
@@ -129,7 +129,7 @@ fn main_phase_ns(history: &History) -> (u64, u64) {
     main.map_or((0, 0), |(_, start_ns, end_ns)| (*start_ns, *end_ns))
 }
 
-/// Number of operations that had begun at this time.
+/// Number of operations that had started at `at_ns`.
 fn operations_begun(history: &History, at_ns: u64) -> usize {
     let begun = history
         .operations
@@ -138,7 +138,7 @@ fn operations_begun(history: &History, at_ns: u64) -> usize {
     begun.count()
 }
 
-/// The kinds of faults that were in force at this time, or healed shortly before.
+/// The kinds of faults that were active at `at_ns`, or were healed shortly before.
 fn faults_at(faults: &[FaultSpan], at_ns: u64) -> Vec<String> {
     let near = faults.iter().filter(|span| {
         let active = span.active_ns(u64::MAX);

@@ -1,5 +1,5 @@
-//! Retention of runs: of each bug the quickest run that found it, and every run with an unexpected
-//! result. All others are deleted at once, so that the disk does not fill up.
+//! Run retention: keeps the quickest run that found each bug, and every run with an unexpected result. All
+//! other runs are deleted immediately, so that the disk does not fill up.
 
 use super::document::{Quickest, RunRow, Scorecard};
 use crate::batch::child::remove_run;
@@ -7,7 +7,7 @@ use results::Outcome;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-/// A run in the scorecard, with its folder.
+/// A run in the scorecard, with its directory.
 #[derive(Debug)]
 struct StoredRun {
     /// Index in [`Scorecard::runs`].
@@ -22,8 +22,8 @@ pub struct Retention {
 }
 
 impl Retention {
-    /// Adds a run to the scorecard, and deletes the run that is no longer needed: this one, or the
-    /// quickest one before. `folder` contains all files of the run.
+    /// Adds a run to the scorecard, and deletes the run that is no longer needed: either this run or the
+    /// previous quickest. `folder` contains all files of the run.
     pub fn add(&mut self, scorecard: &mut Scorecard, mut run: RunRow, folder: &Path) {
         let stored = StoredRun {
             index: scorecard.runs.len(),
@@ -76,7 +76,7 @@ mod tests {
     use super::super::document::tests::{empty, run};
     use super::*;
 
-    /// Adds a run with a new folder below `root`. Returns the folder.
+    /// Adds a run with a new directory below `root`. Returns the directory.
     fn add(retention: &mut Retention, scorecard: &mut Scorecard, mut row: RunRow, root: &Path) -> PathBuf {
         let folder = root
             .join(row.bug.as_deref().unwrap_or("correct"))

@@ -30,7 +30,7 @@ pub fn format_time(time_s: f64) -> String {
     }
 }
 
-/// A warning above everything else if the correct system had a violation.
+/// A warning, printed first, if the correct system had a violation.
 fn warning(scorecard: &Scorecard) -> Vec<String> {
     let failed: Vec<&RunRow> = scorecard
         .unclean()
@@ -176,8 +176,8 @@ fn score_cells(score: &Score) -> [String; 3] {
     [found, time(|spread| spread.median), time(|spread| spread.worst)]
 }
 
-/// Notes below the name of a bug: why it was not found, and runs without a result. Each one follows
-/// a separator.
+/// Notes below the name of a bug: why it was not found, and runs without a result. Each note is preceded by
+/// `separator`.
 fn bug_notes(scorecard: &Scorecard, bug: &BugRow, separator: &str) -> String {
     let runs: Vec<&RunRow> = scorecard
         .runs
@@ -212,7 +212,7 @@ const DETAILS_HEADER: [&str; 6] = [
     "\nunder",
 ];
 
-/// Rows of the second table, one for each bug and schedule with a find.
+/// Rows of the second table, one for each combination of bug and schedule in which the bug was found.
 fn details_rows(scorecard: &Scorecard) -> Vec<Vec<String>> {
     let found = scorecard
         .scores

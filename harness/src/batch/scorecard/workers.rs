@@ -65,7 +65,7 @@ fn is_unexpected(job: &Job, row: &RunRow) -> bool {
     row.verdict == Outcome::Error || (job.bug.is_none() && row.verdict != Outcome::Valid)
 }
 
-/// The result of a run of a scorecard.
+/// Formats the result of a run as one line.
 fn line(job: &Job, row: &RunRow) -> String {
     let result = match (row.time_s.filter(|_| row.found), row.verdict) {
         (Some(time_s), _) if job.bug.is_some() => {

@@ -1,7 +1,7 @@
-//! The number of runs that this machine executes at once.
+//! The number of runs that this machine executes in parallel.
 //!
-//! A cluster mostly waits: for elections, for timeouts, for the next fault. How much depends on the
-//! system and its load, so `--jobs auto` measures it, and adds runs while the processors have room.
+//! A cluster mostly waits: for elections, for timeouts, for the next fault. Its CPU usage depends on the
+//! system and the load, so `--jobs auto` measures it and adds runs while there is spare CPU.
 
 use crate::cli::{JOBS_MAX, Jobs};
 use nix::sched::sched_getaffinity;
@@ -12,13 +12,14 @@ use std::time::Duration;
 
 /// Time between two measurements. Each may add one run.
 pub const INTERVAL: Duration = Duration::from_secs(1);
-/// Weight of a measurement in the average, which thus covers about ten of them.
+/// Weight of a measurement in the moving average, which thus covers about ten measurements.
 const WEIGHT: f64 = 0.1;
-/// Share of the processors that the runs may use on average. With more, they often lack evidence.
+/// Fraction of the processors that the runs may use on average. At higher load, runs often lack evidence.
 const BUSY_MAX: f64 = 0.85;
-/// Processors that a run keeps busy at most. So many runs always begin, also beside other programs.
+/// Maximum number of processors that one run keeps busy. It determines the minimum number of parallel runs,
+/// which applies even if other programs are running.
 const CPUS_PER_RUN: usize = 2;
-/// Limits the load when many clusters end their waiting at the same time.
+/// Limits the load when many clusters become active at the same time.
 const RUNS_PER_CPU: usize = 4;
 /// Memory for the nodes and the check of one run.
 const BYTES_PER_RUN: u64 = 2 << 30;
@@ -30,7 +31,7 @@ pub struct Capacity {
     most: usize,
     cpus: usize,
     memory_bytes: Option<u64>,
-    /// Averages of busy processors and of runs in progress, over the same time.
+    /// Moving averages of the number of busy processors and of runs in progress, over the same period.
     busy: f64,
     runs: f64,
     ticks: Option<Ticks>,
@@ -67,12 +68,12 @@ impl Capacity {
         self.at_once
     }
 
-    /// The number of runs that may always be in progress.
+    /// The minimum number of parallel runs, regardless of load.
     pub fn least(&self) -> usize {
         self.least
     }
 
-    /// Measures how busy the processors were since the last call, with so many runs.
+    /// Measures the CPU usage since the last call. `runs` is the number of runs in progress.
     pub fn measure(&mut self, runs: usize) {
         let now = Ticks::read();
         if let Some(busy) = now.zip(self.ticks).and_then(|(now, then)| now.busy_since(then)) {
@@ -81,7 +82,7 @@ impl Capacity {
         self.ticks = now;
     }
 
-    /// The work of other programs counts as that of the runs, so that these make way.
+    /// CPU time of other programs is attributed to the runs, so that the runs yield to those programs.
     fn add(&mut self, busy: f64, runs: usize) {
         self.busy += (busy - self.busy) * WEIGHT;
         self.runs += (runs as f64 - self.runs) * WEIGHT;
@@ -105,7 +106,7 @@ impl fmt::Display for Capacity {
     }
 }
 
-/// The time of the processors that this process may use, since the machine started.
+/// CPU time since boot, summed over the processors that this process may use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Ticks {
     cpus: usize,
@@ -127,7 +128,7 @@ impl Ticks {
             .filter_map(|line| line.strip_prefix("cpu")?.split_once(' '))
         {
             let times: Vec<u64> = times.split(' ').filter_map(|time| time.parse().ok()).collect();
-            // Further columns repeat parts of the first eight.
+            // The remaining columns (guest time) are already included in the first eight.
             if let Some(times @ [_, _, _, idle, iowait, ..]) = times.get(..8)
                 && cpu.parse().is_ok_and(&is_allowed)
             {
@@ -154,7 +155,7 @@ fn available_memory() -> Option<u64> {
         .lines()
         .find_map(|line| line.strip_prefix("MemAvailable:"))?;
     let kib: u64 = line.trim().trim_end_matches(" kB").parse().ok()?;
-    // Contains `max` without a limit.
+    // The file contains `max` if there is no limit.
     let limit = std::fs::read_to_string("/sys/fs/cgroup/memory.max");
     let limit = limit.ok().and_then(|limit| limit.trim().parse().ok());
     Some((kib * 1024).min(limit.unwrap_or(u64::MAX)))
@@ -166,7 +167,7 @@ mod tests {
 
     const GIB: u64 = 1 << 30;
 
-    /// The number of runs after three minutes in which each of them needs so many processors.
+    /// The number of parallel runs after three minutes, if each run needs `cpus_per_run` processors.
     fn settled(capacity: &mut Capacity, cpus_per_run: f64, others: f64) -> usize {
         for _ in 0..180 {
             let runs = capacity.at_once();

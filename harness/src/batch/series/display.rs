@@ -58,8 +58,8 @@ impl Display {
         }
     }
 
-    /// Shows the result of a run. Beside a bar, only unexpected results stay on the screen: the
-    /// others are in the summary at the end.
+    /// Shows the result of a run. With a progress bar, only unexpected results stay on the screen; the others
+    /// appear in the final summary.
     pub fn run_ended(&self, line: &str, is_unexpected: bool) {
         self.done.set(self.done.get() + 1);
         if let Some(bar) = &self.bar {

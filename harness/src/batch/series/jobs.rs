@@ -1,4 +1,4 @@
-//! Executes the runs of a campaign or a scorecard, several at once.
+//! Executes the runs of a campaign or a scorecard in parallel.
 
 use super::capacity::{self, Capacity};
 use crate::process::stop::Stop;
@@ -6,18 +6,18 @@ use anyhow::{Context, Result};
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval};
 
-/// The runs to execute, and what becomes of their results.
+/// A source of runs and the consumer of their results.
 pub trait Jobs {
     type Ended: Send + 'static;
 
-    /// Begins the next run. `None` if no more are to begin.
+    /// Starts the next run. Returns `None` if no more runs should start.
     fn begin(&mut self, stop: &Stop) -> Option<impl Future<Output = Self::Ended> + Send + 'static>;
 
     fn ended(&mut self, run: Self::Ended) -> Result<()>;
 }
 
-/// Executes all runs, or those that have begun when the user stops them. Returns the highest number at
-/// once. Must be called from the main thread; see [`crate::batch::child`].
+/// Executes all runs; after the user stops them, only waits for the runs in progress. Returns the peak number
+/// of parallel runs. Must be called from the main thread; see [`crate::batch::child`].
 pub async fn execute(jobs: &mut impl Jobs, mut capacity: Capacity, stop: &Stop) -> Result<usize> {
     let (mut running, mut most) = (JoinSet::new(), 0);
     let mut measurements = interval(capacity::INTERVAL);

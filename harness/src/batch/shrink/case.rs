@@ -1,4 +1,4 @@
-//! A case: the faults and the load of a run, as far as shrinking changes them.
+//! A case: the parts of a run that shrinking changes, namely its faults and its load.
 
 use super::sentence::{duration, needs};
 use history::text::{count, counted};
@@ -6,7 +6,7 @@ use nemesis::schedule::SCHEMA;
 use nemesis::{PlannedFault, Schedule};
 use std::time::Duration;
 
-/// The faults and the load of a run. All other options are those of the original run.
+/// The faults and the load of a run. All other options come from the original run.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Case {
     /// The faults, in order of their start. They keep their ids, on which some effects depend.
@@ -23,7 +23,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// The faults as a schedule file for readers, with a line for each.
+    /// The faults as a human-readable schedule file, one fault per line.
     pub fn schedule_file(&self, seed: u64) -> String {
         let line = |planned: &PlannedFault| serde_json::to_string(planned).expect("a fault is plain JSON");
         let faults: Vec<String> = self.faults.iter().map(line).collect();

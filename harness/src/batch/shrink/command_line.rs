@@ -1,4 +1,4 @@
-//! The command line of a run: the options of the original run, and those that define a case.
+//! The command line of a run: the options of the original run plus the options that define a case.
 
 use super::case::Case;
 use crate::batch::replay::{split, without};
@@ -27,7 +27,7 @@ const CLIENTS_MAX: usize = 1000;
 /// The options of the original run that stay the same.
 #[derive(Clone, Debug)]
 pub struct CommandLine {
-    /// The arguments of the harness, without those of a case.
+    /// The arguments of the harness, without the case flags.
     own_args: Vec<String>,
     /// `--` and the arguments of the nodes.
     node_args: Vec<String>,
@@ -52,7 +52,7 @@ impl CommandLine {
         let plan = Plan::new(config.clone(), config.backend())?;
         let (own_args, node_args) = split(arguments);
         let mut own_args = without(own_args, &CASE_FLAGS);
-        // A capture only takes time, and a flag may not be there twice.
+        // A capture only costs time, and a flag must not occur twice.
         own_args.retain(|word| word != "--capture" && (word != "--fail-fast" || !stops_early));
         if stops_early {
             own_args.push("--fail-fast".to_owned());
@@ -129,7 +129,7 @@ mod tests {
             "test --bug decide-on-minority --seed 7 --fail-fast --node-count 3 --concurrency 4 --rate 100 --key-count 8 \
              --time-limit 2.4s --schedule s.json"
         );
-        // What was written can be read again.
+        // The generated command line can be parsed again.
         let again = command.for_case(&case, Path::new("q1-missed"));
         assert!(
             CommandLine::new(&again, true).is_err(),

@@ -1,7 +1,7 @@
-//! The result for readers and programs: the text on the terminal, and `shrink.json`.
+//! The output of shrinking: the text on the terminal, and `shrink.json`.
 //!
-//! The format is stable: within `harness.shrink/v1`, fields are only added. `harness schema shrink`
-//! prints its JSON Schema.
+//! The format is stable: within `harness.shrink/v1`, fields are only added. `harness schema shrink` prints
+//! its JSON Schema.
 
 use super::case::Case;
 use super::rate::Sample;
@@ -24,15 +24,15 @@ pub struct Document {
     pub schema: String,
     /// Identifier of the original run.
     pub run: String,
-    /// Code of the failure that had to come back, such as `register.stale-read`.
+    /// Code of the failure to reproduce, such as `register.stale-read`.
     pub code: String,
     /// The original faults and load.
     pub original: CaseRow,
-    /// The smallest case; null if the failure did not come back.
+    /// The smallest case; null if the failure was not reproduced.
     pub smallest: Option<SmallestRow>,
     /// Reason why the search ended early: `budget` or `interrupt`; null if it did not.
     pub ended_early: Option<String>,
-    /// Number of all runs.
+    /// Total number of runs.
     pub runs: u32,
     /// Duration of all runs, in seconds.
     pub took_s: f64,
@@ -51,9 +51,9 @@ pub struct SmallestRow {
     pub minimal: bool,
     /// Faults and load.
     pub case: CaseRow,
-    /// Runs after the search, which measured the rate.
+    /// The failure rate, measured by additional runs after the search.
     pub rate: RateRow,
-    /// Runs of the original faults and load, before the search.
+    /// The failure rate with the original faults and load, measured before the search.
     pub original_rate: RateRow,
     /// Descriptions of the faults, with their times.
     pub faults: Vec<String>,
@@ -84,11 +84,11 @@ pub struct CaseRow {
     pub time_limit_s: f64,
     /// Name of the workload.
     pub workload: String,
-    /// All of it in words.
+    /// A one-line summary of the case.
     pub summary: String,
 }
 
-/// A measured rate of failure.
+/// A measured failure rate.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct RateRow {
     /// Number of runs.
@@ -106,16 +106,16 @@ pub struct OtherRow {
     pub code: String,
     /// The violation in one sentence.
     pub sentence: String,
-    /// Number of runs with it.
+    /// Number of runs with this violation.
     pub runs: u32,
-    /// Directory of the first of them; null if it could not be stored.
+    /// Directory of the first such run; null if it could not be stored.
     pub directory: Option<String>,
 }
 
 /// A case that was tried.
 #[derive(Clone, Debug, PartialEq, Serialize, JsonSchema)]
 pub struct StepRow {
-    /// Difference to the smallest case until then.
+    /// Difference from the smallest case at that point.
     pub change: String,
     /// Number of runs.
     pub runs: u32,

@@ -1,5 +1,5 @@
-//! What the results of a failing run tell about its failure: its kind, when it happened, and which
-//! faults were in force then. These hints cost no runs, but runs have to confirm them.
+//! Hints from the results of a failing run: the kind of failure, when it happened, and which faults were
+//! active then. Hints cost no runs, but runs have to confirm them.
 
 use super::case::Case;
 use super::reduce::{Reduction, in_time, time_with_faults, with_early_faults};
@@ -16,10 +16,10 @@ use std::collections::BTreeMap;
 
 /// How long before the violation a fault may have ended to be among the first suspects.
 const SUSPECT_MS: [u64; 2] = [1_000, 5_000];
-/// About how long a system has made no progress when `--fail-fast` ends its run.
+/// Approximate time without progress after which `--fail-fast` ends a run.
 const STALL_MS: u64 = 2_000;
 
-/// The kind of failure that has to come back.
+/// The kind of failure to reproduce.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The code of the violation, or the name of a rule about progress or crashes.
@@ -37,8 +37,8 @@ impl Failure {
         (is_violation || is_failed_rule).then_some(Failure { code, is_violation })
     }
 
-    /// Whether a run has the same failure, perhaps among others. A bug shows itself in several ways,
-    /// and `--fail-fast` ends a run at the first one.
+    /// Whether a run has the same failure, possibly among others. One bug can have several symptoms, and
+    /// `--fail-fast` ends a run at the first.
     pub fn is_in(&self, results: &Results) -> bool {
         if self.is_violation {
             let violations = results.violations.iter().map(|row| &row.code);
@@ -57,10 +57,10 @@ impl Failure {
 /// main phase.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Hints {
-    /// Start and end of the first violation of that kind, or of the time without progress; `None` if it
-    /// only showed after the main phase.
+    /// Start and end of the first violation of that kind, or of the stall; `None` if the failure only
+    /// appeared after the main phase.
     violation_ms: Option<(u64, u64)>,
-    /// The times in which faults were in force, by id.
+    /// The time span in which each fault was active, by fault ID.
     faults_ms: BTreeMap<u32, (u64, u64)>,
     /// Whether `--fail-fast` ends a run at this failure, and not at another one before it.
     pub stops_early: bool,
@@ -102,7 +102,7 @@ impl Hints {
         }
     }
 
-    /// Versions of the original run: first only up to a little after the violation, then all of it.
+    /// Versions of the original run: first truncated shortly after the violation, then complete.
     pub fn originals(&self, case: &Case) -> Vec<Reduction> {
         let whole = Reduction {
             case: case.clone(),
@@ -111,7 +111,7 @@ impl Hints {
         self.up_to_violation(case).into_iter().chain([whole]).collect()
     }
 
-    /// The same case without what came after the violation, if that makes it shorter.
+    /// The same case truncated shortly after the violation, if that makes it shorter.
     pub fn up_to_violation(&self, case: &Case) -> Option<Reduction> {
         let (_, end_ms) = self.violation_ms?;
         let time_limit_ms = time_limit_after(end_ms);
@@ -124,14 +124,14 @@ impl Hints {
         })
     }
 
-    /// The same faults in a run that ends soon after them and the violation, if that makes it shorter.
+    /// The same case, ending soon after its last fault and the violation, if that makes it shorter.
     pub fn without_end(&self, case: &Case) -> Option<Reduction> {
         let time_limit_ms = time_limit_with(case, self.violation_ms?.1);
         (time_limit_ms < case.time_limit_ms).then(|| in_time(case, time_limit_ms))
     }
 
-    /// Cases that are likely to fail and much smaller: without faults, and with the faults shortly
-    /// before the violation.
+    /// Much smaller cases that are likely to fail: one without faults, and others with only the faults
+    /// shortly before the violation.
     pub fn suggestions(&self, case: &Case) -> Vec<Reduction> {
         let without_faults = Case {
             faults: Vec::new(),
@@ -161,7 +161,7 @@ impl Hints {
         suggestions
     }
 
-    /// Keeps the faults that were in force between this time and the end of the violation.
+    /// Keeps the faults that were active between `since_ms` and the end of the violation.
     fn with_faults_since(&self, since_ms: u64, case: &Case) -> Case {
         let until_ms = self.violation_ms.map_or(u64::MAX, |(_, end_ms)| end_ms);
         let mut smaller = case.clone();
@@ -173,12 +173,13 @@ impl Hints {
     }
 }
 
-/// The length of a run that ends after its violation, which may take longer the next time.
+/// The length of a run that includes its violation, with a margin because the violation may come later next
+/// time.
 fn time_limit_after(violation_ms: u64) -> u64 {
     violation_ms + violation_ms / 2 + 1_000
 }
 
-/// The same for a run that has all faults of the case.
+/// Like `time_limit_after`, but long enough for all faults of the case.
 fn time_limit_with(case: &Case, violation_ms: u64) -> u64 {
     time_limit_after(violation_ms).max(time_with_faults(case))
 }
@@ -189,7 +190,7 @@ pub mod tests {
     use super::*;
     use nemesis::PlannedFault;
 
-    /// What a run tells that fails at this time, with its faults in force as planned.
+    /// The hints from a run that fails at `violation_ms`, with its faults active as planned.
     pub fn hints_at(violation_ms: u64, case: &Case) -> Hints {
         let times = |planned: &PlannedFault| (planned.id, (planned.start_ms, planned.end_ms));
         Hints {

@@ -104,7 +104,7 @@ fn isolation(node: &str, nodes: &[String], flap: Option<Flap>) -> Fault {
     }
 }
 
-/// The links of a single host, or one direction of them.
+/// Subsets of the links: all links of a single endpoint, or one direction of them.
 fn fewer_links(links: &[Link]) -> Vec<Vec<Link>> {
     let subset = |is_kept: &dyn Fn(&Link) -> bool| -> Vec<Link> {
         links.iter().filter(|link| is_kept(link)).cloned().collect()
@@ -124,7 +124,8 @@ fn fewer_links(links: &[Link]) -> Vec<Vec<Link>> {
     subsets
 }
 
-/// The first or the second half of a fault. One that waits for a trigger always begins with it.
+/// The first or the second half of a fault. A triggered fault always starts at its trigger, so it has only a
+/// first half.
 fn shorter(planned: &PlannedFault) -> Vec<PlannedFault> {
     let half_ms = planned.end_ms.saturating_sub(planned.start_ms) / 2;
     if half_ms < SHORTEST_MS {
@@ -144,7 +145,7 @@ fn shorter(planned: &PlannedFault) -> Vec<PlannedFault> {
     }
 }
 
-/// Returns the fault without a node, or `None` if nothing is left of it.
+/// Returns the fault without the given node, or `None` if no target remains.
 pub fn without_node(fault: &Fault, name: &str) -> Option<Fault> {
     let mut fault = fault.clone();
     let is_other = |(from, to): &Link| from != name && to != name;
@@ -164,14 +165,14 @@ pub fn without_node(fault: &Fault, name: &str) -> Option<Fault> {
                 nodes.retain(|node| node != name);
                 !nodes.is_empty()
             }
-            // Faults of clients hit no node.
+            // Client faults target no node.
             None => true,
         },
     };
     is_left.then_some(fault)
 }
 
-/// Whether a fault is about this node. A partition is about the nodes on its smallest sides.
+/// Whether a fault targets this node. A partition targets the nodes on its smallest sides.
 pub fn is_about(fault: &Fault, name: &str) -> bool {
     match fault {
         Fault::Partition { sides, .. } => smallest_sides(sides).flatten().any(|node| node == name),

@@ -19,8 +19,8 @@ pub fn publish(folder: &Path, store: &Store, replays: &[Replay]) -> Result<RunDi
     Ok(run)
 }
 
-/// Names the run's own schedule in its options, because the file that it was started with will be
-/// gone.
+/// Points the run's options at its stored schedule, because the schedule file that it was started with will
+/// be deleted.
 fn use_own_schedule(run: &RunDir) -> Result<()> {
     let Some(mut info) = run.info() else {
         return Ok(());

@@ -1,30 +1,30 @@
 //! The statistical rule for flaky failures: how often a smaller case must fail to be accepted.
 //!
-//! One failure proves little: a case that fails in one run of fifty is useless, and may still fail
-//! at the first try. So each case is compared with the original run by Wald's sequential probability
-//! ratio test (*Sequential tests of statistical hypotheses*, 1945). After every run, the rule
-//! compares how likely the results are at the measured rate of the original, and at a quarter of
-//! it.
+//! One failure proves little: a case that fails in one run of fifty is useless, and may still fail on the
+//! first try. Each case is therefore compared with the original run by Wald's sequential probability ratio
+//! test (*Sequential tests of statistical hypotheses*, 1945). After every run, the rule compares the
+//! likelihood of the results at the original's measured failure rate with their likelihood at a quarter of
+//! that rate.
 //!
-//! What this guarantees: a case that fails less than a quarter as often as the original is accepted
-//! with a probability of at most 10 %. That holds however often the rule looks, because under this
-//! hypothesis the expected ratio never grows (Ville's inequality). There is no such guarantee
-//! against rejecting a good case: about one in three is rejected, and similar ones follow. Later the
-//! search looks at each remaining fault again with the [patient](RateRule::patient) rule.
+//! The guarantee: a case that fails less than a quarter as often as the original is accepted with a
+//! probability of at most 10 %. This holds however often the rule is evaluated, because under this hypothesis
+//! the expected ratio never grows (Ville's inequality). There is no such guarantee against rejecting a good
+//! case: about one in three is rejected, but the search goes on to try similar cases. It later retries each
+//! remaining fault with the [thorough](RateRule::patient) rule.
 
 use results::replays::wilson;
 
-/// The share of the original's rate below which a case is useless.
+/// The fraction of the original's failure rate below which a case is useless.
 const SHARE_MIN: f64 = 0.25;
-/// The ratio of the likelihoods from which on a case is accepted: the inverse of the probability of
-/// accepting a useless one.
+/// The likelihood ratio at or above which a case is accepted: the inverse of the probability of accepting a
+/// useless case.
 const ACCEPT: f64 = 10.0;
-/// The ratio up to which a case is rejected. If every run of the original fails, one run without a
-/// failure is enough.
+/// The likelihood ratio at or below which a case is rejected. If every run of the original fails, one run
+/// without a failure is enough.
 const REJECT: f64 = 0.4;
-/// The same ratio of the patient rule, which needs about twice as many runs.
+/// The rejection threshold of the thorough rule, which needs about twice as many runs.
 const REJECT_PATIENTLY: f64 = 0.1;
-/// The ratio up to which an accepted case is given up again, after new runs.
+/// The likelihood ratio at or below which new runs refute an accepted case.
 const REFUTE: f64 = 0.05;
 /// The number of runs after which an undecided case is rejected.
 const RUNS_MAX: u32 = 30;
@@ -33,7 +33,7 @@ const RUNS_MAX: u32 = 30;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sample {
     pub runs: u32,
-    /// Runs in which the failure came back.
+    /// Number of runs that reproduced the failure.
     pub failed: u32,
 }
 
@@ -53,22 +53,22 @@ impl Sample {
 /// The rule for smaller cases of one original run.
 #[derive(Clone, Copy, Debug)]
 pub struct RateRule {
-    /// The estimated rate of the original.
+    /// The estimated failure rate of the original.
     rate: f64,
     reject: f64,
 }
 
 impl RateRule {
     pub fn new(original: Sample) -> RateRule {
-        // Laplace's estimate, because three failures in three runs are no proof of certainty.
+        // Laplace's estimate, because three failures in three runs do not prove that every run fails.
         RateRule {
             rate: f64::from(original.failed + 1) / f64::from(original.runs + 2),
             reject: REJECT,
         }
     }
 
-    /// The rule that seldom rejects a case as bad as the original. It can continue where the quick
-    /// one stopped, because the guarantee does not depend on when a case is rejected.
+    /// The thorough rule, which seldom rejects a case that fails as often as the original. It can continue
+    /// where the quick rule stopped, because the guarantee does not depend on when a case is rejected.
     pub fn patient(self) -> RateRule {
         RateRule {
             reject: REJECT_PATIENTLY,
@@ -76,7 +76,7 @@ impl RateRule {
         }
     }
 
-    /// Whether to accept a case; `None` as long as that needs more runs.
+    /// Whether to accept a case; `None` if more runs are needed.
     pub fn decide(self, sample: Sample) -> Option<bool> {
         match self.ratio(sample) {
             ratio if ratio >= ACCEPT => Some(true),
@@ -90,8 +90,8 @@ impl RateRule {
         self.ratio(sample) <= REFUTE
     }
 
-    /// The likelihood of the results at the rate of the original, divided by that at the rate of a
-    /// useless case.
+    /// The likelihood of the results at the original's failure rate, divided by their likelihood at the rate
+    /// of a useless case.
     fn ratio(self, sample: Sample) -> f64 {
         let passed = f64::from(sample.runs - sample.failed);
         let pass_ratio = (1.0 - self.rate) / (1.0 - self.rate * SHARE_MIN);

@@ -17,14 +17,15 @@ const RATE_MIN: f64 = 10.0;
 /// The first limit to try for clients that had none.
 const RATE_LIMITED: f64 = 1_000.0;
 
-/// Workloads with a function less, which are checked against the same model.
+/// Pairs of a workload and a simpler workload that has one function fewer but is checked against the same
+/// model.
 const SIMPLER_WORKLOADS: [(&str, &str); 2] = [("cas-register", "register"), ("guarded", "register")];
 
 /// A smaller case.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Reduction {
     pub case: Case,
-    /// The difference, as it follows "the run": `without 18 of 37 faults`.
+    /// Description of the change, worded to follow "the run": `without 18 of 37 faults`.
     pub change: String,
 }
 
@@ -34,7 +35,7 @@ impl Reduction {
     }
 }
 
-/// Everything but the number of faults, from coarse to fine.
+/// All reductions except removing faults, from coarse to fine.
 pub const KINDS: [fn(&Case) -> Vec<Reduction>; 4] = [less_time, fewer_nodes, simpler_faults, less_load];
 
 pub fn without_faults(case: &Case, range: Range<usize>) -> Reduction {
@@ -51,8 +52,8 @@ pub fn without_faults(case: &Case, range: Range<usize>) -> Reduction {
     Reduction::new(smaller, change)
 }
 
-/// Removes one fault from every round, if the faults repeat as in most schedules from files. There, one
-/// round alone may fail too rarely to show which of its faults are needed.
+/// Removes one fault from every round, if the faults repeat, as they do in most schedule files. A single
+/// round may fail too rarely to show which of its faults are needed.
 pub fn without_repeated_fault(case: &Case) -> Vec<Reduction> {
     let is_repetition = |one: &PlannedFault, other: &PlannedFault| {
         let lasts_ms = |planned: &PlannedFault| planned.end_ms.saturating_sub(planned.start_ms);
@@ -109,7 +110,7 @@ pub fn time_with_faults(case: &Case) -> u64 {
 fn less_time(case: &Case) -> Vec<Reduction> {
     let shortest_ms = time_with_faults(case);
     let middle_ms = shortest_ms.midpoint(case.time_limit_ms);
-    // Less than a tenth is not worth a run.
+    // Saving less than a tenth of the time is not worth a run.
     let is_worth_a_run = |time_limit_ms: &u64| time_limit_ms * 10 <= case.time_limit_ms * 9;
     let times = [shortest_ms, middle_ms].into_iter().filter(is_worth_a_run);
     let shorter = times.map(|time_limit_ms| in_time(case, time_limit_ms));
@@ -134,7 +135,7 @@ pub fn with_early_faults(case: &Case) -> Case {
     earlier
 }
 
-/// Removes nodes: first down to three, then one at a time. Nodes that no fault is about go first.
+/// Removes nodes: first down to three, then one at a time. Nodes that no fault targets are removed first.
 fn fewer_nodes(case: &Case) -> Vec<Reduction> {
     let is_hit = |name: &str| {
         let mut faults = case.faults.iter();
@@ -229,7 +230,7 @@ fn less_load(case: &Case) -> Vec<Reduction> {
         .collect()
 }
 
-/// An eighth and the half of a number, but at least 1.
+/// An eighth and a half of a number, but at least 1.
 fn smaller(number: u32) -> impl Iterator<Item = u32> {
     let numbers = [number / 8, number / 2].map(|smaller| smaller.max(1));
     numbers.into_iter().filter(move |smaller| *smaller < number)

@@ -1,7 +1,7 @@
-//! Real runs: each is a complete `harness test` in its own process, with a store of its own.
+//! Real runs: each is a complete `harness test` in a separate process, with a separate store.
 //!
-//! Only runs that may be needed later stay on the disk: a failing run of the last accepted cases,
-//! and one run for each other kind of violation.
+//! Only runs that may be needed later stay on disk: one failing run for each of the last accepted cases, and
+//! one run for each other kind of violation.
 
 use super::case::Case;
 use super::command_line::CommandLine;
@@ -23,24 +23,24 @@ use std::time::{Duration, Instant};
 /// The name of the file with the faults of the smallest case so far.
 pub const SCHEDULE: &str = "schedule.json";
 
-/// The longest time without a line on the screen, as long as runs end.
+/// Interval after which a finished run prints a progress line, if nothing else was printed.
 const SILENCE_MAX: Duration = Duration::from_secs(20);
 
 /// The number of accepted cases whose runs stay on the disk.
 const ACCEPTED_MAX: usize = 4;
 
-/// What all runs have in common.
+/// The settings shared by all runs.
 #[derive(Clone, Copy)]
 pub struct Setup<'a> {
     pub command: &'a CommandLine,
-    /// The failure that has to come back.
+    /// The failure to reproduce.
     pub failure: &'a Failure,
     pub scratch: &'a Path,
-    /// Directory for the smallest schedule so far. It is created with the first one.
+    /// Directory for the smallest schedule so far, created when the first case is accepted.
     pub output: &'a Path,
     pub budget: Duration,
     pub jobs: u16,
-    /// Whether to print no progress.
+    /// Whether to suppress progress output.
     pub is_quiet: bool,
 }
 
@@ -49,27 +49,27 @@ pub struct OtherViolation {
     pub code: String,
     pub sentence: String,
     pub runs: u32,
-    /// Directory with the first of them.
+    /// Directory of the first run with this violation.
     pub folder: PathBuf,
 }
 
-/// Makes the runs and keeps their results.
+/// Executes the runs and keeps their results.
 pub struct Runs<'a> {
     setup: Setup<'a>,
     started: Instant,
     stop: Stop,
     last_line: Instant,
-    /// A failing run since the last decision, and what it tells.
+    /// A failing run since the last decision, and its hints.
     failing: Option<(PathBuf, Hints)>,
-    /// What the failing run of the last accepted case told.
+    /// The hints from the failing run of the last accepted case.
     hints: Hints,
     /// Number of directories so far.
     folders: u32,
-    /// Number of runs that were not cut off.
+    /// Number of runs that finished without being interrupted.
     pub count: u32,
     /// Results of the runs since the last decision.
     pub replays: Vec<Replay>,
-    /// A failing run of each accepted case. The first ones may be deleted.
+    /// A failing run of each accepted case. The oldest may already be deleted.
     pub accepted: Vec<PathBuf>,
     /// The decisions.
     pub steps: Vec<StepRow>,
@@ -77,7 +77,7 @@ pub struct Runs<'a> {
 }
 
 impl<'a> Runs<'a> {
-    /// The budget begins now.
+    /// Starts the clock of the time budget.
     pub fn new(setup: Setup<'a>, stop: Stop) -> Runs<'a> {
         Runs {
             setup,
@@ -192,7 +192,7 @@ impl Runner for Runs<'_> {
             match results {
                 // The user stopped the run.
                 None => return Ok(None),
-                // The budget ended it.
+                // The time budget ran out.
                 Some(Err(_)) if self.remaining().is_zero() => return Ok(None),
                 Some(results) => trials.push(self.classify(folder, results)),
             }
@@ -236,7 +236,7 @@ impl Runner for Runs<'_> {
     }
 }
 
-/// Deletes the directory of a run. What cannot be deleted now goes with the whole scratch directory.
+/// Deletes the directory of a run. Anything that cannot be deleted now is removed with the scratch directory.
 fn remove(folder: &Path) {
     let _ = std::fs::remove_dir_all(folder);
 }

@@ -1,14 +1,13 @@
-//! The search for the smallest case that still fails: delta debugging (Zeller and Hildebrandt,
-//! *Simplifying and Isolating Failure-Inducing Input*, 2002) with a statistical rule.
+//! The search for the smallest case that still fails: delta debugging (Zeller and Hildebrandt, *Simplifying
+//! and Isolating Failure-Inducing Input*, 2002) with a statistical rule.
 //!
-//! [`shrink`] first measures how often the original fails. Then it tries what the failing runs
-//! suggest, and afterwards removes faults, nodes and load from coarse to fine, until no single
-//! step is accepted any more. A few unlucky runs may have kept a fault that is not needed, so the
-//! remaining ones get a second chance. In the end new runs measure the rate of the result. The
-//! rates in the search itself look better than they are, because a case needs a few failures to get
-//! through it.
+//! [`shrink`] first measures how often the original fails. It then tries the cases suggested by the failing
+//! runs, and afterwards removes faults, nodes and load from coarse to fine, until no single step is accepted.
+//! A few unlucky runs may have kept an unnecessary fault, so the search tries once more to remove each
+//! remaining fault. Finally, new runs measure the failure rate of the result. The rates seen during the
+//! search are biased upwards, because a case needs a few failures to be accepted.
 //!
-//! A [`Runner`] makes the runs. Read next: [`super::rate`] for the rule.
+//! A [`Runner`] executes the runs. Read next: [`super::rate`] for the rule.
 
 use super::case::Case;
 use super::failure::Hints;
@@ -16,65 +15,66 @@ use super::rate::{RateRule, Sample};
 use super::reduce::{self, Reduction};
 use anyhow::{Result, bail};
 
-/// Failures of the original that are enough for its rate.
+/// Number of failures of the original that suffice to estimate its rate.
 const ORIGINAL_FAILURES: u32 = 3;
 /// The largest number of runs of the original.
 const ORIGINAL_RUNS_MAX: u32 = 10;
-/// The share of the budget after which a single failure of the original has to do.
+/// The fraction of the budget after which a single failure of the original suffices.
 const ORIGINAL_SHARE: f64 = 0.2;
-/// The share of the budget after which the search ends. The rest is for the rate of its result.
+/// The fraction of the budget after which the search ends. The rest is for measuring the failure rate of the
+/// result.
 const SEARCH_SHARE: f64 = 0.8;
 /// The number of runs that measure the rate of the result.
 const FINAL_RUNS: u32 = 10;
-/// The start or the end of a run is removed if at most this share of its time remains.
+/// The start or the end of a run is cut off only if at most this fraction of its time remains.
 const CUT_SHARE: f64 = 0.75;
-/// After so many rejections, the failure seems to need the time.
+/// After this many rejected cuts, the search assumes that the failure needs the time.
 const CUTS_REJECTED_MAX: u32 = 3;
 
 /// The result of one run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Trial {
     Failed,
-    /// It did not. The run may have found something else.
+    /// The failure was not reproduced. The run may have found a different one.
     Passed,
     /// The case cannot be run, with the reason.
     Impossible(String),
 }
 
-/// What the search decided about a case.
+/// The search's decision about a case.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// It fails often enough, and replaces the larger one.
+    /// The case fails often enough, and replaces the larger one.
     Accepted,
-    /// It fails too rarely.
+    /// The case fails too rarely.
     Rejected,
-    /// The budget ended before that was clear.
+    /// The budget ran out before a decision.
     Undecided,
 }
 
-/// Makes runs. It also has the budget, so that the search needs no clock.
+/// Executes runs. It also tracks the time budget, so that the search needs no clock.
 pub trait Runner {
     /// Runs a case, several times if it can do so in parallel. Returns the results in the order in
     /// which the runs began; `None` when the budget is spent or the user has stopped the search.
     async fn run(&mut self, case: &Case) -> Result<Option<Vec<Trial>>>;
 
-    /// The spent share of the budget, from 0 to 1.
+    /// The fraction of the budget that is spent, from 0 to 1.
     fn spent(&self) -> f64;
 
-    /// Takes note of a decision. All runs since the last one belong to it.
+    /// Records a decision. All runs since the previous decision belong to it.
     fn decided(&mut self, tried: &Reduction, sample: Sample, verdict: Verdict) -> Result<()>;
 
-    /// What a failing run of the smallest case so far tells.
+    /// The hints from a failing run of the smallest case so far.
     fn hints(&self) -> Hints;
 }
 
-/// The smallest case, and what is known about it.
+/// The smallest case, with its measurements.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Shrunk {
     pub case: Case,
-    /// Its number among the accepted cases; 0 is the original.
+    /// Index of the case among the accepted cases; 0 is the original.
     pub index: usize,
-    /// New runs of the case after the search; none if there was no time.
+    /// New runs of the case after the search; empty if there was no time.
     pub sample: Sample,
     pub original: Sample,
     /// Whether no further reduction was accepted.
@@ -83,10 +83,10 @@ pub struct Shrunk {
     pub has_ended_early: bool,
 }
 
-/// Shrinks a case. `originals` are versions of the original run, the quickest first; the first one
-/// that fails counts.
+/// Shrinks a case. `originals` are versions of the original run, the quickest first; the search starts from
+/// the first version that fails.
 ///
-/// Returns `None` if the failure does not come back.
+/// Returns `None` if the failure is not reproduced.
 pub async fn shrink<R: Runner>(originals: Vec<Reduction>, runner: &mut R) -> Result<Option<Shrunk>> {
     let Some((case, original)) = measure_original(originals, runner).await? else {
         return Ok(None);
@@ -153,7 +153,7 @@ struct Search<'a, R> {
     accepted: Vec<Case>,
     /// The rejected cases with their runs; `None` if a case cannot be run.
     rejected: Vec<(Case, Option<Sample>)>,
-    /// How often a run was not accepted without its start or end.
+    /// Number of rejected attempts to cut off the start or the end of a run.
     cuts_rejected: u32,
     is_over: bool,
 }
@@ -163,8 +163,8 @@ impl<R: Runner> Search<'_, R> {
         self.accepted.last().expect("the original was accepted")
     }
 
-    /// Earlier runs of a case, or `None` if there is no use in more of them. As long as the failure
-    /// needs faults, runs without any count together, because their load hardly matters.
+    /// Earlier runs of a case, or `None` if more runs would be pointless. As long as the smallest case has
+    /// faults, all cases without faults share their runs, because their load hardly matters.
     fn earlier_runs(&self, case: &Case) -> Option<Sample> {
         let needs_faults = !self.smallest().faults.is_empty();
         let is_same = |rejected: &Case| {
@@ -177,8 +177,8 @@ impl<R: Runner> Search<'_, R> {
         }
     }
 
-    /// Tries a case, and returns whether it was accepted. Time without faults before and after the
-    /// failure goes as well, because every further run takes it.
+    /// Tries a case, and returns whether it was accepted. If so, also cuts off the fault-free time before and
+    /// after the failure, which would slow down every further run.
     async fn accepts(&mut self, tried: Reduction) -> Result<bool> {
         let is_accepted = self.decide(tried).await?;
         if is_accepted {
@@ -240,8 +240,8 @@ impl<R: Runner> Search<'_, R> {
         Ok(verdict == Verdict::Accepted)
     }
 
-    /// Adds runs one by one until the rule decides. The rest is ignored, since its guarantee is for
-    /// decisions at the first opportunity.
+    /// Adds runs one by one until the rule decides. The remaining runs are ignored, because the rule's
+    /// guarantee assumes a decision at the first opportunity.
     fn judge(&self, sample: &mut Sample, trials: Vec<Trial>) -> Option<bool> {
         for trial in trials {
             sample.add(trial == Trial::Failed);
@@ -316,8 +316,8 @@ impl<R: Runner> Search<'_, R> {
         Ok(())
     }
 
-    /// Measures the rate of the smallest case with new runs. If it was accepted by luck, the case
-    /// before it takes its place.
+    /// Measures the failure rate of the smallest case with new runs. If the case was accepted by luck, falls
+    /// back to the previous case.
     async fn measure_result(self, original: Sample) -> Result<Shrunk> {
         let last = self.accepted.len() - 1;
         let mut index = last;

@@ -1,11 +1,11 @@
-//! Descriptions of the remaining faults: what a failure needs, in one sentence.
+//! Describes the faults that a failure needs, in one sentence.
 
 use history::Fault;
 use history::text::fault as describe;
 use history::text::{counted, listed, visible};
 use nemesis::{PlannedFault, Trigger};
 
-/// The largest number of faults that the sentence describes. Of more, it only has the number.
+/// Maximum number of faults that the sentence describes. With more faults, it only states their number.
 const DESCRIBED_MAX: usize = 4;
 
 /// Describes faults and their order: `n1 cut off for 2 s while n2 restarts`.
@@ -62,7 +62,7 @@ fn lasts(planned: &PlannedFault) -> String {
     duration(planned.end_ms.saturating_sub(planned.start_ms))
 }
 
-/// Describes a fault as an event, and its trigger. How long a killed node is down is left out.
+/// Describes a fault as an event, with its trigger. Omits the downtime of a killed node.
 fn clause(planned: &PlannedFault) -> String {
     let event = match &planned.fault {
         Fault::Kill {
@@ -100,7 +100,7 @@ fn all(nodes: &[String]) -> String {
     listed(&names, "and")
 }
 
-/// Describes what a fault waits for: `once n1 has sent to n3`.
+/// Describes the trigger of a fault: `once n1 has sent to n3`.
 fn moment(trigger: &Trigger) -> String {
     match trigger {
         Trigger::Operations(number) => format!("after {}", counted(*number as usize, "operation")),

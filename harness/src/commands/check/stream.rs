@@ -1,5 +1,5 @@
-//! `harness check --stream`: checks decrees while reading the file, in memory that does not grow
-//! with the number of operations.
+//! `harness check --stream`: checks decrees while reading the file, with memory usage independent of the
+//! number of operations.
 
 use super::super::{find_history, history_file, print_text, refuse};
 use crate::cli::CheckOptions;
@@ -15,8 +15,8 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::time::Instant;
 
-/// Reads the history once. Returns none if the normal check has to read it again: for the proof of
-/// a violation, because a node crashed, or because the run was cut off.
+/// Reads the history once. Returns `None` if the normal check has to read it again: for the proof of a
+/// violation, because a node crashed, or because the run was cut off.
 pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<Option<ExitCode>> {
     if let Some(model) = options
         .settings

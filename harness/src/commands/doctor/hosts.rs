@@ -1,5 +1,5 @@
-//! `harness doctor --hosts`: what a test could do on other machines, and why not. Injects no faults, but
-//! leaves a copy of the harness there.
+//! `harness doctor --hosts`: which faults a test could inject on other machines, and why the rest are
+//! unavailable. Injects no faults, but leaves a copy of the harness on each host.
 
 use super::super::print;
 use super::OPTIONAL;
@@ -15,7 +15,7 @@ use nemesis::availability;
 use results::text::visible;
 use std::process::ExitCode;
 
-/// Maximum length of what a host says.
+/// Maximum length of a message from a host.
 const CHARS_MAX: usize = 400;
 
 pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
@@ -37,7 +37,7 @@ pub fn check(list: &str, options: &DoctorOptions) -> Result<ExitCode> {
     })
 }
 
-/// Lists the hosts with their abilities, and then the faults. Also returns whether a test can run.
+/// Lists the hosts with their capabilities, and then the faults. Also returns whether a test can run.
 fn describe(connected: &Hosts, recipe: Option<&NodeRecipe>, placement: &Placement) -> Result<(String, bool)> {
     let (mut text, mut is_usable) = (String::new(), true);
     let examined = RemoteCapabilities::examine(connected, recipe)?;

@@ -4,13 +4,13 @@ use cluster::Missing;
 use cluster::probe::Capability;
 use nix::sys::resource::{Resource, getrlimit};
 
-/// The recommended limit of open files. A run with default options opens 125 (measured), so this
-/// leaves room for twice the nodes and clients.
+/// The recommended limit on open files. A run with default options opens 125 (measured), so this leaves room
+/// for twice as many nodes and clients.
 const OPEN_FILES_RECOMMENDED: u64 = 256;
 
 /// Returns the limit of open files and the number of processors.
 pub fn capabilities() -> [Capability; 2] {
-    // A run raises the soft limit by itself.
+    // Only the hard limit matters, because a run raises the soft limit.
     let files = getrlimit(Resource::RLIMIT_NOFILE).map_or(u64::MAX, |(_, hard)| hard);
     let count = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let source = std::fs::read_to_string("/sys/devices/system/clocksource/clocksource0/current_clocksource");

@@ -1,6 +1,5 @@
-//! `harness doctor SYSTEM`: enters the sandbox if the network needs one, and checks how a system is
-//! plugged in. Without `--keep-data`, nothing remains on disk. Read next: [`crate::doctor`] for
-//! the checks.
+//! `harness doctor SYSTEM`: enters the sandbox if the network needs one, and checks the system's descriptor
+//! and clients. Without `--keep-data`, nothing remains on disk. Read next: [`crate::doctor`] for the checks.
 
 use super::super::{fail, has_color, print, refuse};
 use crate::cli::DoctorOptions;
@@ -35,12 +34,12 @@ pub fn check(options: &DoctorOptions) -> Result<ExitCode> {
     check_in_temporary_directory(subject, &decision, options.keep_data).map(ExitCode::from)
 }
 
-/// Formats an error for the terminal. It may quote a descriptor that somebody else has written.
+/// Sanitizes an error for the terminal, because it may quote an untrusted descriptor.
 fn printable(error: &anyhow::Error) -> String {
     results::text::visible(&error_text(error), ERROR_CHARS_MAX)
 }
 
-/// Checks the system in a temporary directory, which remains with `keeps_data`. Returns the exit code.
+/// Checks the system in a temporary directory, which is kept if `keeps_data` is set. Returns the exit code.
 fn check_in_temporary_directory(mut subject: Target, decision: &Decision, keeps_data: bool) -> Result<u8> {
     let directory = tempfile::Builder::new()
         .prefix("harness-doctor-")

@@ -1,4 +1,4 @@
-//! `harness gc --images`: deletes container images that no run has used lately.
+//! `harness gc --images`: deletes container images that no run has used recently.
 
 use super::may_delete;
 use crate::cli::GcOptions;
@@ -8,7 +8,7 @@ use images::{Store, Stored};
 use results::text::{counted, file_size, visible};
 use std::time::{Duration, SystemTime};
 
-/// Age of unused images that are deleted by default.
+/// By default, images are deleted after being unused for this long.
 const UNUSED_FOR: Duration = Duration::from_secs(30 * 24 * 3600);
 
 pub fn collect(options: &GcOptions) -> Result<()> {

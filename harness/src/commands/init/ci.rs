@@ -10,12 +10,12 @@ use anyhow::{Context, Result};
 use std::fs;
 use std::path::Path;
 
-/// Installs the harness in a clone of it.
+/// The command that installs the harness from within its own repository.
 const INSTALL_OWN: &str = "cargo install --locked --path harness";
-/// Installs the harness elsewhere. The user replaces `URL`.
+/// The command that installs the harness in other repositories. The user replaces `URL`.
 const INSTALL_FROM_URL: &str = "cargo install --locked --git URL harness";
 
-/// File for the results in JUnit, which GitLab shows.
+/// The option that writes JUnit results, which GitLab shows.
 const JUNIT: &str = "--junit harness-junit.xml";
 
 pub fn job(server: CiServer, options: &InitOptions) -> String {
@@ -34,7 +34,7 @@ pub fn job(server: CiServer, options: &InitOptions) -> String {
         .replace("{nightly}", &nightly)
 }
 
-/// Formats a YAML scalar. Every JSON string is one.
+/// Formats a YAML scalar. Every JSON string is a valid YAML scalar.
 fn scalar(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
@@ -47,7 +47,7 @@ fn install(options: &InitOptions) -> &str {
     }
 }
 
-/// Whether a directory has the code of the harness.
+/// Whether a directory is a clone of the harness repository.
 fn is_clone(directory: &Path) -> bool {
     directory.join("harness/Cargo.toml").is_file()
 }
@@ -59,8 +59,8 @@ pub fn missing_url(options: &InitOptions) -> Option<&'static str> {
     )
 }
 
-/// Arguments of `harness` for every night: a campaign with the options of `run`. If a campaign does
-/// not support them, the same test.
+/// Arguments of `harness` for the nightly job: a campaign with the options of `run`, or `run` itself if a
+/// campaign does not support them.
 fn nightly(run: &str) -> String {
     let campaign = "campaign --time 1h --unknown pass";
     match run.split_once(' ').unwrap_or((run, "")) {
@@ -72,7 +72,7 @@ fn nightly(run: &str) -> String {
 
 /// Whether these options of `harness test` only define a run, so that a campaign accepts them.
 fn is_definition(options: &str) -> bool {
-    // Not with the `harness.toml` of this directory.
+    // Ignore any `harness.toml` in the working directory.
     let words = ["harness", "test", "--config", ""];
     let words = words.into_iter().chain(options.split_whitespace());
     match cli::parse_from(words.map(Into::into).collect()) {
@@ -84,8 +84,7 @@ fn is_definition(options: &str) -> bool {
     }
 }
 
-/// Adds the file for JUnit before all options, since some commands end with arguments of other
-/// programs.
+/// Inserts `--junit` before all other options, since some commands end with arguments for other programs.
 fn with_junit(arguments: &str) -> String {
     match arguments.split_once(char::is_whitespace) {
         Some((command @ ("test" | "campaign"), options)) => format!("{command} {JUNIT} {options}"),

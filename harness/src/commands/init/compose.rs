@@ -1,5 +1,5 @@
-//! `harness init --compose`: writes the descriptor that `descriptor::compose` converts from a Compose file, and
-//! prints what could not be converted.
+//! `harness init --compose`: converts a Compose file to a descriptor with `descriptor::compose`, writes it,
+//! and reports the parts that could not be converted.
 
 mod built_in;
 mod operations;
@@ -15,7 +15,7 @@ use std::path::Path;
 /// `--print` the descriptor.
 ///
 /// # Errors
-/// When the file has no system that can be tested, or one of the new files exists.
+/// If the file has no system that can be tested, or one of the new files exists.
 pub fn create(file: &Path, options: &InitOptions) -> Result<String> {
     let mut remarks = Remarks::default();
     let created = convert(file, options, &mut remarks);

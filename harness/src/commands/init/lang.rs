@@ -20,12 +20,12 @@ const SERVER: &str = include_str!("../../../templates/lang/server.py");
 enum Client {
     /// Through a client program.
     Program {
-        /// The name of its source file.
+        /// The name of the source file.
         file: &'static str,
         text: &'static str,
-        /// The command that starts it, as a TOML array.
+        /// The command that starts the program, as a TOML array.
         command: &'static str,
-        /// The command that compiles it, if necessary.
+        /// The command that compiles the program, if necessary.
         build: Option<&'static str>,
     },
     /// Directly from the harness, with the requests in the descriptor.
@@ -64,9 +64,9 @@ fn client(language: Language) -> Client {
             r#"["{dir}/client"]"#,
             Some("rustc --edition 2024 -O -o client client.rs"),
         ),
-        // Every client has its own JVM, so it has to start fast and stay small. Performance data in
-        // /tmp would collide with JVMs in other namespaces that have the same process id, which
-        // then print warnings on stdout.
+        // Every client runs a separate JVM, so it has to start fast and stay small. Performance data in /tmp
+        // would collide with JVMs in other namespaces that have the same process ID, and those would print
+        // warnings on stdout.
         Language::Java => program(
             "Client.java",
             include_str!("../../../templates/lang/Client.java"),
@@ -79,7 +79,7 @@ fn client(language: Language) -> Client {
     }
 }
 
-/// The same, with the protocol of the SQL server if that is known.
+/// Like `client`, but with the protocol of the SQL server if that is known.
 fn client_of_database(language: Language, database: Option<Protocol>) -> Client {
     match (language, database) {
         (Language::Sql, Some(protocol)) => Client::Harness(protocol),
@@ -148,7 +148,7 @@ pub fn write_files(directory: &Path, files: &[(&str, String)]) -> Result<()> {
     Ok(())
 }
 
-/// Returns the workloads for a system of the user's, and the name and text of the client program that they
+/// Returns the workloads for the user's system, and the name and content of the client program that they
 /// need. `database` is the protocol of an SQL server.
 pub fn own_workloads(
     language: Language,
@@ -289,7 +289,7 @@ fn port(url: &str) -> Option<&str> {
         .filter(|port| !port.contains('@'))
 }
 
-/// Returns a name for the system: that of its directory, without special characters.
+/// Returns a name for the system: the name of its directory, without special characters.
 pub fn system_name(directory: &Path) -> String {
     let absolute = std::path::absolute(directory).unwrap_or_default();
     crate::plan::systems::plain_name(absolute.file_name().unwrap_or_default(), "mydb")
@@ -339,7 +339,7 @@ pub fn doctor_and_test(options: &InitOptions) -> String {
     format!("{build}  harness doctor {descriptor}\n\nThen test your system:\n  harness test {descriptor}\n")
 }
 
-/// Describes a new file, and what the user has to change in it.
+/// Describes a new file and the changes that the user has to make to it.
 fn describe(file: &str, client: Client, options: &InitOptions) -> String {
     const PROTOCOL: &str = "see `harness docs client-programs` for the protocol";
     let is_example = options.start.is_none();

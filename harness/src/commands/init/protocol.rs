@@ -1,5 +1,5 @@
-//! Workloads for descriptors without a client program: HTTP requests, commands in RESP, the protocol of
-//! Redis, or SQL statements. They are a starting point, which the user adapts to the system.
+//! Workloads for descriptors without a client program: HTTP requests, commands in RESP (the Redis protocol),
+//! or SQL statements. They are a starting point, which the user adapts to the system.
 
 use crate::plan::workload::{self, Kind};
 use anyhow::{Result, bail};
@@ -9,9 +9,9 @@ use descriptor::compose::Protocol;
 const EXAMPLE_HTTP: &str = include_str!("../../../templates/lang/http.toml");
 /// The Redis commands of all workloads that Redis supports, with one paragraph per function.
 const REDIS_COMMANDS: &str = include_str!("../../../templates/lang/resp.toml");
-/// The SQL statements of the workloads that have simple ones, with one paragraph per function.
+/// The SQL statements of the workloads that need only simple statements, with one paragraph per function.
 const SQL_STATEMENTS: &str = include_str!("../../../templates/lang/sql.toml");
-/// The same for MySQL, where `key` is a reserved word.
+/// The statements for MySQL, where `key` is a reserved word.
 const MYSQL_STATEMENTS: &str = include_str!("../../../templates/lang/mysql.toml");
 
 /// The tables of the SQL statements, for `[node.database]`.
@@ -50,7 +50,7 @@ pub fn example(protocol: Protocol) -> Result<String> {
 /// Returns a workload for a system that listens on `port`.
 ///
 /// # Errors
-/// When Redis has no commands for it, or it has no simple statements.
+/// If there are no Redis commands or simple SQL statements for the workload.
 pub fn workload(protocol: Protocol, name: &str, port: &str) -> Result<String> {
     match protocol {
         Protocol::Http => Ok(http(name, port)),
@@ -69,7 +69,7 @@ const HTTP_HEADER: &str = "\
 # mean that the condition of a conditional update did not hold.
 ";
 
-/// A subscription to the changes of a key, whose answer has a JSON document on each line.
+/// A subscription to the changes of a key, whose response has one JSON document per line.
 const SUBSCRIPTION: &str = r#"
 # The answer does not end. {from} is the first revision of which the client wants to hear, or 0 for changes
 # from now on. Add `revision = "/revision"` to the answers of updates if they return theirs.
@@ -141,8 +141,8 @@ fn resp(name: &str, port: &str) -> Result<String> {
     Ok(text.replace("port = 6379", &format!("port = {}", port_value(port))))
 }
 
-/// Returns the paragraphs of a workload from a template, with its first one. `missing` begins the error
-/// if there are none.
+/// Returns a template's first paragraph and its paragraphs for a workload. If the workload has none, the
+/// error begins with `missing`.
 fn select(template: &str, name: &str, missing: &str) -> Result<String> {
     let mut paragraphs = template.split("\n\n");
     let header = paragraphs.next().unwrap_or_default();

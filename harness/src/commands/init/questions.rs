@@ -1,5 +1,5 @@
-//! The dialogue of `harness init`: asks for missing options on a terminal. After an invalid answer
-//! the question is repeated, up to a limit.
+//! The interactive prompts of `harness init`, which ask for missing options. After an invalid answer the
+//! question is repeated, up to a limit.
 
 use crate::cli::{InitOptions, Language, parse_workload};
 use crate::plan::workload;

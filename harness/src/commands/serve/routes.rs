@@ -1,11 +1,11 @@
 //! `harness serve`: shows the store in a browser.
 //!
-//! The server only reads, and only from the store: no page changes anything, and no path leads out
-//! of a run's folder. Every response forbids the browser to load anything from elsewhere. The pages
-//! themselves come from `results::browse`.
+//! The server is read-only and reads only from the store: no path leads out of a run's directory. Every
+//! response forbids the browser to load anything from other origins. The pages themselves come from
+//! `results::browse`.
 //!
-//! Read next: `host` for the accepted requests, `files` for the files of a run, `follow` for a run
-//! in progress, `campaigns` for campaigns.
+//! Read next: `host` for the accepted requests, `files` for the files of a run, `follow` for a run in
+//! progress, `campaigns` for campaigns.
 
 mod campaigns;
 mod files;
@@ -40,7 +40,7 @@ struct AppState {
     followers: Arc<Semaphore>,
 }
 
-/// A server that listens, but does not answer yet.
+/// A server that is bound to its address but does not serve requests yet.
 pub struct Server {
     listener: TcpListener,
     router: Router,
@@ -75,17 +75,17 @@ impl Server {
         Ok(Server { listener, router })
     }
 
-    /// The address at which it listens, with the port that was chosen for port 0.
+    /// The listening address, with the actual port if port 0 was requested.
     pub fn address(&self) -> Result<SocketAddr> {
         self.listener
             .local_addr()
             .context("cannot read the address of the server")
     }
 
-    /// Answers requests until `stop` completes.
+    /// Serves requests until `stop` completes.
     pub async fn run(self, stop: impl Future<Output = ()>) -> Result<()> {
         let serving = axum::serve(self.listener, self.router).into_future();
-        // This is no graceful shutdown: a browser that follows a run would delay it for minutes.
+        // No graceful shutdown: a browser that follows a run would delay it for minutes.
         tokio::select! {
             result = serving => result.context("cannot accept connections"),
             () = stop => Ok(()),
@@ -104,8 +104,8 @@ fn entry(row: RunRow) -> RunEntry {
     }
 }
 
-/// Finds a run by the two parts of its URL. They are compared with the runs in the store, and never
-/// used as a path.
+/// Finds a run by the two parts of its URL. They are compared with the runs in the store, and never used
+/// directly as a path.
 fn find(store: &Store, name: &str, id: &str) -> Option<RunEntry> {
     let mut rows = store.list().into_iter();
     rows.find(|row| row.name == name && row.id == id).map(entry)
@@ -246,7 +246,7 @@ async fn script() -> Response {
     (content_type, response::own_content(browse::SCRIPT)).into_response()
 }
 
-/// Runs a handler that reads files on a thread where it may block.
+/// Runs a handler that reads files on the blocking thread pool.
 async fn render(handler: impl FnOnce() -> Result<Response> + Send + 'static) -> Response {
     match tokio::task::spawn_blocking(handler).await {
         Ok(Ok(response)) => response,

@@ -1,8 +1,7 @@
-//! `harness test --test-count` and `--until-invalid`: several runs, each in its own process and
-//! sandbox.
+//! `harness test --test-count` and `--until-invalid`: several runs, each in a separate process and sandbox.
 //!
-//! The first Ctrl-C stops the current run, which still reports its results, and ends the series.
-//! The second one ends everything at once. Read next: `crate::batch::series` for the rules.
+//! The first Ctrl-C stops the current run, which still reports its results, and ends the series. A second
+//! Ctrl-C ends everything immediately. Read next: `crate::batch::series` for the rules.
 
 use crate::batch::child;
 use crate::batch::series::{Crashes, SeriesRules, Tally};
@@ -20,7 +19,7 @@ use std::fmt::Write;
 /// The maximum number of rows in the final table.
 const ROWS_MAX: usize = 30;
 
-/// Starts the runs and returns the exit code of the series. Without a seed, each run has another one.
+/// Starts the runs and returns the exit code of the series. Without `seed`, each run gets a random seed.
 pub fn series(options: &TestOptions, seed: Option<u64>) -> Result<u8> {
     let rules = SeriesRules {
         count: (!options.until_invalid).then_some(options.test_count),

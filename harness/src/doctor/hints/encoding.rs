@@ -1,4 +1,4 @@
-//! Recognises values that are encoded once more: JSON in a string or in base64, or a list of these.
+//! Recognises doubly encoded values: JSON in a string or in base64, or a list of these.
 
 use descriptor::Encoding;
 use serde_json::Value;

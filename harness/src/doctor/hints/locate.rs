@@ -1,4 +1,4 @@
-//! Searches an answer for the expected value, to suggest the right JSON pointer.
+//! Searches a response for the expected value, to suggest the right JSON pointer.
 
 use super::encoding;
 use serde_json::Value;
@@ -7,8 +7,8 @@ use serde_json::Value;
 const VALUES_MAX: usize = 1000;
 pub const DEPTH_MAX: usize = 16;
 
-/// Suggests where in a document one of the expected values is, plain or encoded. Null occurs
-/// everywhere, so it counts only with `match_null`: when the current pointer matched nothing.
+/// Suggests the location of an expected value in a document, plain or encoded. Null is too common to be
+/// meaningful, so it counts only with `match_null`, which is set if the current pointer matched nothing.
 pub fn hint(document: &Value, expected: &[Value], match_null: bool) -> Option<String> {
     let values = values(document);
     let plain = values

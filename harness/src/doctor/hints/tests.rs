@@ -1,9 +1,9 @@
-//! Hints for wrong answers, and for ports where nothing listens.
+//! Tests the hints for wrong responses and for closed ports.
 
 use super::*;
 use serde_json::json;
 
-/// The hints for a read that ended like this, in one line.
+/// The hints for a read with this outcome, joined into one line.
 fn hints(kind: EventType, value: Value, expected: Expected, received: &str, rule: Option<&str>) -> String {
     let completion = Event {
         index: 1,

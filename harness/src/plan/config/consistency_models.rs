@@ -1,11 +1,11 @@
-//! `--consistency-models`: a list with the names of Elle, as for `maelstrom test`.
+//! `--consistency-models`: a list of Elle's model names, as for `maelstrom test`.
 
 use super::parse_isolation;
 use anyhow::{Result, anyhow};
 use isolation::Level;
 
-/// Elle's models without a level of their own here, each with the strongest level that it implies. Where
-/// Elle forbids more, such as lost updates in `cursor-stability`, the results name what was found.
+/// Elle's models that have no equivalent level here, each with the strongest level that it implies. Where
+/// Elle forbids more, such as lost updates in `cursor-stability`, the results list the anomalies found.
 const WEAKER: [(Level, &[&str]); 3] = [
     (
         Level::ReadCommitted,
@@ -30,7 +30,7 @@ const WEAKER: [(Level, &[&str]); 3] = [
             "rola",
         ],
     ),
-    // An order that explains every answer is all that these require.
+    // These models require only an order that explains every response.
     (Level::Serializable, &["view-serializable", "1sr"]),
     // Models of single objects, for which Elle has no rule.
     (
@@ -48,7 +48,7 @@ const WEAKER: [(Level, &[&str]); 3] = [
     ),
 ];
 
-/// Parses a list of models, and returns the level that requires all of them.
+/// Parses a list of models, and returns the level that satisfies all of them.
 pub fn parse_consistency_models(text: &str) -> Result<Level> {
     // A single name may contain spaces and commas, as for --isolation.
     if let Ok(level) = parse_isolation(text) {
@@ -61,7 +61,7 @@ pub fn parse_consistency_models(text: &str) -> Result<Level> {
     match isolation::strongest(&levels.collect::<Vec<_>>())[..] {
         [] => Err(anyhow!("expected a model, such as read-committed")),
         [level] => Ok(level),
-        // Together, they forbid all that serializability does.
+        // Together, these two forbid everything that serializability forbids.
         [Level::SnapshotIsolation, Level::RepeatableRead] => Ok(Level::Serializable),
         [one, other, ..] => Err(anyhow!(
             "{one} and {other} do not include each other; run a test for each"

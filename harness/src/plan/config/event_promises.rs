@@ -1,18 +1,18 @@
-//! The values of `--promises`: what subscriptions promise about their events.
+//! The values of `--promises`: the guarantees that subscriptions give for their events.
 
 use anyhow::{Result, bail};
 use descriptor::suggest;
 use history::EventPromise::{self, Delivered, Ordered, Reliable, Resumable, Unique};
 use std::fmt;
 
-/// Names for several promises.
+/// Names for sets of promises.
 const SETS: [(&str, &[EventPromise]); 3] = [
     ("at-most-once", &[Unique]),
     ("at-least-once", &[Ordered, Reliable, Resumable, Delivered]),
     ("exactly-once", &[Ordered, Unique, Reliable, Resumable, Delivered]),
 ];
 
-/// The chosen promises, each once.
+/// The chosen promises, without duplicates.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct EventPromises(pub Vec<EventPromise>);
 

@@ -1,8 +1,7 @@
-//! How a configuration is written: as a command line that repeats the run, and as the `options` of
+//! Serializes a configuration: as a command line that repeats the run, and as the `options` of
 //! `options.json`.
 //!
-//! Each option stands once in [`RunConfig::settings`]. A test fails for options that are missing
-//! there.
+//! Each option is listed once in [`RunConfig::settings`]. A test fails if an option is missing there.
 
 use super::RunConfig;
 use crate::plan::config::Origin;
@@ -15,9 +14,9 @@ use std::collections::BTreeMap;
 pub struct Setting {
     /// The flag without its dashes.
     pub flag: &'static str,
-    /// Its value on a command line; none where the flag does not apply.
+    /// The value on a command line; `None` if the flag does not apply.
     typed: Option<String>,
-    /// Its key and value in `options.json`.
+    /// The key and value in `options.json`.
     stored: (&'static str, Value),
 }
 
@@ -38,7 +37,7 @@ fn setting(
 const SWITCHES: [&str; 5] = ["fail-fast", "no-rounds", "no-shrink", "capture", "and-back"];
 
 impl RunConfig {
-    /// Every option but the system, its arguments and settings, the nodes and the seed.
+    /// Every option except the system, its arguments and settings, the nodes and the seed.
     pub fn settings(&self) -> Vec<Setting> {
         let schedule = self.schedule.as_ref().map(|file| file.display().to_string());
         let nemesis = schedule.is_none().then(|| self.nemesis.text.clone());
@@ -51,7 +50,7 @@ impl RunConfig {
         let (redact, max_ops) = (&self.redact, self.report_max_ops);
         let interval = self.nemesis_interval.to_string();
         let switch = |is_on: bool| is_on.then(String::new);
-        // A table: one option a line.
+        // A table with one option per line.
         #[rustfmt::skip]
         let settings = vec![
             setting("schedule", schedule.clone(), "schedule", schedule),
@@ -62,7 +61,7 @@ impl RunConfig {
             setting("image", self.image.clone(), "image", self.image.clone()),
             setting("from-version", self.from_version.clone(), "from_version", self.from_version.clone()),
             setting("hosts", self.hosts.clone(), "hosts", self.hosts.clone()),
-            // Maelstrom's nodes and hosts have no other network.
+            // `--maelstrom` and `--hosts` each imply their network backend.
             setting("network", (self.maelstrom.is_none() && self.hosts.is_none()).then(|| backend.to_owned()), "network", backend),
             setting("latency", latency_ms.map(|ms| ms.to_string()), "latency_ms", latency_ms),
             setting("latency-dist", self.latency_dist.name().to_owned(), "latency_dist", self.latency_dist.name()),
@@ -98,15 +97,16 @@ impl RunConfig {
             setting("no-shrink", switch(no_shrink), "no_shrink", no_shrink),
             setting("capture", switch(self.capture), "capture", self.capture),
             setting("and-back", switch(self.and_back), "and_back", self.and_back),
-            // What happens after the verdict is no part of a repetition.
+            // Options for the time after the verdict are not repeated in a replay.
             setting("leave-db-running", None::<String>, "leave_db_running", self.leave_db_running),
             setting("keep-data", None::<String>, "keep_data", self.keep_data),
         ];
         settings
     }
 
-    /// The words after `harness` that repeat this run with a seed: what differs from the defaults,
-    /// and what was set explicitly, since a configuration file may say something else next time.
+    /// The arguments of `harness` that repeat this run with a seed. They include the options that differ from
+    /// the defaults, and all explicitly set options, since a configuration file may set them differently next
+    /// time.
     pub fn command_line(&self, nodes: &[String], seed: u64) -> Vec<String> {
         let defaults = RunConfig::default();
         let mut words = vec!["test".to_owned()];
@@ -115,7 +115,7 @@ impl RunConfig {
         }
         let mut switches = Vec::new();
         for (setting, default) in self.settings().into_iter().zip(defaults.settings()) {
-            // The default faults may be others in a later version.
+            // A later version may have different default faults.
             let is_set = setting.flag == "nemesis" || self.is_set(&setting.flag.replace('-', "_"));
             let Some(typed) = setting
                 .typed
@@ -142,27 +142,26 @@ impl RunConfig {
         words
     }
 
-    /// The flag that gives the same nodes; none for the default ones.
+    /// The flag that selects the same nodes; `None` for the default nodes.
     fn nodes_typed(&self, nodes: &[String]) -> Option<[String; 2]> {
         let are_numbered_from = |first: usize| {
             let names = (first..).map(|number| format!("n{number}"));
             nodes.iter().cloned().eq(names.take(nodes.len()))
         };
         let is_maelstrom = self.maelstrom.is_some();
-        // The descriptor may have others, so what was set is always written.
+        // The descriptor may have other default nodes, so explicitly set nodes are always written.
         let is_default = nodes.len() == 5 && are_numbered_from(1) && !self.has_set_nodes();
         if is_default {
             return None;
         }
-        // Maelstrom's nodes begin with n0 where only their number is given.
+        // Maelstrom's node names start at n0 if only their number is given.
         match are_numbered_from(usize::from(!is_maelstrom)) {
             true => Some(["--node-count".to_owned(), nodes.len().to_string()]),
             false => Some(["--nodes".to_owned(), nodes.join(",")]),
         }
     }
 
-    /// Every option with its value, defaults included, and the origin of those that were
-    /// set.
+    /// Every option with its value, including defaults, and the origin of each option that was set.
     pub fn stored(&self, nodes: &[String], seed: u64) -> Map<String, Value> {
         let mut options: Map<String, Value> = self
             .settings()

@@ -1,4 +1,4 @@
-//! Values of options, and their lookup by name. An error names the nearest known name.
+//! Option values and their lookup by name. Errors suggest the closest known name.
 
 use anyhow::{Result, anyhow};
 use cluster::network::Latency;
@@ -26,7 +26,7 @@ impl Concurrency {
 }
 
 impl fmt::Display for Concurrency {
-    /// Writes the value as it is typed: `10`, `2n`.
+    /// Formats the value as on the command line: `10`, `2n`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Concurrency::Clients(count) => write!(f, "{count}"),
@@ -47,7 +47,7 @@ pub struct Nemesis {
     pub text: String,
     /// The parsed kinds of fault with their variants.
     pub packages: Vec<Package>,
-    /// The kinds that hit only the nodes of one role, with that role: `kill@acceptor`.
+    /// The kinds of fault that target only the nodes of one role, with that role: `kill@acceptor`.
     pub roles: BTreeMap<&'static str, String>,
 }
 
@@ -81,7 +81,7 @@ impl Nemesis {
 #[derive(Clone, Copy, Debug)]
 pub struct NamedModel {
     pub model: checker::Model,
-    /// Whether the name is that of a counter that only grows. The model also has the others.
+    /// Whether the name denotes a grow-only counter. The model itself also allows decrements.
     pub only_grows: bool,
 }
 
@@ -124,7 +124,7 @@ pub fn parse_model(text: &str) -> Result<checker::Model> {
     checker::Model::from_name(text).ok_or_else(|| suggest::unknown("model", text, names).into())
 }
 
-/// Parses an isolation level, or what a product calls it: `postgres:repeatable-read`.
+/// Parses an isolation level, or a product's name for one: `postgres:repeatable-read`.
 pub fn parse_isolation(text: &str) -> Result<isolation::Level> {
     isolation::Level::from_name(text).ok_or_else(|| {
         let product = text.split_once(':').map_or("", |(product, _)| product);

@@ -3,11 +3,13 @@
 pub struct BuiltIn {
     pub name: &'static str,
     pub descriptor: &'static str,
-    /// Its clients, and the programs that start nodes or find the primary: path in its `{dir}`, and text.
+    /// The client programs and the scripts that start nodes or find the primary: path in `{dir}`, and
+    /// content.
     pub programs: &'static [(&'static str, &'static str)],
 }
 
-/// One row for each system: its name, which is that of its descriptor, and the paths of its programs.
+/// One row for each system: its name, which is also the descriptor's file name, and the paths of its
+/// programs.
 macro_rules! systems {
     ($($name:literal: [$($program:literal),*],)*) => {
         &[$(BuiltIn {
@@ -18,7 +20,7 @@ macro_rules! systems {
     };
 }
 
-/// All of them, in the order of `harness list systems`.
+/// All built-in systems, in the order of `harness list systems`.
 pub const BUILT_IN: &[BuiltIn] = systems! {
     "paxos": [],
     "etcd": ["locks/client.py"],

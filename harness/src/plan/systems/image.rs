@@ -1,6 +1,6 @@
-//! The container image in which the nodes of a system run: found among those of earlier runs, or fetched.
+//! The container image in which the nodes of a system run: taken from the cache of earlier runs, or fetched.
 //!
-//! The crate `images` fetches and unpacks images, the crate `cluster` runs nodes in them.
+//! The crate `images` fetches and unpacks images, and the crate `cluster` runs nodes in them.
 
 use anyhow::{Result, anyhow};
 use descriptor::{HealthCheck, Image, ImageUser, NodeRecipe, StopSignal, System};
@@ -12,20 +12,20 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-/// Lets the nodes run in the image that the user names, or else the descriptor. Does nothing if neither does.
-/// Returns the name of exactly this image, for replays.
+/// Makes the nodes run in the image that the user names, or else in the descriptor's image. Does nothing if
+/// there is neither. Returns the pinned name of the image, for replays.
 ///
 /// # Errors
-/// When the image cannot be fetched, or says too little to start a node.
+/// If the image cannot be fetched, or its configuration is insufficient to start a node.
 pub fn provide(system: &mut System, requested: Option<&str>) -> Result<Option<String>> {
     provide_in(&mut system.node, &system.dir, requested)
 }
 
-/// The same for nodes whose descriptor is in the folder `dir`.
+/// Like `provide`, for nodes whose descriptor is in the directory `dir`.
 pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> Result<Option<String>> {
     let name = node.image_name.clone();
     for other in node.differing_mut() {
-        // The user's image replaces only that of the nodes which serve clients.
+        // The user's image replaces only the image of the nodes that serve clients.
         let requested = requested.filter(|_| other.image_name == name);
         provide_in(other, dir, requested)?;
     }
@@ -37,15 +37,15 @@ pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> 
     let image = find_or_fetch(&source)?;
     let user = user(&image, node.user.as_deref())?;
     let pinned = image.pinned.clone();
-    // Other commands do not delete the image until this process ends.
+    // Leak a handle, so that other commands do not delete the image while this process runs.
     std::mem::forget(image.clone());
     let image = convert(image, user);
     node.run_in(image).map_err(|error| anyhow!("{source}: {error}"))?;
     Ok(Some(pinned))
 }
 
-/// Fetches an image, also if an earlier one of this name is here. A registry is asked before the engines of this
-/// machine, which may have an older one.
+/// Fetches an image, even if an earlier image of this name is cached. Tries a registry before the local
+/// container engines, which may have an older image.
 pub fn fetch_newest(name: &str) -> Result<images::Image> {
     let without_engines = Options {
         engines: Vec::new(),
@@ -91,9 +91,9 @@ fn find_or_fetch(source: &Source) -> Result<images::Image> {
     }
 }
 
-/// The user that runs the nodes: the requested one, or that of the image. If the image starts as root, it
-/// usually changes to the owner of its data, which needs more rights than most people have. So the nodes are
-/// that user from the beginning.
+/// The user that runs the nodes: the requested user, or else the image's. An image that starts as root
+/// usually switches to the owner of its data, which needs privileges that most users lack. The nodes
+/// therefore run as that owner from the start.
 fn user(image: &images::Image, requested: Option<&str>) -> Result<ImageUser> {
     let config = &image.config;
     let mut user = image.user(requested.unwrap_or(&config.user))?;

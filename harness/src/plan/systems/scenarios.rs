@@ -1,8 +1,8 @@
-//! Scenarios: named fault schedules that repeat a situation which tests one rule of a system.
+//! Scenarios: named fault schedules that reproduce a situation which tests one rule of a system.
 //!
-//! Each is an ordinary schedule file, `cluster/systems/SYSTEM/scenarios/NAME.json`, with a line in
-//! this file. That line also has what a schedule does not know: the planted bugs that the scenario
-//! reveals, its control, and the options for which it was written.
+//! Each is an ordinary schedule file, `cluster/systems/SYSTEM/scenarios/NAME.json`, with an entry in this
+//! file. The entry adds the metadata that a schedule lacks: the planted bugs that the scenario reveals, its
+//! control, and the options for which it was written.
 
 use std::path::Path;
 use std::sync::LazyLock;
@@ -10,22 +10,23 @@ use std::sync::LazyLock;
 /// A named schedule.
 #[derive(Clone, Debug)]
 pub struct Scenario {
-    /// The system whose messages it matches.
+    /// The system that the scenario was written for.
     pub system: &'static str,
-    /// The name, unique among all systems. Those of Paxos start with the number of a question in
-    /// `docs/internals/paxos.md`.
+    /// The name, unique among all systems. The names of Paxos scenarios start with the number of a question
+    /// in `docs/internals/paxos.md`.
     pub name: &'static str,
-    /// The planted bugs that it reveals; none for other systems than Paxos.
+    /// The planted bugs that the scenario reveals; empty for systems other than Paxos.
     pub bugs: &'static [&'static str],
-    /// The scenario that differs only in what causes the violation, and must find none.
+    /// The control scenario, which lacks only the cause of the violation and must find no violation.
     pub control: Option<&'static str>,
-    /// Defaults of options that it changes, by option id. Spaces separate the values of a repeated option.
+    /// The option defaults that the scenario changes, by option ID. Spaces separate the values of a repeated
+    /// option.
     pub options: Vec<(&'static str, &'static str)>,
     /// The text of the schedule file.
     pub text: &'static str,
 }
 
-/// A scenario from the folder of its system, with its options.
+/// A scenario from the directory of its system, with its options.
 macro_rules! scenario {
     ($system:literal, $name:expr, $options:expr) => {{
         let text = include_str!(concat!(
@@ -46,7 +47,8 @@ macro_rules! paxos {
     };
 }
 
-/// A scenario and its control, `NAME-control`, which has the same options but for those after `control:`.
+/// A scenario and its control, `NAME-control`, which has the same options except for the overrides after
+/// `control:`.
 macro_rules! with_control {
     ($system:literal, $name:literal, $options:literal $(, control: $changed:literal)?) => {{
         let control = scenario!($system, concat!($name, "-control"), $options)$(.with_options($changed))?;
@@ -54,7 +56,7 @@ macro_rules! with_control {
     }};
 }
 
-/// All scenarios, by system. Those of Paxos are in the order of the questions.
+/// All scenarios, by system. The Paxos scenarios are in the order of the questions.
 pub static ALL: LazyLock<Vec<Scenario>> = LazyLock::new(|| [of_paxos(), of_other_systems()].concat());
 
 fn of_paxos() -> Vec<Scenario> {
@@ -84,15 +86,16 @@ fn of_paxos() -> Vec<Scenario> {
     ]
 }
 
-/// In a cluster of three, the primary and one other node are a majority. The rates are those that the systems and
-/// their client programs can serve.
+/// In a cluster of three, the primary and one other node are a majority. The rates are limited to the
+/// throughput of each system and its client program.
 #[rustfmt::skip]
 fn of_other_systems() -> Vec<Scenario> {
     [
         with_control!("etcd", "etcd-20418", "node_count=3, rate=300"),
-        // Most writes are the last of their key, so that nothing hides a lost one. The control is another version.
+        // Most writes are the last to their key, so that no later write hides a lost one. The control is a
+        // different etcd version.
         vec![scenario!("etcd", "etcd-13766", "node_count=3, workload=guarded, rate=400, ops_per_key=2, time_limit=20")],
-        // Watches need no faults to go wrong.
+        // These watch bugs need no faults.
         with_control!("etcd", "etcd-18089", "node_count=3, workload=watch/compact, rate=300", control: "workload=watch"),
         with_control!("etcd", "etcd-15220", "node_count=3, workload=watch/progress, rate=300", control: "workload=watch"),
         with_control!("nats", "nats-7567", "node_count=3, rate=100, concurrency=2n"),
@@ -243,7 +246,7 @@ mod tests {
                 let known = paxos::Bug::ALL.into_iter().find(|known| known.name() == *bug);
                 let question = known.unwrap_or_else(|| panic!("{bug}")).question().to_lowercase();
                 let scenario_question = scenario.name.split('-').next().unwrap();
-                // Reads are up to the learners, and clients can get wrong answers in any scenario.
+                // Reads depend on the learners, and clients can get wrong responses in any scenario.
                 let is_related = question == "c" || question == "r" && scenario_question == "l";
                 assert!(
                     is_related || question == scenario_question,
@@ -270,7 +273,7 @@ mod tests {
         options.any(|(id, value)| *id == "workload" && value.starts_with("watch"))
     }
 
-    /// The faults of a scenario without the texts for readers.
+    /// The faults of a scenario without their descriptions.
     fn faults(scenario: &Scenario) -> Vec<Value> {
         let file: Value = serde_json::from_str(scenario.text).unwrap();
         let mut faults = file["faults"].as_array().unwrap().clone();

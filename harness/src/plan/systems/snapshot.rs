@@ -58,8 +58,8 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
     Ok(())
 }
 
-/// Lists the files of a system that differ from the copy in a run, the descriptor first. A file
-/// that can no longer be read counts as changed. Returns nothing for a run without a copy.
+/// Lists the files of a system that differ from the copy in a run, the descriptor first. A file that can no
+/// longer be read counts as changed. The list is empty for a run without a copy.
 pub fn changed_since(run: &Path, system: &System) -> Vec<String> {
     let Ok(descriptor) = std::fs::read_to_string(run.join(DESCRIPTOR)) else {
         return Vec::new();

@@ -1,7 +1,8 @@
-//! The versions that the nodes have in the course of a run: those of the descriptor, and programs or images
-//! that the user names.
+//! The versions that the nodes run during a test: versions from the descriptor, and programs or images that
+//! the user names.
 //!
-//! `--upgrade-to` and `--nemesis upgrade` lead the cluster from one to the next, in the order given here.
+//! `--upgrade-to` and `--nemesis upgrade` move the cluster from one version to the next, in the order
+//! determined here.
 
 use super::{absolute_program, find_on_path, image};
 use crate::plan::config::RunConfig;
@@ -12,24 +13,24 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// The longest wait for a program that prints its version.
+/// Time limit for a program to print its version.
 const VERSION_MAX: Duration = Duration::from_secs(5);
 
-/// A version and the text from which it can be found again.
+/// A resolved version, with the text that resolves to it again.
 struct Found {
     version: Version,
     /// Name of the image, if the user typed it.
     image: Option<String>,
-    /// The value of `--upgrade-to` that a repetition of the run needs.
+    /// The value of `--upgrade-to` that a replay needs.
     typed: String,
 }
 
-/// Lets the nodes begin with the first version, fetches the images of all, and completes the configuration
-/// with what a repetition of the run needs. `has_upgrades` tells whether the faults include any. Returns the names of the versions in the order in which the
-/// cluster has them; with a single one, there are no upgrades.
+/// Makes the nodes start with the first version, fetches the images of all versions, and adds the options
+/// that a replay needs to the configuration. `has_upgrades` is true if the faults include upgrades. Returns
+/// the version names in the order in which the cluster runs them; a single name means no upgrades.
 ///
 /// # Errors
-/// When a version does not exist, or the descriptor excludes a step.
+/// If a version does not exist, or the descriptor forbids an upgrade step.
 pub fn provide(system: &mut System, config: &mut RunConfig, has_upgrades: bool) -> Result<Vec<String>> {
     let first = first(system, config)?;
     let is_declared = is_declared(system, config);
@@ -65,7 +66,7 @@ pub fn provide(system: &mut System, config: &mut RunConfig, has_upgrades: bool) 
     if path.len() > 1 {
         config.from_version = Some(path[0].clone());
         let typed = |name: &String| found.iter().find(|found| found.version.name == *name);
-        // `--and-back` repeats the way back.
+        // Store only the forward path, because `--and-back` adds the way back again.
         let forth = if config.and_back {
             path.len() / 2
         } else {
@@ -83,7 +84,7 @@ pub fn provide(system: &mut System, config: &mut RunConfig, has_upgrades: bool) 
     Ok(path)
 }
 
-/// Whether the nodes begin with a version of the descriptor, and not with a program or an image of the user.
+/// Whether the nodes start with a version from the descriptor, rather than the user's program or image.
 fn is_declared(system: &System, config: &RunConfig) -> bool {
     !system.node.versions.is_empty() && config.program.is_none() && config.image.is_none()
 }
@@ -122,14 +123,15 @@ fn first(system: &System, config: &RunConfig) -> Result<Found> {
     let image = config.image.as_ref().or(system.node.image_name.as_ref());
     let name = match image {
         Some(image) => short_name(image),
-        // Only upgrades need it, and programs may be slow.
+        // Only upgrades need the version name, and running the program to get it may be slow.
         None if config.upgrade_to.is_empty() => String::new(),
         None => name_of_program(&system.node.command_words()[0], &system.version_args),
     };
     Ok(plain(&name))
 }
 
-/// The versions that the user names, or all others of the descriptor if only their faults are requested.
+/// The versions that the user names. If the user requests only upgrade faults, all later versions in the
+/// descriptor.
 fn targets(system: &System, config: &RunConfig, has_upgrades: bool) -> Vec<String> {
     if !config.upgrade_to.is_empty() || !has_upgrades || !is_declared(system, config) {
         return config.upgrade_to.clone();
@@ -140,7 +142,7 @@ fn targets(system: &System, config: &RunConfig, has_upgrades: bool) -> Vec<Strin
     names.skip(from + 1).collect()
 }
 
-/// Finds a version by a value of `--upgrade-to`: the name of one in the descriptor, an image or a program.
+/// Resolves a value of `--upgrade-to`: a version name from the descriptor, an image or a program.
 fn resolve(typed: &str, found: &[Found], system: &System, config: &RunConfig) -> Result<Found> {
     let (name, source) = match typed.split_once('=') {
         Some((name, source)) if !name.contains('/') => (Some(name), source),
@@ -152,7 +154,7 @@ fn resolve(typed: &str, found: &[Found], system: &System, config: &RunConfig) ->
     if let Some(recipe) = declared(system, source) {
         return Ok(Found {
             version: system.node.in_version(recipe),
-            // The user's image, unless the version has its own.
+            // The user's image, unless the version specifies an image.
             image: config.image.clone().filter(|_| recipe.image.is_none()),
             typed: source.to_owned(),
         });
@@ -194,8 +196,8 @@ fn resolve(typed: &str, found: &[Found], system: &System, config: &RunConfig) ->
     })
 }
 
-/// Finds the program of a version: a path, a name on the PATH, or there the current program's name followed by
-/// the version, as in `etcd-3.5`.
+/// Finds the program of a version: a path, a name on the PATH, or the current program's name with the version
+/// as a suffix, as in `etcd-3.5`.
 fn find_program(node: &NodeRecipe, source: &str) -> Result<String> {
     let is_here = source.contains('/') || Path::new(source).is_file();
     if is_here || find_on_path(Path::new(source)).is_some() {
@@ -211,7 +213,8 @@ fn find_program(node: &NodeRecipe, source: &str) -> Result<String> {
     bail!("{}, or the path of a program", unknown_version(node, source))
 }
 
-/// The image that a text means beside the current one: a version alone is another tag of that.
+/// Resolves an image name relative to the current image: a bare version is another tag of the same
+/// repository.
 fn with_tag(current: &str, source: &str) -> String {
     let digits = source.strip_prefix('v').unwrap_or(source);
     let is_version = digits.starts_with(|c: char| c.is_ascii_digit()) && !source.contains(['/', ':', '@']);
@@ -233,7 +236,7 @@ fn name_of_program(program: &str, version_args: &[String]) -> String {
     version.map_or_else(|| short_name(program), str::to_owned)
 }
 
-/// What a program prints, if it succeeds in time.
+/// The stdout of a program, if it succeeds in time.
 fn output(program: &str, arguments: &[String]) -> Option<String> {
     let mut command = Command::new(program);
     command
@@ -272,7 +275,7 @@ fn first_version(text: &str) -> Option<&str> {
         .filter(|word| check_version_name(word).is_ok())
 }
 
-/// What tells a program or an image from others of its kind: the name of its file, or its tag.
+/// A short name for a program or an image: the file name, or the tag.
 fn short_name(source: &str) -> String {
     let name = source.split_once("@sha256:").map_or(source, |(name, _)| name);
     let last = name.rsplit('/').next().unwrap_or(name);
@@ -306,7 +309,7 @@ fn check_steps(system: &System, path: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Lets nodes find their data where their first version had it.
+/// Gives a later version the volumes of the first version, so that nodes find their data.
 fn keep_volumes(first: &NodeRecipe, next: &mut NodeRecipe) {
     for (first, next) in first.differing().zip(next.differing_mut()) {
         keep_volumes(first, next);

@@ -37,7 +37,7 @@ impl Workload for BankWorkload {
         BANK..=BANK
     }
 
-    /// A read, which tells the total before the first transfer.
+    /// A read, which establishes the total before the first transfer.
     fn setup_ops(&self) -> Vec<PlannedOperation> {
         vec![read(BANK)]
     }

@@ -5,14 +5,14 @@ use anyhow::{Context, Result, bail};
 use checker::Model;
 use descriptor::{KeyPlace, Operations, System, Values, WATCH_ALL, suggest};
 
-/// Workloads without functions of their own, and those whose functions they use.
+/// Workloads that define no functions, each paired with the workload whose functions it uses.
 const BORROWERS: [(&str, &str); 3] = [
     ("jobs", "lock"),
     ("fenced-jobs", "fenced-lock"),
     ("long-fork", "rw-register"),
 ];
 
-/// The section of the descriptor that has the functions of a workload: that of its name, or that of
+/// The descriptor section with the functions of a workload. It is named after the workload itself, or after
 /// the workload whose functions it uses, with the same variant.
 pub fn section(workload: &str) -> String {
     let (name, variant) = match workload.split_once('/') {
@@ -24,12 +24,12 @@ pub fn section(workload: &str) -> String {
 }
 
 pub struct Chosen {
-    /// Its name, which may have a variant: `register/stale`.
+    /// The workload's name, which may have a variant: `register/stale`.
     pub name: String,
-    /// The section of the descriptor with its functions; see [`section`].
+    /// The descriptor section with the workload's functions; see [`section`].
     pub section: String,
     pub kind: &'static Kind,
-    /// Its functions in the system's protocol.
+    /// The functions in the system's protocol.
     pub operations: Operations,
     /// For decrees: the values that clients propose.
     pub values: Values,
@@ -61,7 +61,7 @@ impl Chosen {
         }
     }
 
-    /// Whether its clients hold locks.
+    /// Whether the clients hold locks.
     pub fn has_locks(&self) -> bool {
         let name = self.section.split('/').next();
         matches!(name, Some("lock" | "fenced-lock"))
@@ -113,7 +113,7 @@ pub fn choose(system_name: &str, requested: Option<&str>, system: &System) -> Re
             ),
         })?;
     let described = Kind::find(&section).unwrap_or(kind);
-    // All problems at once, so that they can be solved at once.
+    // Report all problems together, so that the user can fix them in one go.
     let missing = described
         .functions
         .iter()

@@ -1,4 +1,5 @@
-//! The decree workload for a system with its own kind of values, or without a read that shows every decision.
+//! The decree workload for a system with a custom kind of values, or without a read that shows every
+//! decision.
 
 use super::{Argument, FinalOps, PlannedOperation, Workload};
 use descriptor::Values;
@@ -25,7 +26,7 @@ impl Decrees {
         }
     }
 
-    /// A read, or a proposal if only that returns the decision for certain.
+    /// A read, or a proposal if only proposals reliably return the decision.
     fn reliable(&self, read: PlannedOperation) -> PlannedOperation {
         match self.has_read && !self.reads_may_lag {
             true => read,

@@ -1,7 +1,7 @@
-//! Registers that are written in transactions conditional on *all* keys. The system has to read a
-//! thousand keys before it writes one, which gives races between the two time to happen.
+//! Registers that are written in transactions conditional on *all* keys. The system has to read a thousand
+//! keys before it writes one, which widens the window for races between the reads and the write.
 //!
-//! Each of the thousand is written once, before the first fault. The other keys are used as in
+//! Each of the thousand guard keys is written once, before the first fault. The other keys are used as in
 //! `register`.
 
 use super::mixed::Mixed;
@@ -12,7 +12,7 @@ use std::ops::RangeInclusive;
 /// Number of keys that exist from the beginning.
 const GUARDS: u64 = 1000;
 
-/// A workload for plain registers, whose keys and values this one shifts.
+/// Wraps a plain register workload, and shifts its keys and values past the guard keys.
 pub struct GuardedWorkload(pub Mixed);
 
 impl Workload for GuardedWorkload {
@@ -38,7 +38,7 @@ impl Workload for GuardedWorkload {
     }
 }
 
-/// The same operation on a key, and with a value, that the setup does not use.
+/// The same operation with a key and a value that the setup does not use.
 fn shifted(operation: PlannedOperation) -> PlannedOperation {
     PlannedOperation {
         key: operation.key + GUARDS,

@@ -1,7 +1,7 @@
-//! Jobs: additions to a shared number under a lock of the system. They show what a lock is worth to
-//! its users: two jobs at once lose an addition.
+//! Jobs: additions to a shared counter under a lock of the system. They show whether a lock protects its
+//! users: two concurrent jobs lose an addition.
 //!
-//! Jobs have no functions in a descriptor; they use those of its lock. `client/job.rs` does them.
+//! Jobs have no functions in a descriptor; they use the functions of its lock. `client/job.rs` executes them.
 
 use super::mixed::Mixed;
 use super::{Kind, recipes};
@@ -9,7 +9,7 @@ use checker::Model;
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Time that a job works, unless `--hold` says otherwise.
+/// Default time that a job works while holding the lock; `--hold` overrides it.
 pub const WORK: Duration = Duration::from_millis(20);
 
 const PLAIN_JOBS: Kind = Kind {

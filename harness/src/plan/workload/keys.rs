@@ -1,20 +1,18 @@
 //! The key of each operation, and which operations start together.
 //!
-//! A few keys are open at a time; together they are a *generation*. Operations start in *bursts*:
-//! several at once on one key. In a large burst, clients meet in the middle of an update. A burst
-//! of one leaves a value that some nodes may not have heard of yet. Each open key gets a single
-//! operation and two large bursts, in random order and mixed with those of the other open keys.
-//! Then the next generation opens.
+//! A few keys are open at a time; together they are a *generation*. Operations start in *bursts*: several at
+//! once on one key. In a large burst, clients race in the middle of an update. A burst of one leaves a value
+//! that some nodes may not have received yet. Each open key gets a single operation and two large bursts, in
+//! random order and interleaved with the bursts of the other open keys. Then the next generation opens.
 //!
-//! One operation in five returns to an earlier key. Keys of the last ten are as likely as those of
-//! the last hundred or thousand: operations soon touch again what a fault left half done, and check
-//! that old data is still there.
+//! One operation in five returns to an earlier key. The age of that key is log-uniform, so operations both
+//! revisit updates that a fault just left half done, and check that old data is still there.
 
 use rand::RngExt;
 use rand::seq::SliceRandom;
 use rand_chacha::ChaCha8Rng;
 
-/// Number of operations on an open key that are a burst of their own.
+/// Number of operations on an open key that run alone, as a burst of one.
 const SINGLE_OPS: u64 = 1;
 /// Share of operations that return to an earlier key.
 const REVISITS: f64 = 0.2;

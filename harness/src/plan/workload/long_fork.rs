@@ -1,8 +1,7 @@
-//! Single writes to the registers of a group, and reads of the whole group, as in Jepsen's
-//! `long-fork`. Two reads that disagree on the order of two writes are a long fork, which snapshot
-//! isolation forbids.
+//! Single writes to the registers of a group, and reads of the whole group, as in Jepsen's `long-fork`. Two
+//! reads that disagree on the order of two writes are a long fork, which snapshot isolation forbids.
 //!
-//! The transactions are those of `rw-register`, whose functions in the descriptor they use.
+//! The transactions use the descriptor's `rw-register` functions.
 
 use super::transactions::{read_step, transaction};
 use super::{FinalOps, Kind, PlannedOperation, Workload, operation_rng};
@@ -69,7 +68,7 @@ impl Workload for LongForkWorkload {
         FinalOps::once(read_group(group))
     }
 
-    /// None: the registers of earlier groups do not change any more.
+    /// There is no read-only operation, because the registers of earlier groups no longer change.
     fn read_only(&self, _: u64) -> Option<PlannedOperation> {
         None
     }
@@ -82,8 +81,8 @@ mod tests {
     use isolation::{DataType, Level, Verdict};
     use rand::SeedableRng;
 
-    /// The transactions of a group, one after another. Each read sees the writes that `is_seen` accepts
-    /// for its index among the reads.
+    /// Checks the transactions of a group, executed sequentially. Each read sees the writes that `is_seen`
+    /// accepts for its index among the reads.
     fn check(is_seen: &dyn Fn(usize, u64) -> bool) -> isolation::Report {
         let workload = LongForkWorkload(ChaCha8Rng::seed_from_u64(5));
         let (mut writes, mut reads) = (Vec::new(), Vec::new());

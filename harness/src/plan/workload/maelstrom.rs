@@ -1,6 +1,6 @@
-//! Maelstrom's workloads, as far as there is a checker for them.
+//! The Maelstrom workloads for which there is a checker.
 //!
-//! Only lin-kv uses many objects. The others use one for all operations, as in Maelstrom.
+//! Only lin-kv uses many objects. The others use one object for all operations, as in Maelstrom.
 //!
 //! Read next: `logs` for kafka, `workload::transactions` for transactions.
 
@@ -19,7 +19,7 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 const ONLY_KEY: u64 = 1;
-/// Share of reads. As in Maelstrom it is a half: its figures are per operation.
+/// Share of reads. It is half, as in Maelstrom, whose statistics are per operation.
 const READS: f64 = 0.5;
 /// Maximum amount of one addition to a counter.
 const AMOUNT_MAX: i64 = 5;

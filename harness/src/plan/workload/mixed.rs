@@ -1,14 +1,13 @@
-//! Workloads that draw each operation independently: first the key, then a function and its
-//! argument.
+//! Workloads that draw each operation independently: first the key, then a function and its argument.
 //!
-//! This file has what they share; `recipes` has what each of them draws.
+//! This file has the shared logic; `recipes` defines the operations of each workload.
 
 use super::keys::Keys;
 use super::{Argument, FinalOps, PlannedOperation, Workload, operation_rng};
 use rand_chacha::ChaCha8Rng;
 use std::ops::RangeInclusive;
 
-/// The part in which the workloads differ.
+/// The parameters that distinguish these workloads.
 #[derive(Clone)]
 pub struct Recipe {
     /// Draws the function and the argument of an operation by its number, from 0.
@@ -16,7 +15,7 @@ pub struct Recipe {
     pub single_key: bool,
     /// Function and argument of [`Workload::probe`].
     pub probe: (&'static str, Argument),
-    /// Whether each client probes an unused key of its own.
+    /// Whether each client probes a separate, unused key.
     pub probes_unused_key: bool,
     pub final_ops: fn(u64) -> FinalOps,
 }
@@ -39,7 +38,7 @@ impl Mixed {
     /// Draws a function and its argument up to `draws` times, until `accepts` returns true.
     fn draw(&self, number: u64, draws: usize, accepts: fn(&str) -> bool) -> Option<PlannedOperation> {
         let mut rng = operation_rng(&self.rng, number);
-        // Drawn in any case, so that the other random numbers do not depend on the recipe.
+        // Always drawn, so that the other random numbers do not depend on the recipe.
         let key = self.keys.pick(number, &mut rng);
         let mut drawn = (0..draws).map(|_| (self.recipe.draw)(&mut rng, number));
         let (f, argument) = drawn.find(|(f, _)| accepts(f))?;

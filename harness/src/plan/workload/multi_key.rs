@@ -17,8 +17,8 @@ pub struct MultiKeyWorkload {
 }
 
 impl Workload for MultiKeyWorkload {
-    /// Reads or writes two or three registers. Each occurs once, because systems differ in whether
-    /// a transaction sees its own writes.
+    /// Reads or writes two or three registers. Each register occurs once, because systems differ in whether a
+    /// transaction sees its own writes.
     fn operation(&self, number: u64) -> PlannedOperation {
         let mut rng = operation_rng(&self.rng, number);
         let key = self.keys.pick(number, &mut rng);

@@ -1,13 +1,13 @@
 //! The keys of transactions. A few are open at a time, and each is replaced after a while.
 //!
-//! Every open key has a slot. The first slots get most of the steps, and the number of writes before
-//! a key is replaced differs from slot to slot. So some keys are hot and others rarely used, and both
-//! kinds have short lives and long ones.
+//! Every open key has a slot. The first slots get most of the steps, and the number of writes before a key is
+//! replaced differs from slot to slot. As a result, some keys are hot and others cold, and both kinds can be
+//! short-lived or long-lived.
 
 use rand::RngExt;
 use rand_chacha::ChaCha8Rng;
 
-/// Minimum number of writes to a key, if the maximum allows as many.
+/// Minimum number of writes to a key, unless the maximum is lower.
 const WRITES_MIN: u64 = 4;
 
 /// The keys in use at any time of a run. They are numbered from 1.
@@ -15,7 +15,7 @@ const WRITES_MIN: u64 = 4;
 pub struct OpenKeys {
     /// Number of slots.
     count: u64,
-    /// About the number of writes to the keys with the longest lives.
+    /// Approximate number of writes to the longest-lived keys.
     writes_max: u64,
     /// Maximum number of steps in a transaction. Half of the steps are writes.
     steps_max: u64,
@@ -32,14 +32,14 @@ impl OpenKeys {
 
     /// Draws an open key for a step of an operation.
     pub fn pick(&self, operation: u64, rng: &mut ChaCha8Rng) -> u64 {
-        // The smaller one of two numbers prefers the first slots.
+        // The minimum of two random numbers favours the first slots.
         let slot = rng
             .random_range(0..self.count)
             .min(rng.random_range(0..self.count));
         self.key(slot, operation / self.lifetime(slot))
     }
 
-    /// The keys that are open during an operation, of the busiest slots first.
+    /// The keys that are open during an operation, the busiest slot first.
     pub fn open(&self, operation: u64) -> impl Iterator<Item = u64> {
         (0..self.count).map(move |slot| self.key(slot, operation / self.lifetime(slot)))
     }
@@ -70,7 +70,7 @@ impl OpenKeys {
         generation * self.count + slot + 1
     }
 
-    /// Number of keys that a slot has had after some operations.
+    /// Number of keys that a slot has had after `operations` operations.
     fn generations(&self, slot: u64, operations: u64) -> u64 {
         operations.saturating_sub(1) / self.lifetime(slot) + 1
     }
@@ -78,7 +78,7 @@ impl OpenKeys {
     /// Number of operations after which a slot gets its next key.
     fn lifetime(&self, slot: u64) -> u64 {
         let writes = (self.writes_max >> (slot * 3 % 8)).max(WRITES_MIN.min(self.writes_max));
-        // Of `count` squared steps, the slot gets this number; see `pick`.
+        // Out of `count` squared steps, the slot gets this many; see `pick`.
         let share = 2 * (self.count - slot) - 1;
         // A transaction has (steps_max + 1) / 4 writes on average.
         (4 * self.count * self.count * writes).div_ceil((self.steps_max + 1) * share)

@@ -1,7 +1,7 @@
-//! Another share of reads than that of the workload: `--read-share`.
+//! `--read-share`: overrides a workload's share of reads.
 //!
-//! An operation that becomes a read or an update keeps its key, so the keys and bursts of the workload
-//! stay as they are. For `txn` and `rw-register`, `transactions` draws the steps with the share instead.
+//! An operation that becomes a read or an update keeps its key, so the keys and bursts of the workload are
+//! unchanged. For `txn` and `rw-register`, `transactions` applies the share to the steps instead.
 
 use super::{FinalOps, PlannedOperation, Workload, operation_rng};
 use nemesis::random::stream;
@@ -20,7 +20,7 @@ pub struct ReadShare {
 }
 
 impl ReadShare {
-    /// Changes the share of reads to `share`, from 0 to 1. Without reads, the workload stays as it is.
+    /// Changes the share of reads to `share`, from 0 to 1. A workload without reads is unchanged.
     pub fn new(workload: Arc<dyn Workload>, seed: u64, share: f64) -> ReadShare {
         let rng = stream(seed, STREAM_READS);
         ReadShare { workload, rng, share }

@@ -1,8 +1,7 @@
-//! Functions, arguments, probes and final operations of each [`Mixed`](super::mixed::Mixed)
-//! workload.
+//! Functions, arguments, probes and final operations of each [`Mixed`](super::mixed::Mixed) workload.
 //!
-//! Every value is proposed or written once, and every element added once. So a result identifies
-//! the operation that it comes from.
+//! Every value is proposed or written once, and every element is added once, so a result identifies the
+//! operation that it comes from.
 
 use super::mixed::Recipe;
 use super::{Argument, FinalOps, PlannedOperation, Repeat, read};
@@ -81,26 +80,26 @@ pub fn counter() -> Recipe {
     }
 }
 
-/// Acquires. The client turns one into a release if it holds a lock.
+/// Acquire operations. A client that holds a lock turns its next acquire into a release.
 pub fn lock() -> Recipe {
     Recipe {
         draw: |_, _| ("acquire", Argument::Owner),
         single_key: false,
-        // A lock in use may be held, and then its node is right to refuse.
+        // A lock in use may be held, and a node would then correctly refuse the probe.
         probe: ("acquire", Argument::Owner),
         probes_unused_key: true,
         final_ops: |key| final_ops(key, "acquire", Argument::Owner, Repeat::Once),
     }
 }
 
-/// Jobs under a lock, each of which adds one, and reads of the number.
+/// Jobs that each add one under a lock, and reads of the counter.
 pub fn jobs() -> Recipe {
     Recipe {
         draw: |rng, _| match rng.random_bool(0.8) {
             true => ("add", Argument::Fixed(json!(1))),
             false => ("read", Argument::NONE),
         },
-        // A read needs no node.
+        // A read does not contact a node, so it cannot serve as a probe.
         probe: ("add", Argument::Fixed(json!(1))),
         probes_unused_key: true,
         ..reads()
@@ -118,7 +117,7 @@ pub fn unique_ids() -> Recipe {
     }
 }
 
-/// Base for objects that a read returns as a whole.
+/// The base recipe for objects that a read returns as a whole.
 fn reads() -> Recipe {
     Recipe {
         draw: |_: &mut ChaCha8Rng, _| ("read", Argument::NONE),

@@ -1,7 +1,7 @@
-//! Sets: additions of unique elements and reads of the whole set. If the system has `contains` or
-//! `remove`, some operations ask for a single element, and a few remove one.
+//! Sets: additions of unique elements and reads of the whole set. If the system has `contains` or `remove`,
+//! some operations query a single element, and a few remove one.
 //!
-//! Removals are rare because an element that a client tried to remove can no longer count as lost.
+//! Removals are rare, because an element that a client tried to remove can no longer count as lost.
 
 use super::keys::Keys;
 use super::{Argument, PlannedOperation, Workload, operation_rng, read};
@@ -10,9 +10,9 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::json;
 use std::ops::RangeInclusive;
 
-/// Number of additions in ten operations.
+/// Number of additions per ten operations.
 const ADDS: u32 = 5;
-/// Number of `contains` and `remove` in ten operations.
+/// Number of `contains` and `remove` operations per ten operations.
 const SINGLE_ELEMENT_OPS: u32 = 2;
 /// Number of earlier operations among which to look for an element of the set.
 const LOOK_BACK: u64 = 24;
@@ -37,8 +37,8 @@ impl SetWorkload {
         }
     }
 
-    /// Draws the key of an operation, and a number below 10 that selects its function. Returns the
-    /// rest of its random numbers too.
+    /// Draws the key of an operation, and a number below 10 that selects its function. Also returns the
+    /// operation's generator, for further draws.
     fn draw(&self, number: u64) -> (u64, u32, ChaCha8Rng) {
         let mut rng = operation_rng(&self.rng, number);
         let key = self.keys.pick(number, &mut rng);

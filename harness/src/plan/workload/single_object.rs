@@ -1,6 +1,6 @@
 //! Workloads for a system whose requests contain no key, such as a single-decree Paxos server.
 //!
-//! Such a system has one object. With several keys in the history, the checker would take it for several
+//! Such a system has one object. With several keys in the history, the checker would treat it as several
 //! objects, each of which returns values that were written to another.
 
 use super::{FinalOps, PlannedOperation, Workload};
@@ -10,7 +10,7 @@ use std::sync::Arc;
 /// Key of the object in the history.
 const KEY: u64 = super::LASTING_KEY;
 
-/// Another workload, with all its operations on one object.
+/// Wraps another workload, and moves all its operations to one object.
 pub struct SingleObject(pub Arc<dyn Workload>);
 
 fn on_the_object(operation: PlannedOperation) -> PlannedOperation {

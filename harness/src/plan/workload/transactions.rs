@@ -1,8 +1,8 @@
-//! Transactions of reads and updates on several lists or registers, for the checker of isolation
-//! levels. All keys belong to one object, the store.
+//! Transactions of reads and updates on several lists or registers, for the isolation checker. All keys
+//! belong to one object, the store.
 //!
-//! Every value is written once. A read of a list shows the order of all appends. A register only
-//! shows its last write, so each write to one follows a read: then its predecessor is known too.
+//! Every value is written once. A read of a list shows the order of all appends. A register shows only its
+//! last write, so each register write is preceded by a read, which reveals the overwritten value.
 //!
 //! Read next: `open_keys` for the keys.
 
@@ -17,9 +17,9 @@ use serde_json::{Value, json};
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// The object.
+/// The key of the only object.
 const STORE: u64 = 1;
-/// Number of operations that start together. They meet on the same keys.
+/// Number of operations that start together and contend for the same keys.
 const BURST: u64 = 8;
 /// Maximum number of keys in a transaction that only reads.
 const READS_MAX: u64 = 16;
@@ -62,7 +62,7 @@ impl TransactionWorkload {
             let can_update = |key: u64| self.limits.rewrites || !has(update, key);
             let mut is_update = rng.random_bool(update_share);
             if is_update && !can_update(key) {
-                // A read instead would change a requested share, so another key is updated.
+                // Reading instead would change a requested share of reads, so update another key.
                 let find_other = |_| self.keys.open(number).find(|other| can_update(*other));
                 let other = self.limits.read_share.and_then(find_other);
                 (key, is_update) = (other.unwrap_or(key), other.is_some());
@@ -102,7 +102,7 @@ impl Workload for TransactionWorkload {
         transaction(self.steps(number))
     }
 
-    /// After each burst, one operation starts alone. It has to see all of them.
+    /// After each burst, one operation starts alone. It must see the effects of the whole burst.
     fn burst_ending_at(&self, number: u64) -> Option<u64> {
         match number % (BURST + 1) {
             0 => Some(1),
@@ -111,7 +111,8 @@ impl Workload for TransactionWorkload {
         }
     }
 
-    /// The store, and further numbers for as many final transactions as it takes to read all keys.
+    /// The numbers of the final transactions, as many as it takes to read all keys. The first equals the key
+    /// of the store.
     fn keys(&self, operations: u64) -> RangeInclusive<u64> {
         let used = self.used.fetch_max(operations, Ordering::Relaxed).max(operations);
         STORE..=self.keys.batches(READS_MAX, used)
@@ -157,8 +158,8 @@ mod tests {
         }
     }
 
-    /// Executes the operations of a run one after another, and the final ones. `apply` returns the
-    /// new content of a key: what was there, and the new value.
+    /// Executes the operations of a run sequentially, followed by the final operations. `apply` computes the
+    /// new content of a key from its old content and the written value.
     fn execute(name: &str, apply: &dyn Fn(&Value, &Value) -> Value) -> isolation::Report {
         let workload = make(name, TransactionLimits::default());
         let mut operations: Vec<_> = (0..2_000).map(|number| workload.operation(number)).collect();
@@ -210,7 +211,7 @@ mod tests {
             execute("rw-register", &|_, new| new.clone()).verdict,
             Verdict::Holds
         );
-        // The final operations alone read what the last ones wrote.
+        // Only the final operations read the last writes.
         for number in [700, 1_990] {
             let lost = value_written_from("txn", number);
             let lossy_append = |list: &Value, element: &Value| match *element == lost {

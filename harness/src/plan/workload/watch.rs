@@ -11,9 +11,9 @@ use std::ops::RangeInclusive;
 
 /// A key that changes during the whole run, for systems whose clients can only watch a single key.
 pub const LASTING_KEY: u64 = 1;
-/// Share of its changes.
+/// Share of the operations that use the lasting key.
 const LASTING: f64 = 0.25;
-/// Number of compactions in a thousand operations.
+/// Number of compactions per thousand operations.
 const COMPACTIONS: u32 = 10;
 
 pub struct WatchWorkload {
@@ -57,7 +57,8 @@ impl Workload for WatchWorkload {
         let choice = rng.random_range(0..1_000);
         let operation = match choice {
             _ if choice < COMPACTIONS && self.has_compaction => {
-                // Of a key that was deleted, nothing stays.
+                // Half of the compactions are at a deletion, because compaction removes a deleted key
+                // entirely.
                 let is_deletion = choice % 2 == 0;
                 return PlannedOperation::new(key, "compact", Argument::Revision { is_deletion });
             }

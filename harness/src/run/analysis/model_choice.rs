@@ -8,8 +8,8 @@ use history::{History, Operation, Outcome};
 use isolation::DataType;
 use results::text::visible;
 
-/// The model for a history of transactions without a header. `None` if the operations are others, or
-/// write the same value to a register twice.
+/// The model for a history of transactions without a header. `None` if the operations are not transactions,
+/// or write the same value to a register twice.
 pub fn of_transactions(history: &History) -> Option<Model> {
     match isolation::data_type(history)? {
         DataType::Lists => Some(Model::ListAppend),
@@ -17,7 +17,7 @@ pub fn of_transactions(history: &History) -> Option<Model> {
     }
 }
 
-/// Checks that a history of counters that only grow never subtracts.
+/// Checks that a history of grow-only counters has no decrements.
 pub fn refuse_subtractions(history: &History) -> Result<()> {
     let subtracts = |operation: &&Operation| match history.function_name(operation) {
         _ if operation.outcome == Outcome::Fail => false,

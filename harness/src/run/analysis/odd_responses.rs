@@ -1,22 +1,22 @@
-//! Responses that do not fit the model. Nobody knows whether such an operation took effect, so its
-//! outcome counts as unknown, and one of them does not hide what all others show.
+//! Malformed responses, which do not fit the model. It is unknown whether such an operation took effect, so
+//! its outcome counts as unknown, and a single malformed response does not prevent checking the rest.
 //!
-//! In files of other tools, many such responses are rather a sign that the file was misread, which is an
-//! error. Runs record the outcomes as unknown themselves, but those of earlier versions did not.
+//! In files from other tools, many malformed responses more likely mean that the file was misread, which is
+//! an error. Current runs record these outcomes as unknown themselves, but runs of earlier versions did not.
 
 use checker::{MalformedResponse, Model, Settings};
 use history::History;
 use results::text::count;
 
-/// In files of other tools, at most one in so many responses to a function may not fit.
+/// In files from other tools, at most one in this many responses to a function may be malformed.
 const ONE_IN: usize = 10;
-/// Number of lines that a remark names.
+/// Maximum number of line numbers in a remark.
 const LINES_MAX: usize = 5;
 
-/// Makes the outcomes of these operations unknown. Returns a remark with their lines, or `None` if there
-/// are none or too many of them.
+/// Changes the outcomes of operations with malformed responses to unknown. Returns a remark with their lines,
+/// or `None` if there are none or too many.
 pub fn set_aside(history: &mut History, model: Model, settings: &Settings) -> Option<String> {
-    // Other problems remain, and so does the error.
+    // If the history has other problems too, the caller reports the original error.
     let odd = settings.malformed_responses(history, model).ok()?;
     let problem = odd.first()?.problem;
     if history.header.is_none() && !are_few(history, &odd) {
@@ -55,8 +55,8 @@ pub fn unchecked(history: &History, model: Model) -> Option<String> {
     })
 }
 
-/// The models without anomalies that have all operations of a history, if a few responses are set
-/// aside.
+/// The models without anomalies that support all operations of a history, once a few malformed responses are
+/// ignored.
 pub fn fitting(history: &History) -> Vec<Model> {
     let fits = |model: &Model| {
         let mut history = history.clone();
@@ -66,7 +66,7 @@ pub fn fitting(history: &History) -> Vec<Model> {
     Model::ALL.into_iter().filter(fits).collect()
 }
 
-/// Whether the other responses to the same functions are many more.
+/// Whether the malformed responses are a small fraction of the responses to each function.
 fn are_few(history: &History, odd: &[MalformedResponse]) -> bool {
     let mut counts = vec![(0, 0); history.functions.len()];
     for operation in &history.operations {
@@ -96,7 +96,7 @@ mod tests {
     use super::*;
     use checker::Verdict;
 
-    /// A set with so many right reads, and one that returned a text.
+    /// A set history with `right` correct reads, and one read that returned a string.
     fn history(right: usize, header: &str) -> History {
         let mut lines = header.to_owned();
         let mut add = |f: &str, argument: &str, result: &str| {

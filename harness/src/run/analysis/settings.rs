@@ -1,4 +1,4 @@
-//! What a history is checked against, and the limits of the check.
+//! The model and promises that a history is checked against, and the limits of the check.
 
 use crate::plan::config::{CHECKER_MEMORY, CHECKER_TIMEOUT, NamedModel, RunConfig};
 use checker::{Algorithm, Limits, Model, ShrinkBudget};
@@ -48,7 +48,7 @@ impl CheckSettings {
         }
     }
 
-    /// The limits in the `options` of a stored run. Defaults replace what is missing or malformed.
+    /// The limits in the `options` of a stored run. Missing or malformed values get their defaults.
     pub fn of_stored_run(options: &Map<String, Value>) -> CheckSettings {
         let duration = |key: &str| Duration::try_from_secs_f64(options.get(key)?.as_f64()?).ok();
         let memory = options.get("checker_memory_bytes").and_then(Value::as_u64);
@@ -69,7 +69,7 @@ impl CheckSettings {
         self.model.map(|named| named.model)
     }
 
-    /// The settings of the checker, without what depends on the history.
+    /// The checker settings that do not depend on the history.
     pub fn checker(&self) -> checker::Settings {
         let mut settings = checker::Settings::default();
         settings.limits = Limits {

@@ -1,5 +1,5 @@
-//! The messages that queues have confirmed and nobody has received: what is still to come at the end
-//! of a run.
+//! The backlog: messages that queues have acknowledged but that no client has received yet. The final
+//! operations wait for them.
 
 use crate::process::mutex::lock;
 use history::EventType;
@@ -12,15 +12,15 @@ use std::sync::Mutex;
 pub struct Backlog(Mutex<BTreeMap<u64, HashSet<u64>>>);
 
 impl Backlog {
-    /// Notes that an operation begins. A message may be received before its sender knows that it was
-    /// confirmed.
+    /// Records the start of an operation. A message is added now, because it may be received before its
+    /// sender gets the acknowledgement.
     pub(super) fn begin(&self, f: &str, key: u64, argument: &Value) {
         if let ("enqueue", Some(message)) = (f, argument.as_u64()) {
             lock(&self.0).entry(key).or_default().insert(message);
         }
     }
 
-    /// Notes the end of an operation. `value` is its argument, or the result.
+    /// Records the end of an operation. `value` is the argument of an enqueue, or the result of a dequeue.
     pub(super) fn complete(&self, f: &str, key: u64, kind: EventType, value: &Value) {
         let is_gone = match f {
             "enqueue" => kind != EventType::Ok,
@@ -39,17 +39,17 @@ impl Backlog {
         }
     }
 
-    /// Keys of the queues with such messages.
+    /// Keys of the queues with undelivered messages.
     pub fn keys(&self) -> Vec<u64> {
         lock(&self.0).keys().copied().collect()
     }
 
-    /// Number of such messages in one queue.
+    /// Number of undelivered messages in one queue.
     pub fn count_of(&self, key: u64) -> usize {
         lock(&self.0).get(&key).map_or(0, HashSet::len)
     }
 
-    /// Number of all such messages.
+    /// Total number of undelivered messages.
     pub fn count(&self) -> usize {
         lock(&self.0).values().map(HashSet::len).sum()
     }
@@ -74,7 +74,7 @@ mod tests {
         backlog.complete("dequeue", 2, EventType::Ok, &json!(3));
         backlog.complete("dequeue", 1, EventType::Ok, &Value::Null);
         assert_eq!((backlog.count_of(1), backlog.keys()), (1, vec![1]));
-        // The receiver may be faster than the confirmation.
+        // The message may be received before the enqueue is acknowledged.
         backlog.begin("enqueue", 2, &json!(4));
         backlog.complete("dequeue", 2, EventType::Ok, &json!(4));
         backlog.complete("enqueue", 2, EventType::Ok, &json!(4));

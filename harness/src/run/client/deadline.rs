@@ -1,18 +1,18 @@
-//! The time limits of an operation, and its outcome when one of them passes.
+//! The deadlines of an operation, and its outcome when a deadline passes.
 
 use super::{Failure, Outcome};
 use std::time::Duration;
 use tokio::time::{Instant, timeout_at};
 
-/// The times by which the connection of an operation must be open, and by which it must have its answer.
-/// The connection gets half of the time. This separates a failed connection (no effect) from a lost request
-/// (outcome unknown).
+/// The deadlines for an operation's connection and for its response. Connecting gets half of the time. This
+/// separates a failed connection (no effect) from a lost request (outcome unknown).
 pub(super) fn deadlines(timeout: Duration) -> (Instant, Instant) {
     let deadline = Instant::now() + timeout;
     (deadline - timeout / 2, deadline)
 }
 
-/// Waits for a connection. Without one, no byte of the request has left, so it cannot have had an effect.
+/// Waits for a connection. Without a connection, no byte of the request was sent, so it cannot have had an
+/// effect.
 pub(super) async fn connected_by<T, E: std::error::Error + 'static>(
     deadline: Instant,
     connecting: impl Future<Output = Result<T, E>>,
@@ -25,7 +25,7 @@ pub(super) async fn connected_by<T, E: std::error::Error + 'static>(
     }
 }
 
-/// Waits for the answer to a request. Without one, the request may still take effect.
+/// Waits for the response to a request. Without a response, the request may still take effect.
 pub(super) async fn answered_by<T>(deadline: Instant, answer: impl Future<Output = T>) -> Result<T, Outcome> {
     let answer = timeout_at(deadline, answer).await;
     answer.map_err(|_| Outcome::unknown("timed out").caused_by(Failure::TimedOut))

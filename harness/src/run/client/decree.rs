@@ -1,4 +1,4 @@
-//! Turns the results of operations on decrees into what the history records.
+//! Converts the results of operations on decrees to the form that the history records.
 
 use super::{Failure, Outcome};
 use crate::process::mutex::lock;
@@ -10,7 +10,7 @@ use std::collections::HashSet;
 use std::sync::Mutex;
 use tokio::sync::watch;
 
-/// What the clients of a run know about its decrees.
+/// The decree state shared by all clients of a run.
 #[derive(Default)]
 pub struct DecreeResults {
     pub values: Values,
@@ -24,10 +24,10 @@ pub struct DecreeResults {
 struct Rounds {
     /// The values of the current round.
     current: HashSet<Value>,
-    /// Values of earlier rounds whose return shows that the reset has failed.
+    /// Values of earlier rounds. If a node returns one of them, the reset has failed.
     earlier: HashSet<Value>,
     ended: u64,
-    /// The first such value that was returned, and the node that returned it.
+    /// The first earlier value that was returned, and the node that returned it.
     survivor: Option<(Value, String)>,
 }
 
@@ -40,7 +40,7 @@ impl DecreeResults {
         }
     }
 
-    /// Notes a value of the current round, before it is proposed.
+    /// Registers a value of the current round, before it is proposed.
     pub fn will_propose(&self, value: &Value) {
         lock(&self.rounds).current.insert(value.clone());
     }
@@ -50,8 +50,8 @@ impl DecreeResults {
         self.ends.send_replace(());
     }
 
-    /// Begins the next round. Values from a list come back, so only those of the first round count as earlier, and only
-    /// in the second one.
+    /// Begins the next round. Values from a fixed list are reused, so only the first round's values count as
+    /// earlier values, and only during the second round.
     pub fn next_round(&self) {
         let mut rounds = lock(&self.rounds);
         let current = std::mem::take(&mut rounds.current);
@@ -67,9 +67,9 @@ impl DecreeResults {
         lock(&self.rounds).survivor.clone()
     }
 
-    /// Waits until the current round ends. Without rounds, that is never.
+    /// Waits until the current round ends. In a run without rounds, this never completes.
     pub(super) async fn round_end(&self) {
-        // Fails only without a sender, which `self` keeps.
+        // Fails only if the sender is dropped, but `self` owns it.
         let _ = self.ends.subscribe().changed().await;
     }
 

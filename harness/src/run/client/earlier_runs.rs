@@ -1,21 +1,21 @@
-//! Keeps runs on the same cluster apart. A cluster that runs already may have the data of earlier runs,
-//! which would look like values from nowhere.
+//! Separates runs on the same cluster. An already running cluster may hold the data of earlier runs, which
+//! would look like values that were never written.
 //!
-//! Every run therefore has keys of its own there. The history has the usual small numbers: only the
-//! requests and the results of transactions contain the others.
+//! Every run therefore uses a separate key range on such a cluster. The history has the usual small numbers:
+//! only requests and transaction results contain the shifted keys.
 
 use serde_json::{Value, json};
 use std::borrow::Cow;
 use std::time::SystemTime;
 
-/// Number of keys in a second of the calendar. No run uses as many.
+/// Number of keys reserved per second of wall-clock time. No run uses keys that fast.
 const KEYS_PER_SECOND: u64 = 10_000;
 
-/// The difference between the keys in the history and those in the cluster.
+/// The offset between the keys in the history and the keys in the cluster.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct KeyShift {
     by: u64,
-    /// Whether the steps of transactions name keys.
+    /// Whether the steps of transactions contain keys.
     is_in_steps: bool,
 }
 
@@ -29,12 +29,12 @@ impl KeyShift {
         }
     }
 
-    /// The key in the cluster. Also keeps the numbers of requests apart.
+    /// The key in the cluster. Also used to shift request numbers.
     pub fn key(self, key: u64) -> u64 {
         key + self.by
     }
 
-    /// The argument with the keys in the cluster.
+    /// The argument with its keys translated for the cluster.
     pub fn argument(self, argument: &Value) -> Cow<'_, Value> {
         match self.changes_steps() {
             true => Cow::Owned(map_keys(argument, |key| key + self.by)),
@@ -42,10 +42,10 @@ impl KeyShift {
         }
     }
 
-    /// The result with the keys in the history.
+    /// The result with its keys translated back for the history.
     pub fn result(self, result: Value) -> Value {
         match self.changes_steps() {
-            // A key that was never asked for stays as it is, and makes the result unusable.
+            // A key that was never requested is left unchanged, and makes the result unusable.
             true => map_keys(&result, |key| key.checked_sub(self.by).unwrap_or(key)),
             false => result,
         }

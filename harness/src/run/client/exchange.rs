@@ -1,6 +1,6 @@
-//! What went over the wire for one operation, for `harness doctor SYSTEM`. Runs do not record it.
+//! The bytes sent and received for one operation, for `harness doctor SYSTEM`. Runs do not record them.
 //!
-//! The bytes are recorded unchanged. Whoever prints them has to escape them.
+//! The bytes are recorded unchanged. Code that prints them must escape them.
 
 use super::Failure;
 use crate::process::mutex::lock;
@@ -13,7 +13,7 @@ use std::sync::{Arc, Mutex};
 pub struct Exchange {
     /// Address of the request, if known: `10.0.0.1:7000`.
     pub address: Option<String>,
-    /// The request, also if there was no connection to send it on.
+    /// The request, even if there was no connection to send it on.
     pub sent: Vec<u8>,
     /// The response; empty if none arrived.
     pub received: Vec<u8>,
@@ -22,12 +22,12 @@ pub struct Exchange {
     pub rule: Option<MatchedRule>,
     /// Why there is no usable response.
     pub failure: Failure,
-    /// Set if only its `where` kept a rule with outcome ok from matching: the values of the response that
-    /// differ, by pointer.
+    /// Set if a rule with outcome ok failed to match only because of its `where`: the differing values of the
+    /// response, by JSON pointer.
     pub unmet_conditions: Option<Vec<(String, Value)>>,
 }
 
-/// Records the exchange of the current operation, if enabled. Values are only computed then.
+/// Records the exchange of the current operation, if enabled. Otherwise the values are not even computed.
 #[derive(Default)]
 pub(super) struct Tap {
     exchange: Option<Exchange>,
@@ -36,7 +36,7 @@ pub(super) struct Tap {
     inspected: Arc<Mutex<Vec<u8>>>,
 }
 
-/// Callback for every piece that is read from a connection.
+/// Callback for every chunk that is read from a connection.
 pub(super) type Inspector = Box<dyn FnMut(&[u8]) + Send>;
 
 impl Tap {

@@ -5,7 +5,7 @@ use std::io;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Failure {
-    /// The connection was refused or reset. With proxies, both mean that nothing listens.
+    /// The connection was refused or reset. With the proxy network, both mean that nothing listens.
     NotListening,
     /// The request was sent, and no response came in time.
     TimedOut,

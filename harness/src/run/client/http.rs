@@ -1,7 +1,7 @@
 //! Client connection over HTTP.
 //!
-//! A pool of connections would hide that a node has sent more answers than it got requests. This
-//! client has one connection for each address, and looks at what is left of it at its end.
+//! A connection pool would hide that a node has sent more responses than it got requests. This client has one
+//! connection for each address, and inspects the leftover bytes when a connection ends.
 
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{self, Tap};
@@ -24,21 +24,21 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, timeout, timeout_at};
 
-/// Maximum length of a response body. A longer one leaves the outcome unknown.
+/// Maximum length of a response body. A longer body leaves the outcome unknown.
 const BODY_BYTES_MAX: usize = 1 << 20;
-/// Time limit for the task of a connection that has ended.
+/// Time limit for the task of a closed connection to finish.
 const END_MAX: Duration = Duration::from_secs(1);
 
 /// At most one connection for each address, which is opened on demand and closed after any error.
 pub(super) struct HttpConnection {
     handle: ClientHandle,
-    /// Connections that can be used again, by host and port. Functions may have different ports.
+    /// Reusable connections, by address and port. Functions may use different ports.
     idle: HashMap<String, (OpenConnection, Usage)>,
 }
 
 pub(super) struct OpenConnection {
     pub requests: SendRequest<Full<Bytes>>,
-    /// Sends and receives. Returns the bytes that belong to no answer.
+    /// The task that drives the connection. It returns the leftover bytes that belong to no response.
     exchange: JoinHandle<Bytes>,
 }
 
@@ -50,7 +50,7 @@ impl HttpConnection {
         }
     }
 
-    /// Closes all connections, after waiting this long for extra answers.
+    /// Closes all connections, after waiting up to `wait` for extra responses.
     pub async fn close(&mut self, wait: Duration) {
         join_all(self.idle.drain().map(|(_, (open, usage))| open.end(usage, wait))).await;
     }
@@ -107,7 +107,7 @@ impl HttpConnection {
         Ok((connect(address, deadline).await?, Usage::new(&self.handle)))
     }
 
-    /// The open connection to an address, if it can be used again.
+    /// The open connection to an address, if it is reusable.
     async fn reuse(&mut self, address: &str, deadline: Instant) -> Option<(OpenConnection, Usage)> {
         let (mut open, usage) = self.idle.remove(address)?;
         if matches!(timeout_at(deadline, open.requests.ready()).await, Ok(Ok(()))) {
@@ -119,7 +119,8 @@ impl HttpConnection {
 }
 
 impl OpenConnection {
-    /// Closes it, and notes whether it had an extra answer. Waits at most this long for its end.
+    /// Closes the connection, and records whether it had an extra response. Waits at most `wait` for it to
+    /// end.
     async fn end(mut self, usage: Usage, wait: Duration) {
         let unasked = match timeout(wait, &mut self.exchange).await {
             Err(_) => Unsolicited::Nothing,
@@ -132,7 +133,7 @@ impl OpenConnection {
 
 impl Drop for OpenConnection {
     fn drop(&mut self) {
-        // Otherwise the connection would stay open until the node answers.
+        // Otherwise the connection would stay open until the node responds.
         self.exchange.abort();
     }
 }
@@ -169,7 +170,7 @@ pub(super) fn build(request: &HttpRequest) -> Result<Request<Full<Bytes>>, hyper
     let headers = built.headers_mut();
     headers.entry(ACCEPT).or_insert(HeaderValue::from_static("*/*"));
     if let Some(host) = url.as_ref().and_then(reqwest::Url::host_str) {
-        // A port that the URL need not name is missing here.
+        // `port` is `None` for the scheme's default port.
         let port = url.as_ref().and_then(reqwest::Url::port);
         let port = port.map(|port| format!(":{port}")).unwrap_or_default();
         let host = HeaderValue::from_str(&format!("{host}{port}"))?;
@@ -195,8 +196,8 @@ async fn read(response: Response<Incoming>, tap: &mut Tap) -> Result<(u16, Vec<u
     Ok((head.status.as_u16(), body))
 }
 
-/// Whether the bytes behind an answer begin another one. Some servers send an empty line or the text of
-/// an answer that must have none, and some announce with status 408 that they close an idle connection.
+/// Whether the bytes after a response begin another response. They may not: some servers send an empty line,
+/// or a body in a response that must have none, or status 408 to announce that they close an idle connection.
 fn is_answer(rest: &[u8]) -> bool {
     let rest = rest.trim_ascii_start();
     let is_timeout = rest.get(8..12) == Some(b" 408");
@@ -220,8 +221,8 @@ mod tests {
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;
 
-    /// A server that writes one text after each request. It closes a connection when its texts have been
-    /// written.
+    /// A server that writes one text after each request. It closes a connection after writing that
+    /// connection's texts.
     async fn serve(listener: TcpListener, connections: Vec<Vec<String>>) {
         for texts in connections {
             let (mut stream, _) = listener.accept().await.unwrap();
@@ -239,7 +240,7 @@ mod tests {
         format!("HTTP/1.1 200 OK\r\nContent-Length: {}\r\n\r\n{body}", body.len())
     }
 
-    /// The bodies of the answers to so many requests, and after each whether earlier answers may be wrong.
+    /// The response bodies of `count` requests, each with whether earlier responses were marked unreliable.
     async fn bodies(count: usize, connections: Vec<Vec<String>>) -> Vec<(String, bool)> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let request = HttpRequest {
@@ -270,7 +271,7 @@ mod tests {
 
     #[tokio::test]
     async fn an_extra_answer_shows_before_the_next_request() {
-        // The second request gets the first answer again.
+        // The second request gets the first response again.
         let shifted = vec![answer("1"), answer("1") + &answer("2")];
         let bodies = bodies(3, vec![shifted, vec![answer("3")]]).await;
         assert_eq!(bodies[..2], right(&["1", "1"]));

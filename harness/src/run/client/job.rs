@@ -1,9 +1,9 @@
-//! Jobs: a client adds one to a shared number under a lock, as users protect what only one of them
-//! may change at a time.
+//! Jobs: a client increments a shared counter under a lock, the way applications protect a resource that only
+//! one of them may change at a time.
 //!
-//! The numbers are in the memory of the harness, so they never fail. If two jobs run at once, one
-//! addition is lost, which the checker of counters finds. With fencing tokens, a resource refuses
-//! whoever comes with an older token than it has seen.
+//! The counters are in the harness's memory, so they never fail. If two jobs run concurrently, one increment
+//! is lost, which the counter checker detects. With fencing tokens, a resource rejects any token older than
+//! the newest that it has seen.
 
 use super::{Client, Outcome};
 use crate::process::mutex::lock;
@@ -14,12 +14,12 @@ use std::collections::HashMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-/// The shared numbers of a run, by key.
+/// The shared counters of a run, by key.
 pub struct Resources {
     numbers: Mutex<HashMap<u64, Resource>>,
     /// Whether jobs have fencing tokens.
     is_fenced: bool,
-    /// Time between the read of a number and its write.
+    /// Time between reading a counter and writing it.
     work: Duration,
 }
 
@@ -30,7 +30,7 @@ struct Resource {
 }
 
 impl Resources {
-    /// Creates numbers for jobs that take so long.
+    /// Creates the counters, for jobs that each take `work`.
     pub fn new(is_fenced: bool, work: Duration) -> Resources {
         Resources {
             numbers: Mutex::default(),
@@ -39,10 +39,10 @@ impl Resources {
         }
     }
 
-    /// Reads a number, after writing it if `write` is set.
+    /// Reads a counter, after writing it if `write` is set.
     ///
     /// # Errors
-    /// If the token is older than the newest one.
+    /// If the token is older than the newest token seen.
     fn access(&self, key: u64, token: Option<i64>, write: Option<u64>) -> Result<u64> {
         let mut numbers = lock(&self.numbers);
         let resource = numbers.entry(key).or_default();
@@ -58,8 +58,7 @@ impl Resources {
 }
 
 impl Client {
-    /// The outcome of a job whose client was killed. It is known, because the harness has the
-    /// number.
+    /// The outcome of a job whose client was killed. It is known, because the counter is in the harness.
     pub(super) fn killed_job(&self) -> Outcome {
         match self.has_job_written {
             true => Outcome::done(None),
@@ -67,7 +66,7 @@ impl Client {
         }
     }
 
-    /// Reads a shared number, or does a job.
+    /// Reads a shared counter, or runs a job.
     pub(super) async fn work(&mut self, resources: &Resources, f: &str, key: u64) -> Outcome {
         self.has_job_written = false;
         if f == "read" {
@@ -92,7 +91,7 @@ impl Client {
         result.map_or_else(Outcome::failed, |()| Outcome::done(None))
     }
 
-    /// Reads a number, works for a while, and writes the number one higher.
+    /// Reads a counter, works for a while, and writes the incremented value.
     async fn add_one(&mut self, resources: &Resources, key: u64, token: Option<&Value>) -> Result<()> {
         let token = match (resources.is_fenced, token.and_then(Value::as_i64)) {
             (false, _) => None,
@@ -107,7 +106,8 @@ impl Client {
         Ok(())
     }
 
-    /// Releases the lock of a job. A node that is down may have refused the first attempt.
+    /// Releases the lock of a job. Tries twice, because the first attempt may have failed at a node that was
+    /// down.
     async fn give_back(&mut self, key: u64, owner: &Value) {
         for _ in 0..2 {
             if self.open().await.is_err() {

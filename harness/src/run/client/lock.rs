@@ -1,5 +1,5 @@
-//! The lock that a client holds: it releases what it has acquired, before it acquires another one
-//! and before it ends.
+//! The lock that a client holds. A client releases its lock before it acquires another one, and before it
+//! ends.
 
 use super::{Client, Outcome, Request};
 use history::EventType;
@@ -13,7 +13,7 @@ const ATTEMPTS_MAX: usize = 2;
 pub(super) struct HeldLock {
     pub key: u64,
     pub owner: Value,
-    /// Whether its node has refused a release, for example because it was down.
+    /// Whether the node has refused a release, for example because it was down.
     was_refused: bool,
 }
 
@@ -33,19 +33,19 @@ impl Client {
         self.held_lock.is_some()
     }
 
-    /// Keeps the lock for a while. Time in which a fault stops the client does not count.
+    /// Holds the lock for `duration`. Time in which a fault pauses the client does not count.
     pub async fn keep_lock(&mut self, duration: Duration) {
         self.switch.sleep(duration).await;
     }
 
-    /// Releases the lock that this client holds or may hold, so that others can have it.
+    /// Releases the lock that this client holds or may hold, so that other clients can acquire it.
     pub async fn release_lock(&mut self) {
         for _ in 0..ATTEMPTS_MAX {
             if self.held_lock.is_none() {
                 return;
             }
             let opened = self.prepare().await;
-            // A client that was killed meanwhile holds none.
+            // A client that was killed in the meantime holds no lock.
             let Some(lock) = &self.held_lock else { return };
             let release = lock.release();
             self.carry_out(release, opened).await;
@@ -68,18 +68,18 @@ impl Client {
                     was_refused: false,
                 });
             }
-            // From here on the client does not use it any more.
+            // From now on, the client no longer counts as the holder.
             "release" => self.switch.release(),
             _ => {}
         }
     }
 
-    /// Notes the outcome of an operation on a lock.
+    /// Updates the held lock after an operation on it.
     pub(super) fn complete_lock(&mut self, f: &str, outcome: &Outcome) {
         match (f, outcome.kind, &mut self.held_lock) {
             ("acquire", EventType::Ok, _) => self.switch.hold(self.process),
             ("acquire", EventType::Fail, lock) => *lock = None,
-            // The lock would stay taken for the rest of the run.
+            // Retry the release once, or else the lock would stay held for the rest of the run.
             ("release", EventType::Fail, Some(lock)) if !outcome.is_expired && !lock.was_refused => {
                 lock.was_refused = true;
             }

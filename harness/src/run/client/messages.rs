@@ -1,4 +1,4 @@
-//! Client connection by messages of Maelstrom's protocol.
+//! Client connection over Maelstrom's message protocol.
 
 use super::Outcome;
 use cluster::network::Asking;
@@ -8,11 +8,11 @@ use protocols::maelstrom::{Consumer, Workload};
 use serde_json::{Map, Value};
 use std::time::Duration;
 
-/// A client with its own name on the network of messages.
+/// A client with a unique name on the message network.
 pub(super) struct MessageConnection {
     asking: Asking,
     timeout: Duration,
-    /// The logs that this client polls, in the workload kafka.
+    /// The logs that this client polls in the kafka workload.
     consumer: Consumer,
 }
 
@@ -37,7 +37,7 @@ impl MessageConnection {
         };
         let outcome = result.unwrap_or_else(|timed_out| timed_out);
         if outcome.kind == EventType::Info {
-            // As in Maelstrom, a new client continues, which has not assigned any logs to itself.
+            // As in Maelstrom, a new client takes over, with no logs assigned.
             self.consumer = Consumer::default();
         }
         outcome

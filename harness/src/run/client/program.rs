@@ -1,9 +1,9 @@
-//! Client connection through a program of the user, with JSON lines on its stdin and stdout.
+//! Client connection through a user's program, with JSON lines on its stdin and stdout.
 //!
 //! `docs/how-to/client-programs.md` describes the protocol, and the crate `harness-client` implements the
-//! other side. The program is not trusted: after anything but a valid answer in time (malformed
-//! JSON, a wrong id, a line that is too long, an exit) the outcome is unknown. The program is then
-//! killed, and started again before the next operation.
+//! other side. The program is not trusted: after anything but a timely, valid response (malformed JSON, a
+//! wrong ID, an overlong line, an exit) the outcome is unknown. The program is then killed, and restarted
+//! before the next operation.
 
 use super::exchange::Tap;
 use super::failure::ProgramError;
@@ -27,11 +27,10 @@ const PROTOCOL: u32 = 1;
 /// Time limit from the start of a program to its first line. Interpreters are slow on a busy
 /// machine.
 const READY_TIMEOUT: Duration = Duration::from_secs(20);
-/// Time to wait for an answer beyond the deadline, for programs that enforce the deadline
-/// themselves.
+/// Time to wait for a response beyond the deadline, for programs that enforce the deadline themselves.
 const GRACE: Duration = Duration::from_millis(250);
-/// Operations have random ids, so that an answer cannot match another operation by accident. All
-/// languages represent integers up to this one exactly.
+/// Operations have random IDs, so that a response cannot match another operation by accident. All languages
+/// represent integers up to this limit exactly.
 const ID_MAX: u64 = 1 << 53;
 /// Length limit of a program's output in messages, in characters.
 const EXCERPT_CHARS_MAX: usize = 200;
@@ -60,7 +59,7 @@ impl ClientProgram {
         })
     }
 
-    /// The connection of the client with this switch to a node. It does not start the program yet.
+    /// Creates a client's connection to a node. The program is not started yet.
     pub(super) fn connection(self, node: &str, ip: &str, switch: Arc<ClientSwitch>) -> ProgramConnection {
         ProgramConnection {
             program: self,
@@ -77,7 +76,7 @@ pub(super) struct ProgramConnection {
     node: String,
     ip: String,
     pub running: Option<Program>,
-    /// Faults of clients hit the program through this. Its time limits leave out pauses.
+    /// Delivers client faults to the program. Time limits measured with it exclude pauses.
     switch: Arc<ClientSwitch>,
 }
 
@@ -98,17 +97,17 @@ struct Ready {
     ready: bool,
 }
 
-/// The answer to an operation.
+/// The response to an operation.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Answer {
     id: u64,
     r#type: CompletionKind,
-    /// A null if the answer has one, `None` if it has no value.
+    /// JSON null if the response has a null value; `None` if it has no value.
     #[serde(default, deserialize_with = "present")]
     value: Option<Box<RawValue>>,
     error: Option<String>,
-    /// Whether the broker announced that it had delivered this message before.
+    /// Whether the broker marked this message as redelivered.
     #[serde(default)]
     redelivered: bool,
     /// The revision that the operation created or saw.
@@ -264,10 +263,10 @@ impl ProgramConnection {
     }
 }
 
-/// Parses the answer to the operation with this id.
+/// Parses the response to the operation with this ID.
 ///
 /// # Errors
-/// When the line is not a valid answer to this operation.
+/// If the line is not a valid response to this operation.
 fn parse_answer(line: &[u8], id: u64, argument: &Value) -> Result<Outcome, ProgramError> {
     let invalid = |error: &dyn std::error::Error| {
         let (error, line) = (visible(&error.to_string(), EXCERPT_CHARS_MAX), excerpt(line));

@@ -1,7 +1,7 @@
 //! The outcome of an operation as the history records it.
 //!
-//! The checker knows which results fit a model. Any other leaves the outcome unknown, with the reason, so
-//! that one odd answer does not cost the verdict.
+//! The checker knows which results fit a model. Any other result leaves the outcome unknown, with the reason,
+//! so that one malformed response does not prevent a verdict.
 
 use super::Outcome;
 use checker::Model;
@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 /// Length limit of a result in an error, in characters.
 const RESULT_CHARS_MAX: usize = 80;
 
-/// The outcome as the history records it, with a value if it is *ok*. A result that the model cannot
-/// have leaves it unknown.
+/// The outcome as the history records it, with a value if it is *ok*. A result that does not fit the model
+/// leaves the outcome unknown.
 pub(super) fn recorded(model: Option<Model>, f: &str, argument: &Value, outcome: Outcome) -> Outcome {
     if outcome.kind != EventType::Ok {
         return Outcome {
@@ -39,7 +39,7 @@ pub(super) fn recorded(model: Option<Model>, f: &str, argument: &Value, outcome:
     }
 }
 
-/// Result in the form of the history: the boolean of an operation on a set follows the element.
+/// Converts a result to the history's form: a set operation's boolean is paired with its element.
 fn recorded_result(f: &str, argument: &Value, value: Value) -> Value {
     match (f, &value) {
         ("contains" | "add" | "remove", Value::Bool(_)) => json!([argument, value]),
@@ -90,7 +90,7 @@ mod tests {
             acquire(json!(41)),
         ];
         assert_eq!(ok, [EventType::Ok; 5]);
-        // The example clients name the status of every response.
+        // The example clients report the status of every response.
         let with_error = Outcome {
             error: Some("status 200".to_owned()),
             ..Outcome::done(None)

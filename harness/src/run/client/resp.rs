@@ -1,4 +1,4 @@
-//! Client connection over RESP, the protocol of Redis.
+//! Client connection over RESP, the Redis protocol.
 
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::{Inspector, Tap};
@@ -39,8 +39,8 @@ impl RespConnection {
         RespConnection { handle, open: None }
     }
 
-    /// Closes the connection, after waiting this long for extra replies. The next operation opens
-    /// another one, perhaps to another node.
+    /// Closes the connection, after waiting up to `wait` for extra replies. The next operation opens a new
+    /// connection, possibly to another node.
     pub async fn close(&mut self, wait: Duration) {
         if let Some(mut open) = self.open.take() {
             let unasked = open.unasked(wait).await;
@@ -75,8 +75,8 @@ impl RespConnection {
         Ok(operation.judge(&reply, variables.value).into())
     }
 
-    /// Reuses the open connection if possible, else opens a new one. A command sent on a connection that
-    /// the node has closed would have an unknown outcome for no reason.
+    /// Reuses the open connection if possible, and otherwise opens a new one. A command sent on a connection
+    /// that the node has closed would needlessly have an unknown outcome.
     async fn connect(&mut self, ip: &str, port: u16, tap: &Tap) -> std::io::Result<OpenConnection> {
         if let Some(mut open) = self.open.take() {
             match open.unasked(Duration::ZERO).await {

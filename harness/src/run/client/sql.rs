@@ -20,15 +20,15 @@ impl SqlConnection {
         SqlConnection { handle, open: None }
     }
 
-    /// Closes the connection, after waiting this long for extra answers. The next operation opens
-    /// another one, perhaps to another node.
+    /// Closes the connection, after waiting up to `wait` for extra responses. The next operation opens a new
+    /// connection, possibly to another node.
     pub async fn close(&mut self, wait: Duration) {
         if let Some((mut connection, usage)) = self.open.take() {
             usage.end(connection.unasked(wait).await, wait);
         }
     }
 
-    /// Returns the open connection if it can be used again.
+    /// Returns the open connection if it is reusable.
     async fn take_usable(&mut self) -> Option<(Connection, Usage)> {
         let (mut connection, usage) = self.open.take()?;
         match connection.unasked(Duration::ZERO).await {
@@ -58,7 +58,7 @@ impl SqlConnection {
                 (open, Usage::new(&self.handle))
             }
         };
-        // Each statement has an answer, which may already be wrong within this request.
+        // Each statement gets a response, so responses can be mismatched even within the first transaction.
         for _ in request.begin.iter().chain(&[""]).take(2) {
             usage.begin_request();
         }
@@ -85,7 +85,7 @@ impl SqlConnection {
     }
 }
 
-/// The statements of a request, each on a line, with those that begin and commit its transaction.
+/// The statements of a request, one per line, including the statements that begin and commit its transaction.
 pub fn sql_script(request: &Request) -> String {
     let mut all = request.begin.to_vec();
     all.extend(request.statements.iter().map(String::as_str));
@@ -93,8 +93,8 @@ pub fn sql_script(request: &Request) -> String {
     all.join(";\n")
 }
 
-/// Formats an answer like one over HTTP: a line with the number of rows, an empty line, and the
-/// document into which the descriptor's pointers point. Errors are a line.
+/// Formats a response like an HTTP response: a line with the number of rows, an empty line, and the document
+/// that the descriptor's JSON pointers refer to. An error is a single line.
 fn format_answer(operation: &SqlOperation, answer: &Result<Vec<StatementResult>, ServerError>) -> Vec<u8> {
     let text = match answer {
         Ok(results) => {

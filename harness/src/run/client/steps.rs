@@ -1,7 +1,7 @@
-//! Answers to transactions. They repeat the steps of the request, with the values that were read.
+//! Validates transaction responses, which repeat the steps of the request with the values that were read.
 //!
-//! The checker takes the steps from the answer. One that leaves out a write, or changes it, would make
-//! later reads of that write look wrong, so its transaction has an unknown outcome instead.
+//! The checker takes the steps from the response. A response that omits or changes a write would make later
+//! reads of that write look wrong, so its transaction gets an unknown outcome instead.
 
 use super::Outcome;
 use history::EventType;

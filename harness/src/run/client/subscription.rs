@@ -1,7 +1,7 @@
 //! The stream of events that a node sends to a subscriber.
 //!
-//! Read next: `http` and `connection` for streams that the descriptor defines, `program` for those of a client
-//! program.
+//! Read next: `http` and `connection` for streams that the descriptor defines, `program` for streams from a
+//! client program.
 
 mod connection;
 mod http;
@@ -26,16 +26,16 @@ use tokio::task::JoinHandle;
 /// How the clients of a run subscribe.
 #[derive(Clone)]
 pub enum SubscriptionSource {
-    /// As the descriptor says, by function. Over SQL, with this database.
+    /// With the descriptor's recipes, by function name. SQL recipes use the database.
     Recipes(BTreeMap<String, Arc<SubscriptionRecipe>>, Option<Database>),
     /// With a client program for each subscription.
     Program(Arc<ClientProgram>),
 }
 
-/// Why there is no subscription, or no more.
+/// The reason why a subscription failed to start, or ended.
 #[derive(Debug)]
 pub struct Ended {
-    /// *Fail* if the node refused it, *info* if it broke.
+    /// *Fail* if the node refused the subscription, *info* if it broke.
     pub kind: EventType,
     pub reason: String,
 }
@@ -59,11 +59,11 @@ impl From<Outcome> for Ended {
     }
 }
 
-/// Number of messages that wait for a slow subscriber. Further ones fill the buffers of the connection.
+/// Number of messages that are queued for a slow subscriber. Further messages fill the connection's buffers.
 const MESSAGES_MAX: usize = 64;
 
-/// A task that reads messages, so that a wait for one can be interrupted without losing a part of it. The
-/// task owns the connection or the program, which ends when this is dropped.
+/// A task that reads messages, so that waiting for a message can be cancelled without losing a part of it.
+/// The task owns the connection or the program, which ends when the reader is dropped.
 struct Reader<T> {
     messages: mpsc::Receiver<Result<T, anyhow::Error>>,
     task: JoinHandle<()>,
@@ -85,7 +85,7 @@ impl<T> Drop for Reader<T> {
 
 type Sender<T> = mpsc::Sender<Result<T, anyhow::Error>>;
 
-/// Passes a message on to its [`Reader`]. Returns whether more can follow.
+/// Sends a message to its [`Reader`]. Returns whether more messages can follow.
 async fn pass_on<T>(messages: &Sender<T>, message: Result<T, anyhow::Error>) -> bool {
     let is_last = message.is_err();
     messages.send(message).await.is_ok() && !is_last
@@ -100,7 +100,7 @@ fn events(message: Result<Received, anyhow::Error>) -> Result<Vec<ReceivedEvent>
     }
 }
 
-/// What is needed before a subscription begins.
+/// The resources that are prepared before a subscription starts.
 pub enum Prepared {
     /// The recipe, and the URL of the database that it may need.
     Recipe(Arc<SubscriptionRecipe>, String),
@@ -108,12 +108,12 @@ pub enum Prepared {
 }
 
 impl SubscriptionSource {
-    /// Whether clients can watch a single key.
+    /// Whether clients can subscribe to a single key.
     pub fn has_key(&self) -> bool {
         self.has(WATCH)
     }
 
-    /// Whether clients can watch all keys.
+    /// Whether clients can subscribe to all keys.
     pub fn has_all(&self) -> bool {
         self.has(WATCH_ALL)
     }
@@ -125,7 +125,7 @@ impl SubscriptionSource {
         }
     }
 
-    /// Whether clients can ask for the changes from an earlier revision on.
+    /// Whether clients can request the changes from an earlier revision on.
     pub fn has_from(&self) -> bool {
         match self {
             SubscriptionSource::Recipes(recipes, _) => recipes.values().all(|recipe| recipe.has_from()),
@@ -133,8 +133,8 @@ impl SubscriptionSource {
         }
     }
 
-    /// Prepares a subscription to one key or to all, for client `number` of a node. The start of a program
-    /// is no part of it.
+    /// Prepares a subscription to one key or to all keys, for client `number` of a node. Starting a client
+    /// program happens here, so that it does not count as part of the subscription.
     pub async fn prepare(
         &self,
         watches_all: bool,

@@ -1,8 +1,8 @@
-//! Faults of clients: a client is paused or killed in the middle of its work, and goes on or starts
-//! again when the fault ends.
+//! Client faults: a client is paused or killed in the middle of its work, and resumes or restarts when the
+//! fault ends.
 //!
-//! The process of a client program gets a signal. A client without one stops at its next step, for
-//! example before it notices a response that has arrived.
+//! The process of a client program gets a signal. A built-in client stops at its next step, for example
+//! before it sees a response that has arrived.
 
 use super::Client;
 use super::update_gate::UpdateGate;
@@ -16,7 +16,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// The state of one client, as faults see and change it.
+/// The fault state of one client, shared between the client and the nemesis.
 pub struct ClientSwitch {
     /// The number of the client, from 0.
     pub number: u64,
@@ -26,17 +26,17 @@ pub struct ClientSwitch {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Number of faults in force that stop the client.
+    /// Number of active faults that stop the client.
     stops: u32,
-    /// Whether the time of faults is over, so that none has an effect any more.
+    /// Whether the fault period has ended, after which faults have no effect.
     faults_are_over: bool,
-    /// How often the client has lost what it held: it was killed, or its program ended.
+    /// How often the client has lost its state, because it was killed or its program exited.
     ends: u64,
     /// The program of the client, while it runs.
     program: Option<ProgramHandle>,
     /// Number of programs that the client has started.
     programs: u64,
-    /// The process that holds a lock.
+    /// The process number under which the client holds a lock.
     holder: Option<u64>,
 }
 
@@ -70,11 +70,11 @@ impl ClientSwitch {
     /// Waits until no fault stops the client.
     pub async fn running(&self) {
         let mut state = self.state.subscribe();
-        // Fails only without a sender, which `self` keeps.
+        // Fails only if the sender is dropped, but `self` owns it.
         let _ = state.wait_for(|state| !state.is_stopped()).await;
     }
 
-    /// Waits for a while. Time in which the client stands still does not count.
+    /// Sleeps for `duration`. Time in which a fault stops the client does not count.
     pub async fn sleep(&self, duration: Duration) {
         let mut remaining = duration;
         loop {
@@ -89,18 +89,18 @@ impl ClientSwitch {
         }
     }
 
-    /// How often the client has lost what it held.
+    /// How often the client has lost its state.
     pub fn ends(&self) -> u64 {
         self.state.borrow().ends
     }
 
-    /// Waits until the client has lost what it held more often than `ends` times.
+    /// Waits until the client has lost its state more than `ends` times.
     pub async fn ended_after(&self, ends: u64) {
         let mut state = self.state.subscribe();
         let _ = state.wait_for(|state| state.ends > ends).await;
     }
 
-    /// Lets faults hit a program that has just started, and notices its end.
+    /// Registers a newly started program as the target of faults, and monitors its exit.
     pub fn attach(self: &Arc<Self>, program: &Program) {
         let mut handle = program.handle();
         let mut number = 0;
@@ -123,7 +123,7 @@ impl ClientSwitch {
         });
     }
 
-    /// Notes that the program has ended between two operations.
+    /// Records that the program has exited between two operations.
     pub fn program_ended(&self) {
         self.state.send_modify(|state| self.end_program(state));
     }
@@ -134,30 +134,30 @@ impl ClientSwitch {
         }
     }
 
-    /// Ignores the end of the program from now on, because the harness ends it after an operation
-    /// without a valid answer.
+    /// Ignores the program's exit from now on, because the harness kills it after an operation without a
+    /// valid response.
     pub fn detach(&self) {
         self.state.send_modify(|state| state.program = None);
     }
 
-    /// Notes that this process has acquired a lock.
+    /// Records that this process has acquired a lock.
     pub fn hold(&self, process: u64) {
         self.state.send_modify(|state| {
             state.holder = Some(process);
             if state.programs > 0 && state.program.is_none() {
-                // The program has ended right after its answer.
+                // The program exited right after its response.
                 self.end_hold(state);
             }
         });
     }
 
-    /// Notes that the client begins to release its lock, or holds none.
+    /// Records that the client starts to release its lock, or holds none.
     pub fn release(&self) {
         self.state.send_if_modified(|state| state.holder.take().is_some());
     }
 
-    /// Records the end of a client that held a lock. Whatever ended with it, such as a session, may
-    /// have freed the lock.
+    /// Records the end of a client that held a lock. The lock may have been freed as a result, for example
+    /// because the client's session ended.
     fn end_hold(&self, state: &mut State) {
         if let Some(process) = state.holder.take() {
             state.ends += 1;
@@ -206,7 +206,7 @@ impl ClientSwitch {
     }
 }
 
-/// The clients that work during the main phase.
+/// The fault controls of all clients that work during the main phase.
 pub struct ClientSwitches {
     clients: Vec<Arc<ClientSwitch>>,
     pub update_gate: UpdateGate,
@@ -220,7 +220,7 @@ impl ClientSwitches {
         }
     }
 
-    /// Lets all clients go on, whatever faults are in force, so that they can finish their work.
+    /// Resumes all clients despite any active faults, so that they can finish their work.
     pub fn end_faults(&self) {
         self.clients.iter().for_each(|client| client.end_faults());
     }
@@ -246,8 +246,8 @@ impl ClientControl for ClientSwitches {
                 false => running.push(chosen),
             }
         }
-        // Another fault may have stopped a client already. It is hit only if it was requested by its
-        // number, or if there is no other.
+        // Another fault may already have stopped a client. Such a client is chosen only if it was requested
+        // by number, or if no client is running.
         if let ClientSet::Numbers(numbers) = clients {
             running.append(&mut stopped);
             running.retain(|client| numbers.contains(&client.number));
@@ -280,7 +280,7 @@ impl ClientControl for ClientSwitches {
     }
 }
 
-/// Chooses among these clients. `turn` makes one choice after another a different one.
+/// Chooses among these clients. `turn` rotates the choice, so that consecutive faults hit different clients.
 fn choose(mut running: Vec<ChosenClient>, clients: &ClientSet, turn: usize) -> Vec<ChosenClient> {
     if *clients == ClientSet::Holder && running.iter().any(|client| client.holds_lock) {
         running.retain(|client| client.holds_lock);

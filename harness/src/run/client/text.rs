@@ -1,6 +1,7 @@
 //! Clients without a built-in protocol: a text over TCP or UDP, a command, or a line on the node's stdin.
 //!
-//! Every operation has its own socket or process, so a late response cannot be taken for that of the next one.
+//! Every operation uses a new socket or process, so a late response cannot be mistaken for the response to
+//! the next operation.
 
 use super::deadline::{answered_by, connected_by, deadlines};
 use super::exchange::Tap;
@@ -15,7 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpStream, UdpSocket};
 use tokio::time::timeout;
 
-/// Maximum length of a response over TCP. A longer one leaves the outcome unknown.
+/// Maximum length of a response over TCP. A longer response leaves the outcome unknown.
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
 const DATAGRAM_BYTES_MAX: usize = 65_536;
@@ -62,7 +63,7 @@ impl TextCall<'_> {
         };
         tap.record(|it| it.received.clone_from(&response.text));
         match received {
-            // The response that no rule matches tells more than the timeout.
+            // An unmatched response is more informative than the timeout.
             Err(_) if !response.text.is_empty() && !self.is_understood(&response) => {}
             received => received??,
         }
@@ -104,10 +105,10 @@ impl TextCall<'_> {
         }
     }
 
-    /// Sends one datagram, and waits for one that a rule matches. "Port unreachable" would prove nothing, because the
-    /// network may have duplicated the datagram.
+    /// Sends one datagram, and waits for a datagram that a rule matches. "Port unreachable" would prove
+    /// nothing, because the network may have duplicated the request.
     async fn over_udp(&self, address: &str, text: &str, response: &mut TextResponse) -> Result<(), Outcome> {
-        // Not connected, because some servers respond from another port.
+        // The socket is not connected, because some servers respond from another port.
         let socket = UdpSocket::bind("0.0.0.0:0").await.map_err(Outcome::failed)?;
         socket
             .send_to(text.as_bytes(), address)
@@ -121,7 +122,7 @@ impl TextCall<'_> {
         Ok(())
     }
 
-    /// Runs a command to its end. Dropping the future kills the command.
+    /// Runs a command to completion. Dropping the future kills the command.
     async fn run(&self, argv: Vec<String>, input: &str, response: &mut TextResponse) -> Result<(), Outcome> {
         let name = argv[0].clone();
         let program = Program::start(&ProgramSpec {

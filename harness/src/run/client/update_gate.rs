@@ -1,5 +1,5 @@
-//! The gate that the updates of all clients pass. A fault may wait for those under way and hold back
-//! further ones, so that it begins right after an acknowledgement.
+//! A gate that all client updates pass through. A fault can wait for in-flight updates and hold back new
+//! ones, so that it starts right after an acknowledgement.
 
 use nemesis::UpdateCount;
 use std::collections::BTreeSet;
@@ -7,10 +7,10 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Longest time for which an update is held back, whatever happens to the fault.
+/// Maximum time for which an update is held back, regardless of the fault.
 const HELD_MAX: Duration = Duration::from_millis(500);
 
-/// Counts updates, and holds them back while a fault asks for it.
+/// Counts updates, and holds them back while a fault requests it.
 #[derive(Debug, Default)]
 pub struct UpdateGate(watch::Sender<GateState>);
 
@@ -20,7 +20,7 @@ struct GateState {
     holds: u32,
     /// Number of acknowledged updates so far.
     acknowledged: u64,
-    /// The clients with an update under way.
+    /// The clients with an update in flight.
     updating: BTreeSet<u64>,
 }
 
@@ -38,8 +38,8 @@ impl UpdateGate {
         }
     }
 
-    /// Counts an update that begins, if the state allows it. Both are one step, so that a fault which
-    /// holds back updates knows of all that are under way.
+    /// Registers a new update if the state allows it. Checking and registering are one atomic step, so that a
+    /// fault which holds back updates sees all in-flight updates.
     fn begin_if(&self, client: u64, is_allowed: impl FnOnce(&GateState) -> bool) -> bool {
         self.0.send_if_modified(|state| {
             let begins = is_allowed(state);
@@ -57,7 +57,7 @@ impl UpdateGate {
         });
     }
 
-    /// Holds back further updates for one more fault, or for one less.
+    /// Adds or removes one fault's hold on new updates.
     pub fn hold(&self, is_held: bool) {
         self.0.send_modify(|state| match is_held {
             true => state.holds += 1,
@@ -65,8 +65,8 @@ impl UpdateGate {
         });
     }
 
-    /// The updates so far. One whose client a fault has stopped is not under way: it would end with
-    /// the fault, however soon the system has answered.
+    /// The update counts so far. An update of a stopped client does not count as in flight: it would complete
+    /// only when the fault ends, however soon the system responded.
     pub fn count(&self, is_stopped: impl Fn(u64) -> bool) -> UpdateCount {
         let state = self.0.borrow();
         let pending = state.updating.iter().filter(|client| !is_stopped(**client));
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
     use futures_util::FutureExt;
 
-    /// The numbers of acknowledged updates and of those under way, if no client is stopped.
+    /// The numbers of acknowledged and of in-flight updates, if no client is stopped.
     fn count(gate: &UpdateGate) -> (u64, u64) {
         let count = gate.count(|_| false);
         (count.acknowledged, count.pending)

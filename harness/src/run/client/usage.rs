@@ -1,39 +1,39 @@
-//! How a connection was used, to tell which answers are wrong if a system sends more answers than it gets
-//! requests.
+//! Tracks the use of a connection, to determine which responses are unreliable if a system sends more
+//! responses than it gets requests.
 //!
-//! A server may answer a request twice. If the extra answer arrives after the next request was sent,
-//! it is taken for the answer to that one, and each later request gets the answer to the one before.
-//! Nothing in the answers tells where that began. So the outcomes of all requests on that connection
-//! but the first are unknown.
+//! A server may respond twice to a request. If the extra response arrives after the next request was sent,
+//! the client takes it for the response to that request, and each later request gets the response to the
+//! previous one. The responses do not reveal where this shift began, so the outcomes of all requests on that
+//! connection except the first are unknown.
 //!
-//! It shows only when one answer is left over, and a connection may end before that. So every connection
-//! is in doubt, however it ends, unless it stays silent for as long as an answer may take. Doubts count
-//! only in a run that has an extra answer.
+//! The shift is detected only when a response is left over, and a connection may end before that. Every
+//! connection is therefore marked unreliable, however it ends, unless it stays silent for a whole client
+//! timeout. These marks take effect only in a run that has an extra response.
 
 use crate::recorder::Recorder;
 use protocols::unsolicited::Unsolicited;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Least time to wait for an extra answer at the end of a run. If answers are wrong, the right answer to
-/// the last request is still on its way.
+/// Minimum time to wait for an extra response at the end of a run. If responses are shifted, the real
+/// response to the last request is still in flight.
 pub(super) const LAST_ANSWER_MAX: Duration = Duration::from_millis(100);
 
-/// What a connection needs of its client.
+/// The client data that a connection needs.
 #[derive(Clone, Debug)]
 pub(super) struct ClientHandle {
     pub number: u64,
-    /// Time after which the client gives up on an answer.
+    /// Time after which the client gives up on a response.
     pub timeout: Duration,
     pub recorder: Arc<Recorder>,
 }
 
-/// The use of one connection. Dropping it puts the answers in doubt.
+/// The use of one connection. Dropping it marks the responses as unreliable.
 #[derive(Debug)]
 pub(super) struct Usage {
     handle: ClientHandle,
     is_used: bool,
-    /// Time of the second request, since which answers may belong to earlier ones.
+    /// Time of the second request. From then on, responses may belong to earlier requests.
     doubtful_since: Option<Instant>,
 }
 
@@ -46,7 +46,7 @@ impl Usage {
         }
     }
 
-    /// Notes that a request is about to be sent.
+    /// Records that a request is about to be sent.
     pub fn begin_request(&mut self) {
         if self.is_used {
             self.doubtful_since.get_or_insert_with(Instant::now);
@@ -54,7 +54,7 @@ impl Usage {
         self.is_used = true;
     }
 
-    /// Notes what arrived after the last answer, within the time that the client `waited` for it.
+    /// Records the data that arrived after the last response, within the time that the client `waited`.
     pub fn end(mut self, unasked: Unsolicited, waited: Duration) {
         match unasked {
             Unsolicited::Answer => {
@@ -109,7 +109,7 @@ pub(super) mod tests {
         usage
     }
 
-    /// The notes since the last call: the client, and the time since which its answers are unknown.
+    /// The notes since the last call: the client, and the time since which its responses are unreliable.
     fn unknown(handle: &ClientHandle, notes: &mut UnboundedReceiver<(u64, Note)>) -> Vec<(u64, Instant)> {
         let span = |(_, note)| match note {
             Note::ExtraAnswer { client, since_ns } => {

@@ -1,8 +1,8 @@
-//! The keys whose final operations no node has served, and when clients repeat them.
+//! The keys whose final operations no node has served, and when clients retry them.
 //!
 //! A system may elect a leader just after it has recovered. In Raft without pre-vote, a node that returns
-//! from a partition deposes the leader. All nodes then refuse at once, so a single pass over the keys can
-//! end before the election does.
+//! from a partition deposes the leader. All nodes then refuse requests immediately, so a single pass over the
+//! keys can end before the election does.
 
 use crate::process::mutex::lock;
 use std::collections::{BTreeSet, VecDeque};
@@ -14,7 +14,7 @@ pub const PAUSE: Duration = Duration::from_millis(100);
 
 /// The unserved keys, shared by all clients.
 pub struct Unserved {
-    /// The keys, and the time at which the last one was removed.
+    /// The keys, and the time at which a key was last removed.
     state: Mutex<(BTreeSet<u64>, Instant)>,
     election_time_max: Duration,
 }
@@ -49,13 +49,13 @@ impl Unserved {
 /// The next action of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// Repeat the final operations on this key.
+    /// Retry the final operations on this key.
     Retry(u64),
     /// Wait for [`PAUSE`].
     Wait,
 }
 
-/// The keys of one client, in turn.
+/// The keys that one client retries, in rotation.
 pub struct Retries<'a> {
     unserved: &'a Unserved,
     keys: VecDeque<u64>,
@@ -93,8 +93,8 @@ mod tests {
 
     const ELECTION_TIME_MAX: Duration = Duration::from_secs(5);
 
-    /// Retries 100 keys at a node that serves if `serves` says so for a time and a key. Returns the number
-    /// of retries, and the keys that remain.
+    /// Retries 100 keys at a node that serves a key at a given time if `serves` returns true. Returns the
+    /// number of retries, and the keys that remain.
     fn retry(serves: impl Fn(Duration, u64) -> bool) -> (usize, Vec<u64>) {
         let start = Instant::now();
         let unserved = Unserved::new(0..100, ELECTION_TIME_MAX, start);

@@ -1,17 +1,17 @@
-//! What a client does in a system with a primary.
+//! Client behaviour in a system with a primary.
 //!
-//! The later half of the clients follows the primary, as the clients of such systems do; the others
-//! stay at their nodes. When another node takes over, the clients at the new primary and at the former
-//! one read the keys of the latest acknowledged updates at once: a new primary may not have applied
-//! them yet, and a former one may never hear of them. Each client also reads an older key there: a new
-//! primary may have lost what it once had.
+//! The second half of the clients follows the primary, as real clients of such systems do; the others stay at
+//! their nodes. When another node takes over, the clients at the new and at the former primary immediately
+//! read the keys of the latest acknowledged updates: a new primary may not have applied them yet, and a
+//! former primary may never receive them. Each client also reads an older key there, because a new primary
+//! may have lost data.
 //!
-//! A client that was refused, or had no answer, at another node than the primary reads these keys too
-//! before it returns to the workload. So there is always a question for a former primary that wakes up,
-//! and for a new one that nobody knows yet.
+//! A client that was refused or got no response at a node other than the primary also reads these keys before
+//! it returns to the workload. This keeps a read pending for a former primary that wakes up, and for a new
+//! primary that has not been detected yet.
 //!
-//! Half of these reads begin with the latest key, a quarter with the one before, and so on: the later
-//! an update was acknowledged, the fewer nodes may have heard of it.
+//! Half of these reads start with the latest key, a quarter with the previous key, and so on: the later an
+//! update was acknowledged, the fewer nodes may have received it.
 
 use crate::run::client::Client;
 use crate::run::primary_watch::Claims;
@@ -26,7 +26,7 @@ const LOOKS_MAX: usize = 3;
 
 pub type NodeAddress = (String, String);
 
-/// Knowledge of the primary that all clients share.
+/// The view of the primary that all clients share.
 #[derive(Clone)]
 pub struct PrimaryView {
     pub claims: watch::Receiver<Claims>,
@@ -37,15 +37,14 @@ pub struct PrimaryView {
 pub struct Route {
     view: PrimaryView,
     index: usize,
-    /// The index of its node.
+    /// The index of the client's home node.
     home: usize,
-    /// The index of the node at which it is.
+    /// The index of the client's current node.
     at: usize,
     follows: bool,
-    /// Number of takeovers that the client has tested, or that were before its time.
+    /// Number of takeovers that the client has tested, or that happened before it started.
     tested: u64,
-    /// Number of reads since an operation of the workload that was not *ok*; `None` if the last
-    /// operation was.
+    /// Number of reads since a workload operation that was not *ok*; `None` if the last operation was *ok*.
     looks: Option<usize>,
 }
 
@@ -75,8 +74,8 @@ impl Route {
         }
     }
 
-    /// Goes to the node that the client tests after a takeover. Returns which of the `recent` and
-    /// `older` keys to read there: none if the takeover does not concern the node.
+    /// Moves to the node that the client tests after a takeover. Returns which of the `recent` and `older`
+    /// keys to read there: none if the takeover does not involve that node.
     pub fn test_takeover(&mut self, client: &mut Client, recent: &[u64], older: &[u64]) -> Vec<u64> {
         let (node, keys) = self.takeover_test(recent, older);
         self.go_to(node, client);
@@ -88,7 +87,7 @@ impl Route {
         self.tested = claims.takeovers();
         let (new, former) = claims.last_takeover();
         let node = match self.follows {
-            // Every other client goes to the former primary first.
+            // Every second client goes to the former primary first.
             true if self.index % 2 == 1 => former.or(new),
             true => new,
             false => None,
@@ -108,7 +107,8 @@ impl Route {
             && self.view.claims.borrow().primary() != Some(self.at)
     }
 
-    /// The keys of the next such reads. Those after the first are for a node that serves it.
+    /// The keys for the next reads of recent updates. The keys after the first are read only if the node
+    /// serves the first.
     pub fn keys_to_look_at(&self, recent: &[u64], older: &[u64]) -> Vec<u64> {
         self.keys_after(self.looks.unwrap_or(0), recent, older)
     }
@@ -118,12 +118,12 @@ impl Route {
         // The clients of a node, and the reads of a client, begin with keys 0, 1, 0, 2, 0, 1, 0, 3, ...
         let turn = self.index / self.view.nodes.len() + looks + 1;
         let recent = keys_from(recent, turn.trailing_zeros() as usize).take(READS_MAX);
-        // A different one for each client, and after each takeover.
+        // A different older key for each client and each takeover.
         let older = keys_from(older, self.index + self.tested as usize).take(1);
         recent.chain(older).collect()
     }
 
-    /// Takes note of the outcome of an operation, and goes on to the next node if need be.
+    /// Records the outcome of an operation, and moves to another node if necessary.
     pub fn completed(&mut self, outcome: EventType, is_look: bool, client: &mut Client) {
         self.looks = match (outcome, self.looks) {
             (EventType::Ok, _) => None,
@@ -133,7 +133,7 @@ impl Route {
         self.follow(client);
     }
 
-    /// Goes to the node where the client belongs now.
+    /// Moves to the node that the client should use now.
     pub fn follow(&mut self, client: &mut Client) {
         self.go_to(self.destination(), client);
     }
@@ -147,8 +147,8 @@ impl Route {
         match claims.primary() {
             _ if !self.follows => self.home,
             Some(primary) => primary,
-            // Without a primary, the client tries one node after another, except the last primary: at one
-            // that is paused it would wait in vain while another takes over.
+            // Without a primary, the client tries one node after another. It skips the last primary: if that
+            // is paused, the client would block there while another node takes over.
             None if self.looks.is_some() => {
                 let count = self.view.nodes.len();
                 let mut others = (1..count).map(|distance| (self.at + distance) % count);
@@ -167,7 +167,7 @@ impl Route {
     }
 }
 
-/// The keys in their order from an index on, all of them once.
+/// All keys, rotated to start at index `first`.
 fn keys_from(keys: &[u64], first: usize) -> impl Iterator<Item = u64> {
     let first = first % keys.len().max(1);
     keys[first..].iter().chain(&keys[..first]).copied()
@@ -177,7 +177,7 @@ fn keys_from(keys: &[u64], first: usize) -> impl Iterator<Item = u64> {
 mod tests {
     use super::*;
 
-    /// Three nodes, and the way to let them claim the role.
+    /// A view of three nodes, and the sender that updates their claims.
     fn cluster() -> (watch::Sender<Claims>, PrimaryView) {
         let claims = watch::Sender::new(Claims::default());
         let node = |number: u32| (format!("n{number}"), format!("10.0.0.{number}"));

@@ -1,8 +1,8 @@
 //! The pace of the load: which operation starts when.
 //!
-//! In a system with a primary, clients are refused or left without an answer whenever the role moves.
-//! There an operation that did not succeed returns its key, and a later one uses it. Otherwise many
-//! keys would never have an acknowledged update.
+//! In a system with a primary, clients are refused or get no response whenever the role moves. In such
+//! systems, an unsuccessful operation gives its key back, and a later operation uses it. Otherwise many keys
+//! would never have an acknowledged update.
 
 use crate::plan::workload::Workload;
 use crate::process::mutex::lock;
@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use tokio::time::Instant;
 
-/// Longest time of which the operations start together.
+/// A burst contains at most this many seconds' worth of operations.
 const BURST_TIME_S: f64 = 1.0;
 
 /// Random stream of the gaps between operations.
@@ -25,7 +25,7 @@ pub struct Pacer {
     next: Mutex<NextOperation>,
     /// Mean time between two operations; zero for no limit.
     mean_gap: Duration,
-    /// Number of operations after which a burst is interrupted, so that a low rate remains one.
+    /// Number of operations after which a burst is split, so that a low rate stays low.
     burst_max: u64,
     pub workload: Arc<dyn Workload>,
     end: Instant,
@@ -40,7 +40,7 @@ struct NextOperation {
     /// Number of operations of the burst so far.
     burst: u64,
     gap_rng: ChaCha8Rng,
-    /// Without it, operation `n` has the `n`th key of the workload.
+    /// If `None`, operation `n` has the `n`th key of the workload.
     keys: Option<KeyQueue>,
 }
 
@@ -53,17 +53,17 @@ struct KeyQueue {
     returned: VecDeque<u64>,
 }
 
-/// What a client may do next.
+/// A client's next action.
 #[derive(Debug, PartialEq)]
 pub enum Slot {
     /// Start an operation of the workload.
     Operation {
         number: u64,
-        /// The key to use instead of its own.
+        /// A key that overrides the planned key.
         key: Option<u64>,
         start: Instant,
     },
-    /// Start another operation at this time.
+    /// Start an operation outside the workload at this time.
     Extra(Instant),
     /// Stop: the next operation would start after the end.
     AfterEnd,
@@ -100,7 +100,7 @@ impl Pacer {
         }
     }
 
-    /// Makes operations that do not succeed return their keys.
+    /// Makes unsuccessful operations give their keys back.
     pub fn with_returned_keys(self) -> Pacer {
         lock(&self.next).keys = Some(KeyQueue::default());
         self
@@ -166,8 +166,8 @@ impl Pacer {
         if self.limit.is_some_and(|limit| next.number + next.extras >= limit) {
             return Err(Slot::LimitReached);
         }
-        // Operations that were late because all clients were waiting are not made up for. Otherwise
-        // a system that was stuck would get all of them at once.
+        // Operations that were late because all clients were waiting are not caught up. Otherwise a system
+        // that was stuck would get all of them at once.
         let start = next.start.max(Instant::now() - self.mean_gap);
         match start >= self.end {
             true => Err(Slot::AfterEnd),
@@ -175,7 +175,7 @@ impl Pacer {
         }
     }
 
-    /// Takes back the key of an operation that did not succeed, if it is to be used again.
+    /// Takes back the key of an unsuccessful operation, if keys are reused.
     pub fn return_key(&self, key: u64) {
         if let Some(keys) = &mut lock(&self.next).keys {
             keys.returned.push_back(key);

@@ -1,8 +1,8 @@
-//! Reads of older keys after each upgrade: what was acknowledged before a node changed its version has to be
-//! there after it, through every node.
+//! Reads of older keys after each upgrade: data that was acknowledged before a node changed its version must
+//! be readable afterwards, through every node.
 //!
-//! The keys are those of the latest acknowledged updates, which a node may not have saved in time, and some of
-//! all others. The final reads cover every key.
+//! The keys come from the latest acknowledged updates, which a node may not have saved in time, and from a
+//! sample of older updates. The final reads cover every key.
 
 use super::updates::RecentUpdates;
 use crate::process::mutex::lock;
@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 use tokio::sync::watch;
 
-/// Number of attempts for a key that a node does not answer.
+/// Maximum number of attempts to read a key from a node.
 const ATTEMPTS_MAX: u8 = 3;
 
 pub struct Rereads {
@@ -23,7 +23,7 @@ struct Due {
     /// Number of upgrades after which `keys` were chosen.
     upgrades: u64,
     keys: Vec<u64>,
-    /// For each node, the position of its next key, and the keys to try again.
+    /// For each node, the position of its next key, and the keys to retry.
     nodes: BTreeMap<String, Node>,
 }
 
@@ -33,7 +33,7 @@ struct Node {
     again: VecDeque<Reread>,
 }
 
-/// A key to read, and how often that was tried.
+/// A key to read, and the number of attempts so far.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Reread {
     pub key: u64,
@@ -79,7 +79,7 @@ impl Rereads {
         }
     }
 
-    /// Takes back a key that the node did not return.
+    /// Queues a retry for a key that the node did not return.
     pub fn failed(&self, node: &str, reread: Reread) {
         let attempts = reread.attempts + 1;
         if attempts < ATTEMPTS_MAX

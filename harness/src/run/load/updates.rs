@@ -1,5 +1,5 @@
-//! The acknowledged updates of all clients, which other clients read: the latest ones at once, and some
-//! older ones when another node takes over.
+//! The acknowledged updates of all clients. Other clients read the latest updates immediately, and some older
+//! updates when another node takes over.
 
 use std::collections::VecDeque;
 use tokio::sync::watch;
@@ -13,11 +13,11 @@ pub struct RecentUpdates(watch::Sender<Updates>);
 
 #[derive(Default)]
 struct Updates {
-    /// Their keys, the latest first.
+    /// The keys of the updates, the latest first.
     keys: VecDeque<u64>,
     older: Sample,
     changes: u64,
-    /// Whether a client has ended. All do so at about the same time.
+    /// Whether a client has finished. All clients finish at about the same time.
     is_over: bool,
 }
 
@@ -40,7 +40,7 @@ impl RecentUpdates {
         });
     }
 
-    /// Lets no client wait for an update any more, so that all notice the end of the load.
+    /// Wakes all clients that wait for an update, so that they notice the end of the load.
     pub fn end(&self) {
         self.0.send_modify(|updates| updates.is_over = true);
     }
@@ -67,18 +67,18 @@ impl RecentUpdates {
     /// Waits until [`RecentUpdates::changes`] is no longer `seen`, or the load ends.
     pub async fn changed_since(&self, seen: u64) {
         let mut updates = self.0.subscribe();
-        // Fails only without a sender, which `self` keeps.
+        // Fails only if the sender is dropped, but `self` owns it.
         let _ = updates
             .wait_for(|updates| updates.changes != seen || updates.is_over)
             .await;
     }
 }
 
-/// Every n-th of the added keys. The number n grows with them, so that at most [`OLDER_MAX`] are kept.
+/// A sample of every n-th added key. n grows with the number of keys, so that at most [`OLDER_MAX`] are kept.
 #[derive(Default)]
 struct Sample {
     keys: Vec<u64>,
-    /// Number of keys that are left out after each one that is kept.
+    /// Number of keys that are skipped after each kept key.
     gap: usize,
     skipped: usize,
 }

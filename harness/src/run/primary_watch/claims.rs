@@ -1,24 +1,24 @@
-//! The nodes that claim to be the primary, and which of them is.
+//! The nodes that claim to be the primary, and which of them counts as the primary.
 //!
-//! Several may claim the role at once: an old primary that was cut off, paused or restarted has not
-//! heard of its successor yet, and in some systems does not for a long time. What tells them apart is
-//! the answer before. A node that said no and then yes has taken over. One that said yes, was silent and
-//! says yes again only repeats what it last knew.
+//! Several nodes may claim the role at once: an old primary that was partitioned, paused or restarted does
+//! not know about its successor yet, in some systems for a long time. A node's previous response
+//! distinguishes the cases. A node that said no and then yes has taken over. A node that said yes, was silent
+//! and says yes again only repeats its old state.
 
 use std::collections::BTreeSet;
 
 /// The claims to be the primary. Nodes are numbered by their index.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Claims {
-    /// The nodes that claim the role now, in the order in which they began to.
+    /// The nodes that currently claim the role, in the order in which their claims began.
     nodes: Vec<usize>,
-    /// The nodes whose last answer was a claim. Those that are silent now may repeat it.
+    /// The nodes whose last response was a claim. Currently silent nodes may repeat that claim.
     convinced: BTreeSet<usize>,
     /// The node that took over last.
     holder: Option<usize>,
-    /// The last two nodes that began to claim the role, the latest one last.
+    /// The last two nodes that began to claim the role, in chronological order.
     latest: [Option<usize>; 2],
-    /// Number of times that another node than before began to claim it.
+    /// Number of times that a different node began to claim the role.
     takeovers: u64,
 }
 
@@ -33,26 +33,26 @@ impl Claims {
         self.holder
     }
 
-    /// The node to which clients go: the holder of the role, or while it does not answer, the latest
+    /// The node that clients use: the holder of the role or, while the holder does not respond, the latest
     /// other node that claims it.
     pub fn primary(&self) -> Option<usize> {
         let holder = self.holder.filter(|holder| self.nodes.contains(holder));
         holder.or_else(|| self.nodes.last().copied())
     }
 
-    /// The last two nodes that began to claim the role: the latest one and the one before. An old
-    /// primary that wakes up is one of them, since it may answer from old data.
+    /// The last two nodes that began to claim the role, the latest first. An old primary that wakes up counts
+    /// too, since it may serve stale data.
     pub fn last_takeover(&self) -> (Option<usize>, Option<usize>) {
         let [former, new] = self.latest;
         (new, former)
     }
 
-    /// Number of times that another node than before began to claim the role.
+    /// Number of times that a different node began to claim the role.
     pub fn takeovers(&self) -> u64 {
         self.takeovers
     }
 
-    /// Applies the answer of a node; `None` if it gave none. Returns whether anything has changed.
+    /// Applies the response of a node; `None` if it did not respond. Returns whether anything has changed.
     pub fn update(&mut self, node: usize, answer: Option<bool>) -> bool {
         let before = (self.nodes.len(), self.holder);
         let is_new = match answer {
@@ -71,7 +71,7 @@ impl Claims {
         if is_new {
             self.holder = Some(node);
         } else if !self.holder.is_some_and(|holder| self.convinced.contains(&holder)) {
-            // The holder has given up the role. Whoever still claims it has it again.
+            // The holder has given up the role. It passes to the latest node that still claims it.
             self.holder = self.nodes.last().copied().or(self.holder);
         }
         before != (self.nodes.len(), self.holder)
@@ -93,7 +93,7 @@ mod tests {
     const YES: Option<bool> = Some(true);
     const NO: Option<bool> = Some(false);
 
-    /// The holders of the role one after another, for answers of nodes 0 to 2 that begin with no.
+    /// The successive holders of the role, given responses from nodes 0 to 2, which all start with no.
     fn holders(answers: &[(usize, Option<bool>)]) -> Vec<usize> {
         let mut claims = Claims::default();
         for node in 0..3 {
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn a_new_primary_counts_although_the_old_one_never_hears_of_it() {
         assert_eq!(holders(&[(0, YES), (2, YES)]), [0, 2]);
-        // A partition separates the clients from the new one, too.
+        // A partition also separates the clients from the new primary.
         assert_eq!(holders(&[(0, YES), (2, YES), (2, None), (0, YES)]), [0, 2]);
     }
 
@@ -120,7 +120,7 @@ mod tests {
     fn an_old_primary_that_wakes_up_has_not_taken_over() {
         let elected_meanwhile = [(0, YES), (0, None), (1, YES), (0, YES)];
         assert_eq!(holders(&elected_meanwhile), [0, 1]);
-        // It restarts as the primary, and its successor is paused for a moment.
+        // The old primary restarts as the primary, and its successor is paused for a moment.
         let alone = [&elected_meanwhile[..], &[(1, None), (0, YES), (1, YES), (0, NO)]].concat();
         assert_eq!(holders(&alone), [0, 1]);
     }
@@ -147,7 +147,7 @@ mod tests {
             (1, NO),
         ];
         assert_eq!(holders(&in_turn), [0, 1, 0]);
-        // Node 0 was down until it was elected, so that it never said no.
+        // Node 0 was down until it was elected, so it never said no.
         let unseen = [(0, YES), (0, None), (1, YES), (1, None), (0, YES), (1, NO)];
         assert_eq!(holders(&unseen), [0, 1, 0], "known once its predecessor gives up");
     }
@@ -165,7 +165,7 @@ mod tests {
         assert!(claims.update(0, None));
         assert_eq!((claims.primary(), claims.holder()), (None, Some(0)));
         assert!(claims.update(2, YES));
-        // The old primary wakes up. It may answer from old data.
+        // The old primary wakes up. It may serve stale data.
         assert!(claims.update(0, YES));
         assert_eq!(claims.last_takeover(), (Some(0), Some(2)));
         assert_eq!((claims.primary(), claims.takeovers()), (Some(2), 3));

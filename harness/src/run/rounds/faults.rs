@@ -1,4 +1,4 @@
-//! The faults of one wave. Those at its very start take effect before the first proposal.
+//! The faults of one wave. Faults at its very start take effect before the first proposal.
 
 use crate::recorder::Recorder;
 use cluster::Cluster;
@@ -11,18 +11,18 @@ use tokio::sync::watch;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-/// The longest wait for the faults at the start of a wave. It includes restarts.
+/// Time limit for installing the faults at the start of a wave, including restarts.
 const PREPARATION_MAX: Duration = Duration::from_secs(60);
 
-/// Faults that are in force, or due later in the wave.
+/// Faults that are active, or due later in the wave.
 pub struct WaveFaults {
     stop: watch::Sender<bool>,
     executions: Vec<JoinHandle<Schedule>>,
 }
 
 impl WaveFaults {
-    /// Installs the faults at the start of a wave, and completes those without a duration, such as restarts. The times
-    /// of the others count from the return of this function.
+    /// Installs the faults at the start of a wave, and completes instantaneous faults such as restarts. The
+    /// times of the later faults count from the return of this function.
     pub async fn begin(wave: &Schedule, cluster: &Arc<Cluster>, recorder: &Arc<Recorder>) -> WaveFaults {
         let (first, later): (Vec<_>, Vec<_>) = wave
             .faults
@@ -45,7 +45,7 @@ impl WaveFaults {
                 nemesis::execute(&schedule, cluster, journal, Arc::new(()), Instant::now(), stop).await
             })
         };
-        // Without other faults, which could keep the nodes from becoming ready.
+        // Restarts run first, because other faults could keep the nodes from becoming ready.
         let _ = execute(restarts).await;
         let ids: Vec<u32> = lasting.iter().map(|fault| fault.id).collect();
         let mut executions = vec![execute(lasting)];
@@ -69,7 +69,7 @@ impl WaveFaults {
     }
 }
 
-/// Records the steps of faults, and keeps the latest one of each.
+/// Records the steps of faults, and keeps the latest step of each fault.
 struct Observer {
     recorder: Arc<Recorder>,
     steps: watch::Sender<BTreeMap<u32, FaultStep>>,

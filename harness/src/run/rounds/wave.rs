@@ -1,4 +1,4 @@
-//! The clients in a run of rounds: who proposes what, and how long the round waits for responses.
+//! The clients in a run of rounds: which values they propose, and how long the round waits for responses.
 
 use crate::plan::Plan;
 use crate::plan::workload::{Argument, PlannedOperation};
@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::Instant;
 
-/// Random stream of the waves. Workloads use those before it.
+/// Random stream of the waves. Workloads use lower stream numbers.
 const STREAM: u64 = 110;
 
 /// For each server, the probabilities of a proposal in a wave, of a second one, and of a read.
@@ -28,7 +28,7 @@ const DELAY_MS: (f64, f64) = (1.0, 25.0);
 const PATIENCE_FACTOR: u32 = 3;
 const PATIENCE_MIN: Duration = Duration::from_millis(100);
 
-/// The pause before a proposal without faults is repeated.
+/// The pause before a proposal without faults is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
 
 pub struct Proposers<'a> {
@@ -36,12 +36,12 @@ pub struct Proposers<'a> {
     decrees: &'a DecreeResults,
     rng: ChaCha8Rng,
     idle: Vec<Client>,
-    /// Operations under way. Each returns its client, its batch, and whether it succeeded.
+    /// Operations in flight. Each returns its client, its batch, and whether it succeeded.
     open: JoinSet<(Client, u64, bool)>,
-    /// The number of the operations that began together last.
+    /// Number of the latest batch, a group of operations that started together.
     batch: u64,
     proposals: u64,
-    /// The recent time of a successful proposal without faults.
+    /// Moving average of the latency of successful proposals without faults.
     latency: Option<Duration>,
 }
 
@@ -59,7 +59,7 @@ impl<'a> Proposers<'a> {
         }
     }
 
-    /// Releases competing proposals, and waits until they have ended or the system has had enough time.
+    /// Starts competing proposals, and waits until they have ended or the system has had enough time.
     pub async fn race(&mut self, round: u64) {
         self.batch += 1;
         let (plan, mut count) = (self.plan, 0);
@@ -105,7 +105,7 @@ impl<'a> Proposers<'a> {
     /// Ends the operations that are still open. None of them reaches the nodes of the next round.
     pub async fn end_round(&mut self) {
         while !self.open.is_empty() {
-            // Repeated, for operations that had not begun the first time.
+            // Signalled repeatedly, for operations that had not started the first time.
             self.decrees.end_round();
             let deadline = Instant::now() + Duration::from_millis(5);
             self.collect(usize::MAX, deadline, deadline).await;
@@ -156,7 +156,7 @@ impl<'a> Proposers<'a> {
     fn next_value(&mut self, round: u64) -> serde_json::Value {
         self.proposals += 1;
         let value = match self.decrees.values {
-            // With one value each, the second round shows whether a node remembers the first.
+            // With a single value per round, the second round shows whether a node remembers the first.
             Values::List(_) if round <= 2 => self.decrees.values.nth(round),
             _ => self.decrees.values.nth(self.proposals),
         };
@@ -164,8 +164,8 @@ impl<'a> Proposers<'a> {
         value
     }
 
-    /// Waits for the `count` operations of the last batch: until `soon` once one has succeeded, else until `latest`.
-    /// Returns the time of the first success.
+    /// Waits for the `count` operations of the last batch: until `soon` once an operation has succeeded, and
+    /// otherwise until `latest`. Returns the time of the first success.
     async fn collect(&mut self, mut count: usize, soon: Instant, latest: Instant) -> Option<Instant> {
         let mut first_success = None;
         while count > 0 {

@@ -1,5 +1,5 @@
-//! What a subscriber does next: which keys it watches, from which revision, through which node, for how
-//! long, and how fast it reads.
+//! Plans a subscriber's next subscription: which keys it watches, from which revision, through which node,
+//! for how long, and how fast it reads.
 
 use crate::plan::workload::LASTING_KEY;
 use crate::recorder::Revisions;
@@ -10,8 +10,7 @@ use std::time::Duration;
 
 /// Random stream of the first subscriber. Operations and faults use others.
 const STREAM: u64 = 1_000;
-/// Shortest and longest time that a subscription lasts, in milliseconds. Both are equally likely on a
-/// logarithmic scale.
+/// Minimum and maximum duration of a subscription, in milliseconds. The distribution is log-uniform.
 const LENGTH_MS: (f64, f64) = (200.0, 8_000.0);
 /// Share of the subscriptions to all keys.
 const ALL_KEYS: f64 = 0.6;
@@ -21,7 +20,7 @@ const LASTING_KEY_SHARE: f64 = 0.7;
 const SLOW: f64 = 0.15;
 /// Share of the subscriptions through the same node as before.
 const SAME_NODE: f64 = 0.5;
-/// The farthest future revision.
+/// Maximum distance of a future start revision from the latest revision.
 const FUTURE: u64 = 50;
 
 /// A subscription, as planned.
@@ -42,14 +41,14 @@ pub struct Habits {
     rng: ChaCha8Rng,
     nodes: usize,
     node: usize,
-    /// Whether the next subscription is through this node.
+    /// Whether the next subscription must use this node.
     stays: bool,
-    /// The key that it watched last, and the last revision that it saw there.
+    /// The key that the subscriber watched last, and the last revision that it saw there.
     position: Option<(Option<u64>, u64)>,
 }
 
 impl Habits {
-    /// The habits of a subscriber by its index, for this number of nodes.
+    /// The plan of the subscriber with this index, for this number of nodes.
     pub fn new(seed: u64, index: usize, nodes: usize) -> Habits {
         Habits {
             rng: stream(seed, STREAM + index as u64),
@@ -60,13 +59,13 @@ impl Habits {
         }
     }
 
-    /// Turns to the next node, because this one has refused the subscription.
+    /// Moves to the next node, because the current node refused the subscription.
     pub fn was_refused(&mut self) {
         self.node = (self.node + 1) % self.nodes;
         self.stays = true;
     }
 
-    /// Remembers the last revision that came.
+    /// Remembers the last revision received.
     pub fn has_seen(&mut self, key: Option<u64>, revision: u64) {
         self.position = Some((key, revision));
     }
@@ -86,15 +85,15 @@ impl Habits {
         };
         let latest = revisions.latest;
         let from = match (self.rng.random_range(0..10), self.position) {
-            // Most clients go on after the last event that they have seen.
+            // Most clients resume after the last event that they have seen.
             (0..5, Some((known, seen))) if known.is_some() && has_key || known.is_none() && has_all => {
                 key = known;
                 seen + 1
             }
             (0..6, _) => 0,
-            // The oldest one that is left.
+            // The oldest revision that survived compaction.
             (6..9, _) if revisions.compacted > 0 => revisions.compacted,
-            // A cache that has just read everything.
+            // Like a cache that has just read everything.
             (6, _) => latest + 1,
             (7, _) => latest + self.rng.random_range(1..=FUTURE),
             _ => self.rng.random_range(1..=latest.max(1)),
@@ -114,7 +113,7 @@ impl Habits {
         })
     }
 
-    /// A subscription to all changes from the beginning, through its own node.
+    /// A subscription to all changes from the beginning, through the subscriber's current node.
     pub fn whole_history(&self) -> Session {
         Session {
             node: self.node,

@@ -24,7 +24,7 @@ pub struct Follower {
 
 impl Follower {
     pub fn emit(&self, event: Event) {
-        // It is lost if the run is already over.
+        // The event is dropped if the run is already over.
         let _ = self.extra_events.send(event);
     }
 }
@@ -110,8 +110,8 @@ impl Run {
         }
     }
 
-    /// Sends an event after all notes with an earlier time. These have already arrived: the
-    /// recorder sends notes under the lock under which it reads the time.
+    /// Sends an event after all notes with an earlier time. Those notes have already arrived, because the
+    /// recorder holds the same lock while it reads the time and sends a note.
     fn emit_in_order(&mut self, time_ns: u64, event: Event) {
         let mut later = Vec::new();
         while let Ok(note) = self.notes.try_recv() {

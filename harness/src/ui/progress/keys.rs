@@ -1,6 +1,6 @@
 //! Keys that control a run, and the thread that reads them from the terminal.
 //!
-//! Read next: `crate::run::key_handler` for what each key does.
+//! Read next: `crate::run::key_handler` for the effect of each key.
 
 use nix::poll::{PollFd, PollFlags, PollTimeout, poll};
 use std::io::Read;
@@ -51,7 +51,7 @@ const POLL_MS: u16 = 200;
 /// Reads keys until the receiver is dropped. The terminal must deliver single key presses.
 pub fn read_keys() -> mpsc::UnboundedReceiver<Key> {
     let (sender, keys) = mpsc::unbounded_channel();
-    // Reads of a terminal block, so they need a thread.
+    // Reading from a terminal blocks, so it needs a thread.
     std::thread::spawn(move || {
         let mut input = std::io::stdin();
         while !sender.is_closed() {

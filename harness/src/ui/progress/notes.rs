@@ -6,12 +6,12 @@ use history::{FaultNote, FaultStep, Note};
 /// Formats a note as one line. Returns `None` for notes that the display does not show.
 pub fn format_note(time_ns: u64, note: &Note) -> Option<String> {
     let (label, subject, detail) = match note {
-        // Whatever stops a run prints its own message. What clients note matters to the check only.
+        // The code that stops a run prints its own message. Client notes matter only to the check.
         Note::Phase(_) | Note::Stop(_) | Note::ClientEnd { .. } | Note::ExtraAnswer { .. } => return None,
-        // It was printed when it happened.
+        // This was already printed when it happened.
         Note::InvalidOutput { .. } => return None,
         Note::Exit { node, status } => ("exit", node.clone(), format!("unexpected: {status}")),
-        // Between two primaries there may be none for a while.
+        // During a failover, there may be no primary for a while.
         Note::Primary { nodes, .. } if nodes.is_empty() => return None,
         Note::Primary { nodes, .. } => ("primary", nodes.join(" and "), String::new()),
         Note::PrimaryLog { node, line } => ("log", node.clone(), line.clone()),

@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const BAR_WIDTH: usize = 48;
 const LABEL_WIDTH: usize = 8;
-/// Time after which the object that the checker is searching is named.
+/// Time after which the display names the object that the checker is searching.
 const HARD_OBJECT_MIN: Duration = Duration::from_secs(1);
 
 /// Data of the display at one moment.
@@ -211,7 +211,7 @@ fn labelled(label: &str, columns: &[String], width: usize) -> String {
     join_columns(&columns, width)
 }
 
-/// Joins as many columns as fit into the width. The first one is cut if necessary.
+/// Joins as many columns as fit into the width. The first column is truncated if necessary.
 fn join_columns(columns: &[String], width: usize) -> String {
     let mut line = String::new();
     for (index, column) in columns.iter().enumerate() {

@@ -99,7 +99,7 @@ pub struct Outage {
 }
 
 impl Outage {
-    /// Notes whether there is an outage now, and returns the total so far.
+    /// Records whether there is an outage now, and returns the total so far.
     fn update(&mut self, is_out: bool) -> Duration {
         match (is_out, self.since) {
             (true, None) => self.since = Some(Instant::now()),
@@ -174,7 +174,7 @@ mod tests {
         let mut tally = Tally::default();
         tally.operations.invoked = 1000;
         rate.update(&tally, start + Duration::from_secs(18));
-        // With the twenty seconds it would be 50.
+        // Over the whole twenty seconds, the rate would be 50.
         assert!(rate.per_second > 50.0, "{}", rate.per_second);
     }
 }

@@ -100,7 +100,7 @@ fn a_wrong_port_is_reported_with_the_correct_one() {
 fn a_wrong_path_and_a_wrong_method_are_reported_with_the_answer() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    // The server answers an unknown method with a status that no rule matches.
+    // The server responds to an unknown method with a status that no rule matches.
     let method = changed(&place, "method = \"PUT\"", "method = \"PATCH\"");
     assert_finds(
         &place,
@@ -177,7 +177,7 @@ fn numbers_in_strings_are_reported_with_their_encoding() {
             "– skipped the rest of cas-register",
         ],
     );
-    // The quoted answer is escaped and cut.
+    // The quoted response is escaped and truncated.
     assert!(text.contains("n1 log    "), "{text}");
     let escapes = descriptor(&place, "escapes");
     assert_finds(
@@ -227,7 +227,8 @@ fn a_false_success_is_reported() {
     );
 }
 
-/// Replies to an update with 204 or 409, and to a read of an empty register with 404.
+/// Edits that make the server respond to an update with 204 or 409, and to a read of an empty register with
+/// 404.
 const STATUSES: [(&str, &str); 3] = [
     (
         "        self.answer(200)\n    def do_POST",
@@ -284,7 +285,7 @@ url = "http://{ip}:8000/{key}"
 answers = [{ status = 200, outcome = "ok" }]
 "#;
 
-/// The time limit of the other nodes is ten minutes, so this test does not end if somebody waits for them.
+/// The other nodes have a ready timeout of ten minutes, so this test hangs if the harness waits for them.
 #[test]
 #[ignore = "needs namespaces, Python"]
 fn a_node_that_exits_at_the_start_is_reported_without_waiting_for_the_others() {

@@ -27,7 +27,8 @@ fn evidence(results: &Value, id: u64) -> String {
     fault["evidence"].to_string()
 }
 
-/// The milliseconds that each successful operation through a node took, if a fault was in force all the time.
+/// The latencies, in milliseconds, of the successful operations through a node that ran entirely during a
+/// fault.
 fn latencies(lab: &Lab, node: &str, fault: &Value) -> Vec<f64> {
     let [begin, end] = ["started_s", "ended_s"].map(|key| fault[key].as_f64().unwrap());
     let history = fs::read_to_string(lab.path("store/latest/history.jsonl")).unwrap();
@@ -38,7 +39,7 @@ fn latencies(lab: &Lab, node: &str, fault: &Value) -> Vec<f64> {
     for event in events.filter(|event| event["node"] == node && event["process"].is_u64()) {
         let time = event["time"].as_f64().unwrap() / 1e9;
         let before = invoked.insert(event["process"].as_u64(), time);
-        // The host heals a little earlier than the harness learns of it.
+        // The host heals the fault a little before the harness learns of it.
         if event["type"] == "ok" && before >= Some(begin) && time < begin + (end - begin) / 2.0 {
             latencies.push((time - before.unwrap()) * 1000.0);
         }
@@ -101,7 +102,7 @@ fn disks_fail_and_clocks_are_wrong_for_the_nodes_alone() {
     assert!(evidence(&results, 3).contains("after a directory change of n3, held until now"));
     assert_eq!(lab.left(), Vec::<String>::new());
 
-    // No kill shows this bug, because the kernel keeps what was written.
+    // Plain kills cannot reveal this bug, because the kernel keeps the written data.
     let bug = "--bug answer-before-durable --nemesis kill:all,disk:slow --time-limit 15 --recovery-time 1 --fail-fast";
     let is_found = |seed| tested(&lab, &format!("{bug} --seed {seed}"))["reason"]["kind"] == "violation";
     assert!((1..=8).any(is_found));

@@ -1,8 +1,8 @@
-//! A small network of machines for a test: network namespaces on a bridge, each with its own SSH server,
-//! and one more for the harness.
+//! A small network of machines for a test: network namespaces on a bridge, each with an SSH server, and one
+//! more namespace for the harness.
 //!
-//! A namespace lives as long as a process that only sleeps in it, and that process as long as the thread
-//! of the test. What else runs in the namespace is killed with it, also after a test has failed.
+//! A sleeping process keeps each namespace alive, and dies with the test's thread. All other processes in the
+//! namespace are killed with it, even after a test has failed.
 
 use crate::place::{HARNESS, wait_until};
 use std::fs;
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 /// The machines `n1`, `n2` and so on, which the harness reaches with the file [`Lab::hosts`].
 pub struct Lab {
     pub folder: tempfile::TempDir,
-    /// That of the harness, then those of the hosts.
+    /// The machine of the harness, followed by the hosts.
     machines: Vec<Machine>,
 }
 
@@ -27,11 +27,12 @@ impl Drop for Machine {
         if let Some(namespace) = self.namespace() {
             let pids = processes().into_iter().map(|(pid, _)| pid);
             let inside = pids.filter(|pid| namespace_of(*pid).as_ref() == Some(&namespace));
-            // All are found first: the name is free for another namespace once they have ended.
+            // Collect all processes before killing any, because the namespace ID can be reused once they have
+            // exited.
             inside.collect::<Vec<u32>>().into_iter().for_each(super::kill);
         }
         for child in self.server.iter_mut().chain([&mut self.sleeper]) {
-            // Both fail only if it has ended.
+            // Both fail only if the process has already exited.
             let _ = child.kill();
             let _ = child.wait();
         }
@@ -68,7 +69,7 @@ impl Machine {
             sleeper,
             server: None,
         };
-        // Until then, commands would change the network of this machine.
+        // Until then, commands would change the network of the real machine.
         wait_until("the namespace exists", || {
             let is_sleeping = fs::read_to_string(format!("/proc/{}/comm", machine.pid()))
                 .is_ok_and(|name| name == "sleep\n");
@@ -77,7 +78,7 @@ impl Machine {
         machine
     }
 
-    /// The name of its network namespace, if it has its own.
+    /// The ID of the machine's network namespace, once it differs from the test's.
     fn namespace(&self) -> Option<PathBuf> {
         let own = namespace_of(std::process::id())?;
         namespace_of(self.sleeper.id()).filter(|other| *other != own)
@@ -117,7 +118,7 @@ impl Lab {
         self.path("hosts.toml").display().to_string()
     }
 
-    /// Writes that file. `attach` is what every host has besides its name.
+    /// Writes the hosts file. `attach` is an extra setting for all hosts.
     pub fn write_hosts(&self, attach: &str) {
         let mut text = format!(
             "transport = \"ssh -F {} {{host}}\"\nprogram = \"{HARNESS}\"\nfolder = \"{}\"\n{attach}\n",
@@ -130,7 +131,7 @@ impl Lab {
         fs::write(self.hosts(), text).unwrap();
     }
 
-    /// Writes that file with other hosts. Keys that are missing are those of [`Lab::write_hosts`].
+    /// Writes the hosts file with other hosts. Missing keys get the values of [`Lab::write_hosts`].
     pub fn write_other_hosts(&self, hosts: &str) {
         self.write_hosts("");
         let usual = fs::read_to_string(self.hosts()).unwrap();
@@ -164,7 +165,7 @@ impl Lab {
     }
 
     fn start_servers(&mut self) {
-        // Debian's server wants it, and its package creates it only when it starts the service.
+        // Debian's sshd needs this directory, and its package creates it only when it starts the service.
         fs::create_dir_all("/run/sshd").unwrap();
         for key in ["id", "host"] {
             let path = self.path(key).display().to_string();
@@ -174,7 +175,7 @@ impl Lab {
         let mut client = String::new();
         for (number, host) in (0..).zip(&mut self.machines).skip(1) {
             let file = format!("{folder}/sshd{number}");
-            // With another home, no login waits for the user's `.bashrc`.
+            // A different home directory keeps logins from waiting for the user's `.bashrc`.
             let config = format!(
                 "ListenAddress 10.99.0.{number}\nHostKey {folder}/host\nAuthorizedKeysFile {folder}/id.pub\nStrictModes no\n\
                  UsePAM no\nPidFile none\nPermitRootLogin yes\nSetEnv HOME={folder}\nKexAlgorithms curve25519-sha256\n"
@@ -218,7 +219,7 @@ impl Lab {
         tied(&[&["nsenter", "--target", &pid, "--net"], words].concat())
     }
 
-    /// `harness` with these arguments, whose runs go to the folder `store` of the lab.
+    /// `harness` with these arguments, storing its runs in the lab's `store` directory.
     pub fn harness(&self, arguments: &str) -> Command {
         let words: Vec<&str> = arguments.split(' ').collect();
         let mut command = self.command(&[&[HARNESS], words.as_slice()].concat());
@@ -232,7 +233,7 @@ impl Lab {
         self.machines[0].ip(&format!("link set bridge {state}"));
     }
 
-    /// What faults have left on the hosts: tables of nftables, processes of nodes, folders of runs, and mounts.
+    /// The leftovers of faults on the hosts: nftables tables, node processes, run directories, and mounts.
     pub fn left(&self) -> Vec<String> {
         let mut left = Vec::new();
         for host in 1..self.machines.len() {
@@ -263,7 +264,7 @@ impl Lab {
         left
     }
 
-    /// Waits until nothing is left on the hosts, at most for the promised ten seconds.
+    /// Waits until nothing is left on the hosts. Panics after the promised ten seconds.
     pub fn is_healed(&self) {
         let since = Instant::now();
         while !self.left().is_empty() {

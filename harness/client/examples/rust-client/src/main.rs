@@ -1,8 +1,8 @@
-//! A client program in Rust for the example server of `harness init --lang`: registers over HTTP.
-//! See `system.toml`.
+//! A client program in Rust for the example server of `harness init --lang`: registers over HTTP. See
+//! `system.toml`.
 //!
-//! It writes requests by hand, so that it knows whether a byte has left. If you use a client
-//! library, disable its retries and redirects.
+//! It writes requests by hand, so that it knows whether any byte was sent. If you use a client library,
+//! disable its retries and redirects.
 
 use harness_client::{Client, Operation, Outcome, ServeError, Start, serve};
 use serde_json::{Value, json};
@@ -10,7 +10,7 @@ use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::time::{Duration, Instant};
 
-/// Maximum length of a response.
+/// Maximum size of a response.
 const RESPONSE_BYTES_MAX: u64 = 1 << 20;
 
 struct Registers {

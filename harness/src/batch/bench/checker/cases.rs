@@ -6,9 +6,9 @@ use super::object::{Kind, Mistake};
 /// A history to check.
 #[derive(Clone, Debug)]
 pub struct Case {
-    /// The object, the number of clients, the percentage of unknown outcomes, then `wrong` if an
-    /// answer is wrong, and `streamed`: `register-five-20p-10u-wrong`. Other kinds of wrong answers
-    /// than an old one follow: `wrong-cas`, `wrong-twice`.
+    /// The object, the number of clients, the percentage of unknown outcomes, then `wrong` if a response is
+    /// wrong, and `streamed`: `register-five-20p-10u-wrong`. Wrong responses other than a stale one have a
+    /// suffix: `wrong-cas`, `wrong-twice`.
     pub name: String,
     pub plan: Plan,
     /// Whether the checker decides while it reads the file, without keeping the history.
@@ -31,10 +31,11 @@ const OBJECTS: [(&str, Kind, usize, bool); 8] = [
 const PROCESSES: [usize; 3] = [5, 20, 50];
 /// Percentages of operations with an unknown outcome.
 const UNKNOWN_PERCENTS: [u32; 4] = [0, 1, 10, 50];
-/// One more combination for registers with few values, the case that is hardest for the checker.
+/// An extra combination of clients and unknown outcomes for registers with few values, the checker's hardest
+/// case.
 const EXTRA_FOR_FEW_VALUES: (usize, u32) = (20, 5);
 
-/// Correct histories, and the kinds of wrong answers, with the ends of their names.
+/// The kinds of wrong responses (`None` for a correct history), with their name suffixes.
 const MISTAKES: [(Option<Mistake>, &str); 4] = [
     (None, ""),
     (Some(Mistake::OldAnswer), "-wrong"),

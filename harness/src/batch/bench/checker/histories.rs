@@ -1,10 +1,10 @@
-//! Generated histories: clients in closed loops call correct objects. Some outcomes are unknown,
-//! and on request one late answer is wrong.
+//! Generated histories: closed-loop clients call correct objects. Some outcomes are unknown, and optionally
+//! one response near the end is wrong.
 //!
-//! A history depends only on its [`Plan`]. It is generated event by event, in constant memory. Each
-//! step lets one client invoke a call, apply it to the object, or complete it. The order of the
-//! effects is therefore a valid linearization, unless an answer is wrong. A call with an unknown
-//! outcome takes effect before its client gives up, much later, or never.
+//! A history depends only on its [`Plan`]. It is generated event by event, in constant memory. Each step lets
+//! one client invoke a call, apply it to the object, or complete it. The order of the effects is therefore a
+//! valid linearization, unless a response is wrong. A call with an unknown outcome takes effect before its
+//! client gives up, much later, or never.
 //!
 //! Read next: `object` for the calls and their results.
 
@@ -25,14 +25,14 @@ pub struct Plan {
     /// Number of concurrent clients.
     pub processes: usize,
     pub unknown_percent: u32,
-    /// The kind of the wrong answer near the end, if there is one.
+    /// The kind of wrong response near the end, if any.
     pub wrong: Option<Mistake>,
-    /// Number of events. If it is odd, there may be one event less.
+    /// Number of events. An odd number may be rounded down.
     pub events: u64,
     pub seed: u64,
 }
 
-/// Percentage of the events before the wrong answer.
+/// Percentage of the events that precede the wrong response.
 const LATE_PERCENT: u64 = 92;
 /// Time between two events, in nanoseconds.
 const STEP_NS: u64 = 50_000;
@@ -66,16 +66,16 @@ impl Plan {
     }
 }
 
-/// Whether a call is answered, and when it takes effect.
+/// Whether a call gets a response, and when it takes effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
-    /// It takes effect and is answered.
+    /// The call takes effect and gets a response.
     Answered,
-    /// It takes effect, but the answer is lost.
+    /// The call takes effect, but the response is lost.
     AnswerLost,
-    /// It takes effect after the client gave up.
+    /// The call takes effect after the client gave up.
     Late,
-    /// It never takes effect.
+    /// The call never takes effect.
     Lost,
 }
 
@@ -84,7 +84,7 @@ enum Fate {
 struct PendingCall {
     call: Call,
     fate: Fate,
-    /// The answer, once the call has taken effect. A wrong answer is set from the beginning.
+    /// The response, once the call has taken effect. A wrong response is set from the start.
     answer: Option<Answer>,
 }
 
@@ -95,21 +95,21 @@ pub struct Events {
     pending: Vec<Option<PendingCall>>,
     pending_count: u64,
     processes: Vec<u64>,
-    /// Calls that take effect although their clients gave up; at most as many as clients.
+    /// Calls that will take effect although their clients gave up. Bounded by the number of clients.
     late: Vec<Call>,
     /// Number of events so far.
     emitted: u64,
     wrong: WrongAnswer,
 }
 
-/// Progress towards the wrong answer.
+/// Progress towards the wrong response.
 #[derive(Debug)]
 enum WrongAnswer {
-    /// None is planned, or it was given.
+    /// No wrong response is planned, or it was already generated.
     None,
-    /// It is planned for later.
+    /// A wrong response is planned for later.
     Waiting,
-    /// This client is taking the steps that lead to it.
+    /// This client is taking the steps that lead to the wrong response.
     Step { client: usize, step: u32, last: Value },
 }
 
@@ -131,11 +131,11 @@ impl Events {
         }
     }
 
-    /// Draws the client of the next step. The one that will get the wrong answer is preferred, so
-    /// that this happens soon.
+    /// Picks a random client for the next step. Prefers the client that will get the wrong response, so that
+    /// it gets it soon.
     fn draw_client(&mut self) -> usize {
         let (numerator, denominator) = match self.plan.wrong {
-            // Otherwise other writes would replace its value first, most of the time.
+            // Otherwise, other writes would usually replace the client's value first.
             Some(Mistake::SecondWinner | Mistake::SecondEffect) => (15, 16),
             Some(Mistake::OldAnswer) | None => (1, 4),
         };
@@ -145,7 +145,7 @@ impl Events {
         }
     }
 
-    /// Applies one of the late calls now and then, or at once if there are too many.
+    /// Occasionally applies one of the late calls, or immediately if there are too many.
     fn apply_late_call(&mut self) {
         let is_full = self.late.len() >= self.plan.processes;
         if !self.late.is_empty() && (is_full || self.random.random_ratio(1, 100)) {
@@ -183,7 +183,7 @@ impl Events {
         }
     }
 
-    /// The next step towards the wrong answer, if this client is the one that gets it.
+    /// The next step towards the wrong response, if this client was chosen to get it.
     fn next_wrong_step(&mut self, client: usize) -> Option<PendingCall> {
         let mistake = self.plan.wrong?;
         let WrongAnswer::Step {
@@ -234,13 +234,13 @@ impl Events {
         }
     }
 
-    /// Completes a call: its client gets the answer, or gives up.
+    /// Completes a call: its client gets the response or gives up.
     fn complete(&mut self, client: usize, pending: PendingCall) -> Event {
         let PendingCall { call, fate, answer } = pending;
         self.pending_count -= 1;
         if fate != Fate::Answered {
             let event = self.event(client, EventType::Info, &call, call.argument.clone());
-            // After an unknown outcome, the client goes on under a new process number.
+            // After an unknown outcome, the client continues under a new process number.
             self.processes[client] += self.plan.processes as u64;
             if fate == Fate::Late {
                 self.late.push(call);
@@ -267,7 +267,7 @@ impl Iterator for Events {
 
     fn next(&mut self) -> Option<Event> {
         loop {
-            // A new call needs two events, and every pending one needs another.
+            // A new call needs two events, and each pending call needs one.
             let may_invoke = self.emitted + self.pending_count + 2 <= self.plan.events;
             if !may_invoke && self.pending_count == 0 {
                 return None;

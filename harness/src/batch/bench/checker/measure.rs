@@ -1,7 +1,7 @@
-//! Measures how one history is scanned, read and checked in this process: time and peak memory.
+//! Measures the time and peak memory that this process needs to scan, read and check one history.
 //!
-//! The scans come first and need constant memory, so the peak is that of reading and checking. They
-//! also load the file into the page cache, so the disk does not matter.
+//! The scans come first and need constant memory, so the peak comes from reading and checking. The scans also
+//! load the file into the page cache, so the disk does not matter.
 
 use anyhow::{Context, Result};
 use checker::online::Decrees;
@@ -26,7 +26,7 @@ pub struct Measured {
     pub decode_s: f64,
     /// Time to read the operations into memory. Zero if the check is streamed.
     pub read_s: f64,
-    /// Time from there to the verdict, including the proof of a violation.
+    /// Time from the end of reading to the verdict, including the proof of a violation.
     pub check_s: f64,
     /// CPU time to decode the lines.
     pub decode_processor_s: f64,
@@ -34,7 +34,7 @@ pub struct Measured {
     pub processor_s: f64,
     /// Peak memory of the process.
     pub peak_bytes: u64,
-    /// Peak memory of the search, as counted by itself.
+    /// Peak memory of the search, by its own accounting.
     pub search_peak_bytes: usize,
     pub verdict: Verdict,
     /// Name of the algorithm.
@@ -43,11 +43,12 @@ pub struct Measured {
     pub sentence: Option<String>,
 }
 
-/// Limit on the address space of the process. If a check exceeds its own limits, it must not take
-/// the memory of other programs.
+/// Limit on the address space of the process, which protects other programs if a check exceeds its memory
+/// limit.
 const ADDRESS_SPACE_MAX: u64 = 6 << 30;
 
-/// Measures how a file is read and checked. Must run in its own process, whose memory it limits.
+/// Measures reading and checking a file. Must run in a separate process, because it limits the process's
+/// memory.
 pub fn check(path: &Path, model: Model, options: &Options) -> Result<Measured> {
     let scan = scan(path)?;
     let read = time(|| Ok(history::read_file(path)?))?;
@@ -71,8 +72,8 @@ pub fn check(path: &Path, model: Model, options: &Options) -> Result<Measured> {
     })
 }
 
-/// Measures how decrees are checked while their file is read. Like [`check`], but without the proof
-/// of a violation, for which the file would be read again.
+/// Measures checking decrees while their file is read. Like [`check`], but without the proof of a violation,
+/// which would need a second pass over the file.
 pub fn check_streamed(path: &Path) -> Result<Measured> {
     let scan = scan(path)?;
     let mut decrees = Decrees::default();
@@ -180,8 +181,8 @@ fn count_newlines(path: &Path) -> Result<u64> {
     }
 }
 
-/// Peak memory of this process. The value of `getrusage` survives an `exec`, so it may be that of
-/// the process which started this one.
+/// Peak memory of this process. `getrusage` is unsuitable: its value survives `exec`, so it may report the
+/// parent's peak.
 fn peak_bytes() -> Result<u64> {
     let status = std::fs::read_to_string("/proc/self/status").context("cannot read /proc/self/status")?;
     parse_peak_kib(&status)

@@ -10,9 +10,9 @@ use rand_chacha::ChaCha8Rng;
 use serde_json::{Value, json};
 use std::collections::VecDeque;
 
-/// Number of different values if they are written repeatedly.
+/// Number of distinct values in a register with few values.
 const FEW_VALUES: i64 = 5;
-/// A value that only the client with the wrong answer writes.
+/// A value written only by the client that gets the wrong response.
 const RESERVED: i64 = FEW_VALUES;
 /// Number of different elements in a set.
 const ELEMENTS: i64 = 100;
@@ -173,9 +173,9 @@ impl Objects {
         }
     }
 
-    /// The next step of the client that will get a wrong answer. The answer is wrong in any order
-    /// of the operations, whatever happened to those with an unknown outcome. `last` is the result
-    /// of the previous step.
+    /// The next step of the client that will get a wrong response. The response is wrong in every order of
+    /// the operations, whether or not those with an unknown outcome took effect. `last` is the result of the
+    /// previous step.
     pub fn wrong_step(&mut self, mistake: Mistake, step: u32, last: &Value) -> WrongStep {
         match mistake {
             Mistake::OldAnswer => self.old_answer(step, last),
@@ -184,7 +184,7 @@ impl Objects {
         }
     }
 
-    /// The steps to an answer that fits only an earlier state:
+    /// The steps to a stale response:
     ///
     /// - a decree has the value of a proposal that began after another value was returned;
     /// - a register has a value that one client wrote once, and overwrote before it read;
@@ -215,8 +215,8 @@ impl Objects {
         }
     }
 
-    /// A write of a new value gets no answer. The client reads the value, overwrites it, and reads
-    /// it again.
+    /// A write of a new value gets no response. The client reads the value, overwrites it, and reads it
+    /// again.
     fn second_effect(&mut self, step: u32, last: &Value) -> WrongStep {
         let value = json!(self.value_of_attempt(step));
         match step {
@@ -235,14 +235,14 @@ impl Objects {
         match step {
             0 => WrongStep::Prepare(call("write", json!(value))),
             1 => WrongStep::Prepare(call("cas", json!([value, 0]))),
-            // The first one failed. Failures prove nothing, so the second one could be right.
+            // The first compare-and-set failed. Failures prove nothing, so the second could legally succeed.
             _ if last.is_null() => WrongStep::Restart,
             _ => WrongStep::Answer(call("cas", second.clone()), second),
         }
     }
 
-    /// The value of an attempt to reach a wrong answer, which step 0 writes and no other call does.
-    /// Registers with few values need no other new ones.
+    /// The unique value of the current attempt to reach a wrong response, written only by step 0. Registers
+    /// with few values use `last_value` for nothing else.
     fn value_of_attempt(&mut self, step: u32) -> i64 {
         if step == 0 {
             self.last_value += 1;
@@ -255,10 +255,10 @@ fn call(f: &'static str, argument: Value) -> Call {
     Call { f, key: 0, argument }
 }
 
-/// The kinds of wrong answers.
+/// The kinds of wrong responses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
-    /// An answer fits only an earlier state.
+    /// A stale response, which matches only an earlier state.
     OldAnswer,
     /// Two compare-and-sets replace the same value. Only for registers with few values.
     SecondWinner,
@@ -268,11 +268,11 @@ pub enum Mistake {
 
 #[derive(Clone, Debug, PartialEq)]
 pub enum WrongStep {
-    /// A call with a correct answer.
+    /// A call with a correct response.
     Prepare(Call),
-    /// A call that takes effect, but whose answer is lost.
+    /// A call that takes effect, but whose response is lost.
     Unanswered(Call),
     Answer(Call, Value),
-    /// The previous step did not return what is needed; begin again with step 0.
+    /// The previous step did not return the required result; start again at step 0.
     Restart,
 }

@@ -16,7 +16,7 @@ struct Bug<F> {
     jobs: u32,
     runs: u32,
     runs_max: u32,
-    /// When failing runs fail; `None` if they do not tell.
+    /// The time at which failing runs fail; `None` if they give no hints.
     fails_at_ms: Option<u64>,
     hints: Hints,
 }
@@ -139,7 +139,7 @@ async fn a_failure_that_needs_no_faults_loses_all_of_them_at_once() {
 
 #[tokio::test]
 async fn a_flaky_failure_keeps_its_rate() {
-    // Every run fails now and then for another reason, which must not lead the search astray.
+    // Any run occasionally fails for an unrelated reason, which must not mislead the search.
     let rate = |case: &Case| if kills_during_partition(case) { 0.6 } else { 0.005 };
     for seed in 0..10 {
         let shrunk = Bug::new(seed, rate).shrink().await.unwrap();

@@ -4,11 +4,11 @@ use super::operations::Operations;
 use crate::plan::systems::built_in::{BUILT_IN, BuiltIn};
 use descriptor::compose::{ClientSections, Conversion};
 
-/// Copies a workload, by default the first. Returns `None` if the image or the workload is unknown, or if a client
-/// program would connect to another port than that of the nodes.
+/// Copies a workload, by default the first. Returns `None` if the image or the workload is unknown, or if a
+/// client program would not connect to the nodes' port.
 pub fn operations(nodes: &Conversion, workload: Option<&str>) -> Option<Operations> {
     let is_in_image = |system: &&BuiltIn| nodes.image_name().split('-').any(|word| word == system.name);
-    // An image named "paxos" is somebody else's.
+    // An image named "paxos" is not this project's Paxos.
     let system = BUILT_IN
         .iter()
         .filter(|system| !OUR_OWN.contains(&system.name))
@@ -59,7 +59,7 @@ pub fn operations(nodes: &Conversion, workload: Option<&str>) -> Option<Operatio
 /// The systems whose servers are part of this project.
 const OUR_OWN: [&str; 4] = ["paxos", "minidb", "openraft", "omnipaxos"];
 
-/// Splits a descriptor into its tables, each without the comments about the next one.
+/// Splits a descriptor into its tables, each without the trailing comments that belong to the next table.
 fn tables(descriptor: &str) -> Vec<String> {
     let table = |text: &str| {
         let mut lines: Vec<&str> = text.lines().collect();
@@ -72,7 +72,7 @@ fn tables(descriptor: &str) -> Vec<String> {
     descriptor.split("\n[").skip(1).map(table).collect()
 }
 
-/// The workload of a table such as `[workload.register.read]`. Variants have none.
+/// The workload of a table such as `[workload.register.read]`. Returns `None` for variants.
 fn workload_of(table: &str) -> Option<&str> {
     let name = table.strip_prefix("[workload.")?.split(['.', ']']).next()?;
     (!name.starts_with('"')).then_some(name)

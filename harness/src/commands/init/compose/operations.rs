@@ -1,15 +1,15 @@
-//! The end of the descriptor: the operations of the clients, in the language or protocol that the user names, or
-//! as a commented example.
+//! The last part of the descriptor: the client operations, in the language or protocol that the user names,
+//! or as a commented example.
 
 use super::super::{lang, protocol};
 use crate::cli::{InitOptions, Language};
 use anyhow::Result;
 use descriptor::compose::{ClientSections, Conversion, Guess, Protocol};
 
-/// The part of a descriptor that is about clients.
+/// The part of a descriptor that defines the clients.
 pub struct Operations {
     pub sections: ClientSections,
-    /// The paths and texts of client programs.
+    /// The paths and contents of the client programs.
     pub programs: Vec<(&'static str, &'static str)>,
     /// False if the operations are only a commented example.
     pub are_written: bool,
@@ -22,8 +22,8 @@ fn database(guess: &Guess, nodes: &Conversion) -> String {
     format!("# How clients connect, and the tables that they use.\n[node.database]\nurl = {url}\n{tables}\n")
 }
 
-/// Returns the operations in the requested language, or else those of a built-in system, or else a commented example
-/// in the protocol that fits.
+/// Returns the operations in the requested language. Without a language, returns the operations of a built-in
+/// system, or else a commented example in the guessed protocol.
 pub fn operations(options: &InitOptions, nodes: &Conversion) -> Result<Operations> {
     let guess = nodes.guess_protocol();
     let workload = options.clients_do.as_deref();

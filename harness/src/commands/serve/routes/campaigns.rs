@@ -1,4 +1,4 @@
-//! The campaigns of the store: their list, pages and files, and the comparison of two.
+//! Routes for campaigns: the list, each campaign's page and files, and the comparison of two campaigns.
 
 use super::query::Query;
 use super::{AppState, files, render, response, send};

@@ -1,8 +1,8 @@
-//! The files of a run, and no others.
+//! Serves the files of a run, and no others.
 //!
-//! The kernel opens a path only if it stays below the run's folder and contains no link (`openat2`
-//! with RESOLVE_BENEATH and RESOLVE_NO_SYMLINKS). A check in advance could be outdated by the time
-//! the file is opened.
+//! The kernel opens a path only if it stays below the run's directory and contains no symlink (`openat2` with
+//! RESOLVE_BENEATH and RESOLVE_NO_SYMLINKS). A separate check beforehand could be outdated by the time the
+//! file is opened.
 
 use super::response::{STORED_PAGES, with_policy};
 use axum::body::Body;
@@ -17,7 +17,7 @@ use std::path::Path;
 use tokio_util::io::ReaderStream;
 
 const LISTED_MAX: usize = 500;
-/// Depth of the folders that are listed.
+/// Maximum depth of the directories that are listed.
 const DEPTH_MAX: usize = 6;
 
 pub struct OpenFile {
@@ -26,8 +26,8 @@ pub struct OpenFile {
     content_type: &'static str,
 }
 
-/// Opens a file by its path relative to the run's folder. Returns `None` if it is not a regular
-/// file of the run.
+/// Opens a file by its path relative to the run's directory. Returns `None` if it is not a regular file of
+/// the run.
 pub fn open(run: &Path, path: &str) -> Option<OpenFile> {
     let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC | OFlag::O_NOFOLLOW;
     let folder = open_folder(run, flags, Mode::empty()).ok()?;
@@ -84,8 +84,8 @@ impl OpenFile {
     }
 }
 
-/// Lists the files of a run, without links. Also returns the number of files omitted after the
-/// first [`LISTED_MAX`].
+/// Lists the files of a run, excluding symlinks. Also returns the number of files omitted after the first
+/// [`LISTED_MAX`].
 pub fn list(run: &Path) -> (Vec<RunFile>, usize) {
     let mut files = Vec::new();
     let mut omitted = 0;

@@ -68,7 +68,7 @@ pub fn events(run: RunDir, permit: OwnedSemaphorePermit) -> Response {
         let update = tokio::task::spawn_blocking(move || {
             let is_over = !follower.run.is_in_progress();
             let history = follower.run.file("history.jsonl");
-            // If the file cannot be read now, it may be possible the next time.
+            // A failed read is retried at the next interval.
             let _ = read_new(&history, &mut follower.offset, &mut follower.live);
             (follower, is_over)
         });

@@ -1,8 +1,8 @@
-//! Rejects requests from foreign pages, and all that are not GET or HEAD.
+//! Rejects requests from other websites, and all methods except GET and HEAD.
 //!
-//! A foreign page could let its own host name resolve to 127.0.0.1, so that the browser takes this
-//! server for its origin (DNS rebinding). The `Host` header of its requests has that name. Only
-//! addresses and `localhost` are accepted, which no foreign page can claim.
+//! Another website could make its host name resolve to 127.0.0.1, so that the browser treats this server as
+//! that site's origin (DNS rebinding). The `Host` header of such requests contains that name. This server
+//! accepts only IP addresses and `localhost`, which no other site can claim.
 
 use super::response;
 use axum::extract::Request;
@@ -11,7 +11,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use std::net::{IpAddr, Ipv6Addr};
 
-/// Middleware that passes on the accepted requests.
+/// Middleware that forwards accepted requests and rejects the rest.
 pub async fn check(request: Request, next: Next) -> Response {
     if ![Method::GET, Method::HEAD].contains(request.method()) {
         return response::error(StatusCode::METHOD_NOT_ALLOWED, "This server is read-only.");

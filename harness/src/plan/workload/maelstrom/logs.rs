@@ -12,9 +12,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 const OPEN_LOGS: u64 = 4;
 /// Number of operations after which a new log replaces the oldest open one.
 const OPS_PER_LOG: u64 = 64;
-/// Number of logs in an assignment: the open ones, and those that closed last.
+/// Number of logs in an assignment: the open logs and the most recently closed ones.
 const ASSIGNED_LOGS: u64 = 12;
-/// Share of sends. All operations but these and the assigns are polls.
+/// Share of sends. All operations other than sends and assigns are polls.
 const SENDS: f64 = 0.5;
 const ASSIGNS: f64 = 1.0 / 32.0;
 /// Share of assigns that start at offset 0.

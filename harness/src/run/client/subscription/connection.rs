@@ -1,4 +1,4 @@
-//! Events over a connection that a task of its own reads: replies over RESP, and PostgreSQL's notifications.
+//! Events over a connection that a dedicated task reads: RESP replies and PostgreSQL notifications.
 
 use super::{Ended, Reader, pass_on};
 use descriptor::{Received, ReceivedEvent, SubscriptionRecipe};

@@ -1,4 +1,4 @@
-//! Events over HTTP: the answer to a request, which does not end.
+//! Events over HTTP, in an endless streaming response.
 
 use super::Ended;
 use crate::run::client::exchange;
@@ -17,9 +17,9 @@ pub struct HttpStream {
     recipe: Arc<SubscriptionRecipe>,
     frames: Frames,
     body: Incoming,
-    /// Messages that have arrived, and perhaps what is wrong with the last one.
+    /// The messages that have arrived; the last entry may be an error.
     messages: VecDeque<Result<Received>>,
-    /// Sends and receives while it is there.
+    /// Keeps the connection alive.
     _connection: OpenConnection,
 }
 

@@ -1,5 +1,5 @@
-//! Events from a client program, one per line. Each subscription has a program of its own, which is killed
-//! at the end: so a program need not read and write at the same time.
+//! Events from a client program, one per line. Each subscription runs a separate program, which is killed at
+//! the end, so that programs need not read and write at the same time.
 
 use super::{Ended, Reader, pass_on};
 use crate::run::client::program::{ClientProgram, excerpt};
@@ -25,7 +25,7 @@ pub async fn start(program: &ClientProgram, number: u64, node: &str, ip: &str) -
 
 pub struct ProgramStream {
     lines: Reader<Vec<u8>>,
-    /// Events of a message whose last one has not come.
+    /// The events of the current message, until its last event arrives.
     together: Vec<ReceivedEvent>,
 }
 
@@ -42,7 +42,7 @@ struct Line {
     value: Value,
     previous: Option<Value>,
     revision: Option<u64>,
-    /// Whether the next event came in the same message.
+    /// Whether the next event arrived in the same message.
     #[serde(default)]
     more: bool,
     error: Option<String>,
@@ -57,7 +57,7 @@ enum LineType {
 }
 
 impl ProgramStream {
-    /// Asks a program that has started for the events of a key, or of all.
+    /// Asks a running program for the events of a key, or of all keys.
     pub async fn open(
         mut program: Program,
         key: Option<u64>,
@@ -94,7 +94,7 @@ impl ProgramStream {
     }
 }
 
-/// An event, and whether another one came in the same message.
+/// Parses an event. Also returns whether another event arrived in the same message.
 fn parse(line: &[u8]) -> Result<(ReceivedEvent, bool), Ended> {
     let invalid = |problem: String| {
         let problem = visible(&problem, 200);

@@ -24,9 +24,9 @@ fn a_history_depends_only_on_its_plan() {
     assert_ne!(bytes(plan(case, 1000, 1)), bytes(plan(case, 1000, 2)));
 }
 
-/// Whether a case is checked here; `tests/bench.rs` checks all of them in longer histories. In short
-/// ones with many concurrent or unknown operations, the search for weaker consistency models takes
-/// 2 s for each violation.
+/// Whether a case is fast enough for this test; `tests/bench.rs` checks all cases with longer histories. In
+/// short histories with many concurrent or unknown operations, the search for weaker consistency models takes
+/// 2 s per violation.
 fn is_quick(case: &Case) -> bool {
     !case.streamed
         && (case.plan.wrong.is_none() || case.plan.processes == 5 && case.plan.unknown_percent <= 1)
@@ -64,7 +64,7 @@ fn only_a_late_answer_is_wrong() {
         .filter(|case| case.plan.wrong.is_some() && !case.streamed)
     {
         let events: Vec<Event> = Events::new(case.plan).collect();
-        // Without the wrong answer, the history begins with the same events.
+        // Without the wrong response, the history begins with the same events.
         let correct_plan = Plan {
             wrong: None,
             ..case.plan
