@@ -7,7 +7,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-/// Paths whose changes make a build differ from its commit.
+/// A change in these paths makes a build differ from its commit.
 const SOURCES: [&str; 7] = [
     "Cargo.lock",
     "Cargo.toml",

@@ -37,7 +37,7 @@ use std::time::{Duration, Instant};
 use testbed::Testbed;
 
 /// Time limit for a node to become the primary, in addition to the failover time.
-const PRIMARY_MAX: Duration = Duration::from_secs(5);
+const PRIMARY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The values of `--with`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -99,7 +99,7 @@ impl Target {
             workloads.push(find_workload(requested)?);
         } else {
             let mut names: Vec<&String> = system.workloads.keys().collect();
-            // The order in which `test` chooses its default.
+            // The candidates for the default of `test`, in order of preference.
             names.sort_by_key(|name| ALL.iter().position(|kind| kind.name == name.as_str()));
             for name in names {
                 match find_workload(name) {
@@ -272,7 +272,7 @@ async fn check_workloads(
 async fn check_primary(testbed: &Testbed, report: &mut Report) {
     const PAUSE: Duration = Duration::from_millis(100);
     report.heading("primary");
-    let deadline = Instant::now() + PRIMARY_MAX + testbed.failover;
+    let deadline = Instant::now() + PRIMARY_TIMEOUT + testbed.failover;
     loop {
         let answers = testbed.cluster.ask_for_primary().await;
         if let Some(primary) = answers.iter().find(|node| node.answer.is_ok()) {
@@ -282,24 +282,24 @@ async fn check_primary(testbed: &Testbed, report: &mut Report) {
             let reason =
                 |node: &PrimaryAnswer| Some(format!("{}: {}", node.node, node.answer.as_ref().err()?));
             let reasons: Vec<String> = answers.iter().filter_map(reason).collect();
-            let hint = "check the question in [node.primary], and the answer that means yes";
+            let hint = "check the query in [node.primary], and the response that identifies the primary";
             let evidence = Evidence::default()
                 .text("received", &reasons.join("\n"))
                 .hints(vec![hint.to_owned()]);
-            return report.fail("one of the nodes is the primary: none says so", &evidence);
+            return report.fail("one of the nodes is the primary: no node claims the role", &evidence);
         }
         tokio::time::sleep(PAUSE).await;
     }
 }
 
 /// Time limit for a node that is started alone. Many systems are not ready without the other nodes.
-const ALONE_MAX: Duration = Duration::from_secs(10);
+const SINGLE_NODE_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Starts a single node. Returns whether starting all of them makes sense.
 async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, site: &Site) -> Result<bool> {
     let node = &target.nodes[0];
     let mut system = target.system.clone();
-    system.node.ready.timeout = system.node.ready.timeout.min(ALONE_MAX);
+    system.node.ready.timeout = system.node.ready.timeout.min(SINGLE_NODE_TIMEOUT);
     let start_one_of = async |nodes: &[String]| {
         let dir = dir.join(nodes.len().to_string());
         let testbed = Testbed::new(&system, nodes, &target.devices, dir, site)?;
@@ -313,7 +313,7 @@ async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, sit
         drop(testbed);
         (testbed, result) = start_one_of(&target.nodes).await?;
     }
-    let go_on = match &result {
+    let should_continue = match &result {
         // Some nodes respond only after they have found their peers. Starting all nodes will show whether
         // that is the cause.
         Err(StartError::NotReady { after, .. }) => {
@@ -329,7 +329,7 @@ async fn check_single_node(target: &Target, report: &mut Report, dir: &Path, sit
         }
     };
     testbed.cluster.stop_all().await;
-    Ok(go_on)
+    Ok(should_continue)
 }
 
 /// Starts all nodes, and creates the tables that the descriptor defines. Returns whether all are

@@ -57,7 +57,7 @@ pub struct Plan {
     pub nodes: Vec<String>,
     /// The role, number and ports of each node.
     pub layout: Vec<NodeInfo>,
-    /// The nodes to which clients send requests.
+    /// The nodes that receive client requests.
     pub servers: Vec<String>,
     /// The versions that the cluster runs, in order.
     pub versions: Vec<String>,
@@ -136,14 +136,14 @@ impl Plan {
         let lease = system.promises(&chosen.section).lease.map(|lease| lease.0);
         if lease.is_some_and(|lease| lease.is_zero()) && chosen.kind.model == Model::OwnedMutex {
             bail!(
-                "{}: [workload.{}]: lease_ms = 0 promises growing fencing tokens alone, which only fenced-lock has",
+                "{}: [workload.{}]: lease_ms = 0 checks only that fencing tokens increase, and only fenced-lock has tokens",
                 config.system,
                 chosen.section
             );
         }
         if chosen.has_locks() {
             let frees_locks = lease.is_some() || matches!(chosen.operations, Operations::Program(_));
-            schedule::add_faults_of_clients(&mut config, frees_locks);
+            schedule::add_client_faults(&mut config, frees_locks);
         } else if config.hold.is_some() {
             bail!("--hold is for locks; use it with --workload lock, fenced-lock, jobs or fenced-jobs");
         }

@@ -7,14 +7,14 @@
 //! After a failed write, for example on a full disk, nothing more is written: the file stays a valid prefix
 //! of the history, and [`Recorder::failed`] ends the run.
 //!
-//! Read next: `subscriptions` for the events that subscribers receive; `extra_answers` for systems that
+//! Read next: `subscriptions` for the events that subscribers receive; `extra_responses` for systems that
 //! respond twice.
 
-mod extra_answers;
+mod extra_responses;
 mod subscriptions;
 
 use crate::process::mutex::lock;
-use extra_answers::ExtraAnswers;
+use extra_responses::ExtraResponses;
 use history::timeline::FaultSpan;
 use history::{Event, EventType, Fault, FaultStep, Header, History, Note, Phase, Promises, Setup, Writer};
 use schemars::JsonSchema;
@@ -50,7 +50,7 @@ pub struct Recorder {
     state: Mutex<State>,
     failed: watch::Sender<bool>,
     notes: mpsc::UnboundedSender<(u64, Note)>,
-    /// Number of upgrades after which nodes were ready again.
+    /// Number of completed upgrades, which ended with the nodes ready again.
     upgrades: watch::Sender<u64>,
 }
 
@@ -69,7 +69,7 @@ struct State {
     disk_faults: Vec<(u64, Note)>,
     /// The revisions that clients have seen, if the system has any.
     revisions: Revisions,
-    extra_answers: ExtraAnswers,
+    extra_responses: ExtraResponses,
 }
 
 /// Counters for the live display. The report counts the events of the file instead.
@@ -112,7 +112,7 @@ impl Recorder {
             primary: None,
             disk_faults: Vec::new(),
             revisions: Revisions::default(),
-            extra_answers: ExtraAnswers::default(),
+            extra_responses: ExtraResponses::default(),
         };
         Ok(Recorder {
             epoch,
@@ -134,7 +134,7 @@ impl Recorder {
         self.failed.subscribe()
     }
 
-    /// The number of upgrades after which nodes were ready again.
+    /// The number of completed upgrades, which ended with the nodes ready again.
     pub fn upgrades(&self) -> watch::Receiver<u64> {
         self.upgrades.subscribe()
     }
@@ -196,7 +196,7 @@ impl Recorder {
         lock(&self.state).phase
     }
 
-    /// The disk faults so far, in the order in which they were requested.
+    /// The disk faults so far, in request order.
     pub fn disk_faults(&self) -> Vec<FaultSpan> {
         let notes = lock(&self.state).disk_faults.clone();
         history::timeline::faults(&History {

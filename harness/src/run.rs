@@ -20,7 +20,7 @@ mod load;
 mod load_average;
 mod observations;
 pub mod open_files;
-mod primary_watch;
+mod primary_monitor;
 mod program;
 mod rounds;
 pub mod site;

@@ -138,7 +138,7 @@ fn allowed() -> BTreeMap<String, BTreeSet<String>> {
 }
 
 #[test]
-fn no_crate_knows_more_than_it_may() {
+fn crates_have_only_allowed_dependencies() {
     let actual = dependencies();
     assert_eq!(
         actual.len(),
@@ -150,7 +150,7 @@ fn no_crate_knows_more_than_it_may() {
 }
 
 #[test]
-fn a_forbidden_edge_is_noticed() {
+fn a_forbidden_dependency_is_detected() {
     let mut actual = dependencies();
     actual
         .get_mut("paxos")
@@ -356,7 +356,7 @@ fn the_modules_of_a_crate_have_no_cycles() {
 }
 
 #[test]
-fn a_cycle_is_noticed_however_it_is_written() {
+fn a_cycle_is_detected_in_any_path_syntax() {
     let count = |back: &str| {
         let files = [
             ("lib.rs", "pub use a::{Exported};"),
@@ -385,7 +385,7 @@ fn a_cycle_is_noticed_however_it_is_written() {
 }
 
 #[test]
-fn only_the_command_line_and_the_layers_above_it_know_clap() {
+fn only_the_command_line_and_the_layers_above_it_use_clap() {
     let sources = sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"));
     for (file, text) in &sources {
         let is_allowed = matches!(top_module(file), "cli" | "batch" | "commands");

@@ -1,7 +1,7 @@
 //! `harness bench`: short real benchmarks of nodes and of the checker, invalid arguments, and cleanup after
 //! an early exit.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -25,7 +25,7 @@ fn err(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
-/// The processes whose command line has `--data` and the directory `place`: the benchmark's nodes.
+/// The benchmark's nodes: the processes with `--data` and the directory `place` in their command line.
 fn processes_of(place: &Path) -> Vec<String> {
     let names_it = |pid: fs::DirEntry| {
         let line = fs::read(pid.path().join("cmdline")).ok()?;
@@ -39,10 +39,10 @@ fn processes_of(place: &Path) -> Vec<String> {
         .collect()
 }
 
-fn eventually(what: &str, mut is_so: impl FnMut() -> bool) {
+fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let began = Instant::now();
-    while !is_so() {
-        assert!(began.elapsed() < Duration::from_secs(30), "not so: {what}");
+    while !condition() {
+        assert!(began.elapsed() < Duration::from_secs(30), "timed out waiting for: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
@@ -92,7 +92,7 @@ fn a_short_bench_measures_and_leaves_nothing_behind() {
 }
 
 #[test]
-fn what_cannot_be_meant_is_refused_with_254() {
+fn invalid_arguments_exit_with_254() {
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
     let refused = |arguments: &[&str], words: &str| {
@@ -109,7 +109,7 @@ fn what_cannot_be_meant_is_refused_with_254() {
 }
 
 #[test]
-fn a_program_that_is_not_there_is_named_with_the_way_to_get_it() {
+fn a_missing_program_is_reported_with_install_instructions() {
     let place = tempfile::tempdir().unwrap();
     let output = bench(place.path(), &["--against", "etcd"])
         .env("PATH", place.path())
@@ -242,7 +242,7 @@ fn a_check_that_reaches_its_limit_is_unknown_and_no_defect() {
 }
 
 #[test]
-fn what_cannot_be_meant_of_the_checker_is_refused_with_254() {
+fn invalid_checker_arguments_exit_with_254() {
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
     for (arguments, words) in [

@@ -1,6 +1,6 @@
 //! `harness scorecard`: small real scorecards, the scenarios of its bugs, and cleanup after an early exit.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
@@ -27,7 +27,7 @@ fn err(output: &Output) -> String {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_small_scorecard_finds_its_bugs_and_leaves_the_correct_system_alone() {
+fn a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
     require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
@@ -128,7 +128,7 @@ fn a_small_scorecard_finds_its_bugs_and_leaves_the_correct_system_alone() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_them_in_turn() {
+fn each_bug_gets_its_scenario_and_the_correct_system_gets_all_in_turn() {
     require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
@@ -166,7 +166,7 @@ fn the_schedule_scenario_gives_each_bug_its_own_and_the_correct_system_all_of_th
 /// itself. It looks for the first bug of each scenario, or for all bugs with `SCENARIO_BUGS=9`.
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
-fn every_scenario_shows_what_it_is_there_for() {
+fn every_scenario_finds_its_bug() {
     require(&[NAMESPACES, FUSE]);
     /// Maximum number of runs to find a bug.
     const RUNS_MAX: usize = 12;
@@ -194,7 +194,7 @@ fn every_scenario_shows_what_it_is_there_for() {
 }
 
 #[test]
-fn what_was_mistyped_is_refused_with_a_suggestion_and_254() {
+fn typos_are_refused_with_a_suggestion_and_254() {
     let place = tempfile::tempdir().unwrap();
     let store = place.path().join("store");
     let refused = |arguments: &[&str], words: &str| {
@@ -219,7 +219,7 @@ fn what_was_mistyped_is_refused_with_a_suggestion_and_254() {
 }
 
 /// Starts a scorecard of long runs, and waits until its first run has ended and later runs are in progress.
-fn under_way(store: &Path) -> Child {
+fn start_long_scorecard(store: &Path) -> Child {
     let mut child = scorecard(
         store,
         &[
@@ -274,10 +274,10 @@ fn all_gone(scorecard: u32) {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn ctrl_c_stops_the_runs_and_shows_what_there_is() {
+fn ctrl_c_stops_the_runs_and_shows_partial_results() {
     require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
-    let child = under_way(place.path());
+    let child = start_long_scorecard(place.path());
     let id = child.id();
     kill(Pid::from_raw(id as i32), Signal::SIGINT).unwrap();
     let output = child.wait_with_output().unwrap();
@@ -295,7 +295,7 @@ fn ctrl_c_stops_the_runs_and_shows_what_there_is() {
 fn no_run_outlives_a_scorecard_that_is_killed() {
     require(&[NAMESPACES]);
     let place = tempfile::tempdir().unwrap();
-    let mut child = under_way(place.path());
+    let mut child = start_long_scorecard(place.path());
     let id = child.id();
     child.kill().unwrap();
     child.wait().unwrap();

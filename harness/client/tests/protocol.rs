@@ -37,7 +37,7 @@ fn serve_lines(lines: &[&str]) -> (Result<(), ServeError>, String) {
 }
 
 #[test]
-fn each_operation_is_answered_on_a_line_of_its_own() {
+fn each_operation_gets_one_response_line() {
     let (result, output) = serve_lines(&[
         START,
         r#"{"id":1,"f":"read","key":7,"value":null}"#,
@@ -84,7 +84,7 @@ fn messages_outside_the_protocol_are_refused() {
     assert!(serve_lines(&[]).0.is_ok());
 }
 
-/// A queue whose broker keeps redelivering its only message, and a lock that always expires.
+/// A queue that keeps redelivering its only message, and a lock that always expires.
 #[derive(Default)]
 struct Broker(Vec<String>);
 
@@ -110,7 +110,7 @@ impl Client for Broker {
 }
 
 #[test]
-fn a_client_is_told_the_phase_and_tells_more_about_queues_and_locks() {
+fn a_client_receives_phases_and_reports_redelivery_and_expiry() {
     let lines = [
         START,
         r#"{"id":1,"f":"dequeue","key":7,"value":null,"phase":"run"}"#,
@@ -138,7 +138,7 @@ fn a_client_is_told_the_phase_and_tells_more_about_queues_and_locks() {
     );
 }
 
-/// A client whose subscription sends two events and then fails.
+/// A client with a subscription that sends two events and then fails.
 struct Subscriber;
 
 impl Client for Subscriber {

@@ -26,7 +26,7 @@ use tokio::process::{Child, Command};
 /// Time limit of a run in addition to its main phase: for the start, recovery, final reads and the check.
 pub const EXTRA_TIME: Duration = Duration::from_secs(180);
 /// Time that a process gets to exit after SIGTERM.
-const TERMINATION_MAX: Duration = Duration::from_secs(5);
+const TERMINATION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Output and exit code of a process that has ended.
 #[derive(Debug)]
@@ -177,7 +177,7 @@ pub async fn run(
 /// Terminates a run and waits until it has ended, so that it can clean up.
 async fn terminate(child: &mut Child) {
     send(child, Signal::SIGTERM);
-    if tokio::time::timeout(TERMINATION_MAX, child.wait()).await.is_err() {
+    if tokio::time::timeout(TERMINATION_TIMEOUT, child.wait()).await.is_err() {
         // Fails only if the process has already exited.
         let _ = child.kill().await;
     }

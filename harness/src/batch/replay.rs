@@ -101,14 +101,14 @@ pub fn validated(argv: &[String]) -> Result<&[String]> {
         bail!("it is not the command line of a test");
     };
     let command = base.find_subcommand("test").expect("clap found it");
-    let is_typed = |arg: &&Arg| test.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine);
+    let is_from_command_line = |arg: &&Arg| test.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine);
     let config = RunArgs::augment_args(clap::Command::new("test"));
     let defines_run = |arg: &Arg| {
         let id = arg.get_id();
         config.get_arguments().any(|known| known.get_id() == id) && !AFTER_VERDICT.contains(&id.as_str())
     };
     let all = command.get_arguments().chain(base.get_arguments());
-    if let Some(other) = all.filter(is_typed).find(|arg| !defines_run(arg)) {
+    if let Some(other) = all.filter(is_from_command_line).find(|arg| !defines_run(arg)) {
         // `Display` panics for arguments that clap has not built yet.
         let name = other.get_long().unwrap_or(other.get_id().as_str());
         bail!("--{name} is not allowed in a stored run; remove it from the file");

@@ -148,7 +148,7 @@ impl Crashes {
         }
     }
 
-    /// Lists the distinct crashes, the most frequent first. Empty if there are none.
+    /// Lists the distinct crashes, the most frequent first. Empty without crashes.
     pub fn summary(&self, runs: u32) -> String {
         let mut crashes: Vec<&DistinctCrash> = self.0.iter().collect();
         crashes.sort_by_key(|crash| std::cmp::Reverse(crash.runs));
@@ -178,7 +178,7 @@ mod tests {
     }
 
     #[test]
-    fn crashes_with_the_same_cause_are_one() {
+    fn crashes_are_grouped_by_signature() {
         let crash = |at_s: f64, status: i32| -> CrashRow {
             let signature = format!("exit status {status}");
             let sentence = format!("n1 crashed {at_s:.1} s after the start: {signature}.");
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_hides_a_violation() {
+    fn a_violation_takes_precedence_in_the_exit_code() {
         assert_eq!(tally(&[1, 2, 255, 0]).exit_code(), 1);
         assert_eq!(tally(&[0, 255, 2]).exit_code(), 255);
         assert_eq!(tally(&[0, 2, 0]).exit_code(), 2);

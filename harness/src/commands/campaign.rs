@@ -90,7 +90,7 @@ fn find(campaigns: &Path, name: &Path) -> Result<PathBuf> {
     let mut candidates = [name.to_owned(), campaigns.join(name)].into_iter();
     candidates
         .find(is_campaign)
-        .with_context(|| format!("{} is no campaign: it has no {FILE}", name.display()))
+        .with_context(|| format!("{} is not a campaign: it has no {FILE}", name.display()))
 }
 
 /// Prevents two processes from running the same campaign.

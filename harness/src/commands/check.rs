@@ -47,7 +47,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
 }
 
 /// Whether the options override the run's model, isolation level or promises.
-fn is_another_question(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
+fn overrides_run_settings(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
     let settings = &options.settings.to_settings();
     let has_other_model = settings.model().is_some() && settings.model() != analysis.stored_model();
     has_other_model || settings.isolation.is_some() || !settings.promises.is_default()
@@ -71,7 +71,7 @@ fn analyse(options: &CheckOptions, watch: &Watch) -> Result<RunAnalysis> {
     let writer = run.writer();
     let mut analysis = analysis::check_run(run, settings, writer, watch)?;
     match writer {
-        Writer::Gone if is_another_question(options, &analysis) => analysis.leave_unsaved(),
+        Writer::Gone if overrides_run_settings(options, &analysis) => analysis.leave_unsaved(),
         Writer::Gone => analysis.save_or_warn(&store, run),
         // The run is in progress, and writes these files when it ends.
         Writer::Writing => analysis.directory = None,

@@ -108,7 +108,7 @@ mod tests {
     }
 
     #[test]
-    fn an_unsupported_fault_names_what_it_needs() {
+    fn an_unsupported_fault_names_its_missing_capability() {
         let machine = |disks, clocks| {
             [
                 capability("namespaces", true, true),

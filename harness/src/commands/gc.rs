@@ -87,7 +87,7 @@ fn may_delete(subject: &str, options: &GcOptions) -> Result<bool> {
     if !std::io::stdin().is_terminal() {
         bail!("cannot ask for confirmation without a terminal; use --yes to delete {subject}, or --dry-run");
     }
-    let is_confirmed = terminal::agrees_to(&format!("Delete {subject}?"))?;
+    let is_confirmed = terminal::prompt_yes_no(&format!("Delete {subject}?"))?;
     if !is_confirmed {
         print("Nothing deleted.\n");
     }

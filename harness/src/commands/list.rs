@@ -242,15 +242,15 @@ const CHECKS: [(&str, &str); 18] = [
     ),
     (
         "recovered",
-        "every node answered within --recovery-time after the last fault; without faults, none fell silent",
+        "every node answered within --recovery-time after the last fault; without faults, no node stopped answering",
     ),
     (
         "objects answered",
-        "every object answered at the end, so none stood still while others worked",
+        "every object answered at the end, so no object was stuck while others worked",
     ),
     (
         "elements accounted for",
-        "queues and stacks: every confirmed element came out, and no operation of unknown outcome may have taken it",
+        "queues and stacks: no confirmed element is missing that an operation of unknown outcome may have taken",
     ),
     (
         "locks free",

@@ -45,7 +45,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
             )));
         }
         Some(path) => path.clone(),
-        None => beside(&run)?,
+        None => sibling_path(&run)?,
     };
     let mut arguments = crate::batch::replay::arguments(&run, &info, Part::All)?;
     confirmation::confirm_repetition(&arguments, options.yes)?;
@@ -79,7 +79,7 @@ pub fn shrink(options: &ShrinkRunOptions, is_quiet: bool) -> Result<ExitCode> {
 }
 
 /// Returns an unused path next to the run: its name with the suffix `-shrunk`.
-fn beside(run: &RunDir) -> Result<PathBuf> {
+fn sibling_path(run: &RunDir) -> Result<PathBuf> {
     let path = run.path();
     let real = path
         .canonicalize()
@@ -149,7 +149,7 @@ impl<'a> Search<'a> {
             code: other.code.clone(),
             sentence: other.sentence.clone(),
             runs: other.runs,
-            directory: stored(&other.folder, store, &[]),
+            directory: move_to_store(&other.folder, store, &[]),
         });
         let has_ended_early = self.shrunk.as_ref().is_some_and(|shrunk| shrunk.has_ended_early);
         let ended_early = match self.stop_code {
@@ -179,7 +179,7 @@ fn smallest(shrunk: &Shrunk, runs: &Runs<'_>, setup: &Setup<'_>, store: &Store) 
     let case = &shrunk.case;
     let schedule = setup.output.join(SCHEDULE);
     let folder = runs.accepted.get(shrunk.index).filter(|folder| folder.exists());
-    let directory = folder.and_then(|folder| stored(folder, store, &runs.replays));
+    let directory = folder.and_then(|folder| move_to_store(folder, store, &runs.replays));
     let results = directory
         .as_ref()
         .and_then(|path| RunDir::at(Path::new(path)).results());
@@ -199,7 +199,7 @@ fn smallest(shrunk: &Shrunk, runs: &Runs<'_>, setup: &Setup<'_>, store: &Store) 
 
 /// Moves a run into the store and returns its new directory. A failure is only reported, because the result
 /// is complete without the run.
-fn stored(folder: &Path, store: &Store, replays: &[Replay]) -> Option<String> {
+fn move_to_store(folder: &Path, store: &Store, replays: &[Replay]) -> Option<String> {
     match publish(folder, store, replays) {
         Ok(run) => Some(run.path().display().to_string()),
         Err(error) => {

@@ -5,7 +5,7 @@ use super::operations::{self, StepResult, outcome_name};
 use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
 use super::session::{Probe, Session, Until};
-use super::testbed::{RECOVERY_MAX, Testbed};
+use super::testbed::{RECOVERY_TIMEOUT, Testbed};
 use anyhow::Result;
 use cluster::EndedBy;
 use descriptor::ServedBy;
@@ -15,7 +15,7 @@ use results::text::counted;
 use std::time::Duration;
 
 /// Time limit for a node to exit after its stop signal.
-const TERMINATION_MAX: Duration = Duration::from_secs(10);
+const TERMINATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The longest jump of `--nemesis clock`.
 const CLOCK_JUMP_MS: i64 = 300_000;
@@ -23,7 +23,7 @@ const CLOCK_JUMP_MS: i64 = 300_000;
 const CLOCK_PHASE: Duration = Duration::from_millis(1500);
 
 /// Hint for a program that exited when its clock jumped.
-const CLOCK_EXIT: &str = "it ended while its clock was wrong. A program that only helps can keep the right time: begin its command \
+const CLOCK_EXIT: &str = "it exited during a clock fault. To exempt a helper program from clock faults, begin its command \
                           with \"env\", \"-u\", \"LD_PRELOAD\"";
 
 /// Hint for acknowledged updates that were lost in a kill.
@@ -80,9 +80,9 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
         .probe_until_ok(
             testbed,
             &[home],
-            testbed.patience,
+            testbed.grace_period,
             Probe::Update,
-            Until::LastingError,
+            Until::PermanentError,
         )
         .await?;
     let (key_before, attempt) = session.update(home).await?;
@@ -103,7 +103,7 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
                 operations::evidence(testbed, session, report, &attempt, &Expected::Fail, None).await;
             report.fail(
                 &format!("{line}: expected fail or info, was ok"),
-                &evidence.hints(vec![other_node_answered(&node, "down")]),
+                &evidence.hints(vec![other_node_responded(&node, "down")]),
             );
         }
         kind => report.pass(&format!("{line}: {}", outcome_name(kind))),
@@ -113,9 +113,9 @@ async fn check_kill(testbed: &mut Testbed, session: &mut Session, report: &mut R
     if result.is_err() || !serves_again(testbed, session, report, "after SIGKILL").await? {
         return Ok(false);
     }
-    let timeout = RECOVERY_MAX + testbed.failover;
+    let timeout = RECOVERY_TIMEOUT + testbed.failover;
     let mut attempt = session
-        .verify_until_answered(session.home, key_before, timeout)
+        .verify_with_retries(session.home, key_before, timeout)
         .await?;
     attempt.step.when = "of data from before the kill";
     match operations::check_outcome(testbed, session, report, &attempt, false).await {
@@ -141,8 +141,8 @@ async fn check_termination(
     let node = session.node_name(session.home).to_owned();
     let signal = testbed.cluster.stop_signal();
     // Some primaries hand over their role first.
-    let patience = TERMINATION_MAX + testbed.failover;
-    match testbed.cluster.terminate(&node, patience).await {
+    let grace_period = TERMINATION_TIMEOUT + testbed.failover;
+    match testbed.cluster.terminate(&node, grace_period).await {
         Ok(terminated) if terminated.by == EndedBy::Sigterm => {
             report.pass(&format!(
                 "{node} exits {} after {signal} ({})",
@@ -153,7 +153,7 @@ async fn check_termination(
         Ok(_) => {
             let line = format!(
                 "{node} exits after {signal}: not within {}",
-                format_duration(patience)
+                format_duration(grace_period)
             );
             let hint = format!(
                 "the node ignores {signal}, or its handler hangs; the handler must end the process. `stop_signal` of \
@@ -212,7 +212,7 @@ async fn check_pause(testbed: &mut Testbed, session: &mut Session, report: &mut 
                  refused, or certainly never sent"
                     .to_owned()
             }
-            _ => other_node_answered(&node, "paused"),
+            _ => other_node_responded(&node, "paused"),
         };
         report.fail(
             &format!("{line}: expected info, was {}", outcome_name(outcome)),
@@ -279,7 +279,7 @@ async fn serves_again(
 ) -> Result<bool> {
     let home = session.home;
     let node = session.node_name(home).to_owned();
-    let timeout = RECOVERY_MAX + testbed.failover;
+    let timeout = RECOVERY_TIMEOUT + testbed.failover;
     let others: Vec<usize> = (0..session.node_count()).filter(|other| *other != home).collect();
     let candidates = match session.workload.served_by {
         ServedBy::Primary => [&[home], &others[..]].concat(),
@@ -362,6 +362,6 @@ async fn check_reported_outcome(
     Ok(())
 }
 
-fn other_node_answered(node: &str, state: &str) -> String {
+fn other_node_responded(node: &str, state: &str) -> String {
     format!("{node} is {state}, so another node answered: a client may only talk to its own node, {{ip}}")
 }

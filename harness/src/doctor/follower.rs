@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_answer_of_a_follower_is_recognised() {
+    fn the_response_of_a_follower_is_recognised() {
         for answer in [
             "HTTP/1.1 421 No\n\n{\"error\": \"Not the leader\"}",
             "-READONLY You can't write against a read only replica.",

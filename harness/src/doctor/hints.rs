@@ -19,7 +19,7 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 
 /// Hint for client programs that write anything but responses to stdout.
-const STDOUT_IS_FOR_ANSWERS: &str =
+const STDOUT_IS_FOR_RESPONSES: &str =
     "every line on the program's stdout is taken as an answer; write everything else to stderr";
 
 /// The error codes for an unknown table in PostgreSQL and MySQL.
@@ -109,7 +109,7 @@ pub fn for_program_start(error: &anyhow::Error) -> Vec<String> {
         Failure::ProgramNotFound => {
             vec!["program not found: install or build it, or correct `client` of this workload".to_owned()]
         }
-        Failure::InvalidGreeting => vec![STDOUT_IS_FOR_ANSWERS.to_owned()],
+        Failure::InvalidGreeting => vec![STDOUT_IS_FOR_RESPONSES.to_owned()],
         _ => Vec::new(),
     }
 }
@@ -164,7 +164,7 @@ fn for_loopback(listener: &SocketAddr) -> String {
         _ => port.clone(),
     };
     format!(
-        "the node listens at {listener}, which only itself can reach. To run it unchanged, list the ports of each node, \
+        "the node listens at {listener}, which is unreachable from outside the node. To run it unchanged, list the ports of each node, \
          which must differ:\n[node]\nlocalhost = true\nports = [\"{template}\"]"
     )
 }
@@ -177,13 +177,13 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     let error = completion.error.as_deref().unwrap_or_default();
     let failure = exchange.failure;
     if exchange.received.is_empty() {
-        return for_missing_answer(mismatch, failure).into_iter().collect();
+        return for_missing_response(mismatch, failure).into_iter().collect();
     }
     if mismatch.is_program {
         return for_program(mismatch, failure).into_iter().collect();
     }
     let Some(rule) = &exchange.rule else {
-        return for_unmatched_answer(mismatch);
+        return for_unmatched_response(mismatch);
     };
     let hint = match completion.kind {
         EventType::Fail if NO_SUCH_TABLE.iter().any(|code| error.starts_with(code)) => {
@@ -200,7 +200,7 @@ pub fn for_operation(mismatch: &Mismatch<'_>) -> Vec<String> {
     hint.into_iter().collect()
 }
 
-fn for_missing_answer(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
+fn for_missing_response(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
     match (&mismatch.exchange.address, failure) {
         (Some(address), Failure::NotListening) => Some(for_port(
             address,
@@ -224,7 +224,7 @@ fn for_missing_answer(mismatch: &Mismatch<'_>, failure: Failure) -> Option<Strin
 fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
     let is_json = || serde_json::from_slice::<Value>(&mismatch.exchange.received).is_ok();
     if failure == Failure::InvalidResponse && !is_json() {
-        return Some(format!("not JSON: {STDOUT_IS_FOR_ANSWERS}"));
+        return Some(format!("not JSON: {STDOUT_IS_FOR_RESPONSES}"));
     }
     match mismatch.completion.kind {
         EventType::Ok => for_wrong_value(mismatch),
@@ -233,7 +233,7 @@ fn for_program(mismatch: &Mismatch<'_>, failure: Failure) -> Option<String> {
 }
 
 /// Hints for a response that no rule matches.
-fn for_unmatched_answer(mismatch: &Mismatch<'_>) -> Vec<String> {
+fn for_unmatched_response(mismatch: &Mismatch<'_>) -> Vec<String> {
     let received = String::from_utf8_lossy(&mismatch.exchange.received);
     let status = http_status(&received);
     if mismatch.is_text {
@@ -368,8 +368,8 @@ fn for_wrong_value(mismatch: &Mismatch<'_>) -> Option<String> {
         );
     }
     actual.is_null().then(|| {
-        "the object is empty: do all functions use {key} for the same object, and does `empty` match only answers that \
-         mean so?"
+        "the object is empty: do all functions use {key} for the same object, and does `empty` match only the responses \
+         for an empty object?"
             .to_owned()
     })
 }

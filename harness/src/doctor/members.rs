@@ -13,7 +13,7 @@ use tokio::time::Instant;
 /// With fewer nodes, no minority could be removed.
 const NODES_MIN: usize = 3;
 /// Time from the start of the removal until the node rejoins, in milliseconds. The removal may take longer.
-const OUT_MS: u64 = 5_000;
+const REMOVED_MS: u64 = 5_000;
 
 const NOT_REMOVED: &str = "check the requests in [node.member.list] and [node.member.remove], and whether `where` matches an \
                            element of the list";
@@ -26,7 +26,7 @@ struct StepRecorder(Mutex<Vec<FaultNote>>);
 impl Journal for StepRecorder {
     fn note(&self, note: Note) {
         if let Note::Fault(step) = note {
-            let mut steps = self.0.lock().expect("nobody panics while holding this lock");
+            let mut steps = self.0.lock().expect("no thread panics while holding this lock");
             steps.push(step);
         }
     }
@@ -86,7 +86,7 @@ async fn change_membership(testbed: &Testbed, node: &str) -> Vec<FaultNote> {
         seed: 0,
         faults: vec![PlannedFault {
             id: 1,
-            ..PlannedFault::new(0, OUT_MS, fault)
+            ..PlannedFault::new(0, REMOVED_MS, fault)
         }],
     };
     let recorder = Arc::new(StepRecorder::default());
@@ -102,6 +102,6 @@ async fn change_membership(testbed: &Testbed, node: &str) -> Vec<FaultNote> {
         stop,
     )
     .await;
-    let steps = recorder.0.lock().expect("nobody panics while holding this lock");
+    let steps = recorder.0.lock().expect("no thread panics while holding this lock");
     steps.clone()
 }

@@ -4,7 +4,7 @@ use super::hints::{self, Mismatch};
 use super::oracle::Expected;
 use super::report::{Evidence, Report, format_duration};
 use super::session::{Attempt, PAUSE, Probe, Session, Until};
-use super::testbed::{RECOVERY_MAX, Testbed, log_tail};
+use super::testbed::{RECOVERY_TIMEOUT, Testbed, log_tail};
 use crate::run::client::Failure;
 use anyhow::Result;
 use descriptor::Operations;
@@ -78,9 +78,9 @@ async fn run_when_serving(
     // Only the first round can see the initial state of a system without keys.
     let mut probe = Probe::KeepingState;
     loop {
-        let left = testbed.patience.saturating_sub(begin.elapsed());
+        let left = testbed.grace_period.saturating_sub(begin.elapsed());
         let (first, ..) = session
-            .probe_until_ok(testbed, &all_nodes, left, probe, Until::LastingError)
+            .probe_until_ok(testbed, &all_nodes, left, probe, Until::PermanentError)
             .await?;
         probe = Probe::Update;
         let is_served = first.completion.kind == EventType::Ok;
@@ -98,16 +98,16 @@ async fn run_when_serving(
                 break;
             }
         }
-        let has_trouble = attempts
+        let has_temporary_error = attempts
             .iter()
             .any(|attempt| attempt.is_temporary() && !attempt.is_correct());
-        if has_trouble && begin.elapsed() < testbed.patience && !testbed.has_exits() {
+        if has_temporary_error && begin.elapsed() < testbed.grace_period && !testbed.has_exits() {
             tokio::time::sleep(PAUSE).await;
             continue;
         }
-        testbed.patience = match has_trouble {
+        testbed.grace_period = match has_temporary_error {
             true => Duration::ZERO,
-            false => RECOVERY_MAX + testbed.failover,
+            false => RECOVERY_TIMEOUT + testbed.failover,
         };
         if is_served && (session.home != 0 || begin.elapsed() > Duration::from_secs(1)) {
             report.note(&format!(
@@ -142,13 +142,13 @@ async fn check_other_node(
             let attempt = session.run(node, &step.for_node(node), key).await?;
             // This node may discover the leader later than the first node did. Enqueues are not retried,
             // because each element may be added only once.
-            let is_final = attempt.is_refusal() && !testbed.is_young();
-            let has_trouble = attempt.is_temporary() && !is_final && !attempt.is_correct();
-            if !has_trouble || step.f == "enqueue" || testbed.has_exits() {
+            let is_final = attempt.is_refusal() && !testbed.may_be_electing();
+            let has_temporary_error = attempt.is_temporary() && !is_final && !attempt.is_correct();
+            if !has_temporary_error || step.f == "enqueue" || testbed.has_exits() {
                 break attempt;
             }
-            if begin.elapsed() >= testbed.patience {
-                testbed.patience = Duration::ZERO;
+            if begin.elapsed() >= testbed.grace_period {
+                testbed.grace_period = Duration::ZERO;
                 break attempt;
             }
             tokio::time::sleep(PAUSE).await;

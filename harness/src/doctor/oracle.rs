@@ -15,9 +15,9 @@ use std::time::Duration;
 const CHECK_TIME_MAX: Duration = Duration::from_secs(5);
 /// Number of expected results that are reported.
 const EXPECTED_MAX: usize = 3;
-/// Number of most recent inputs from which candidates are built.
+/// Candidates are built from this many most recent inputs.
 const INPUTS_MAX: usize = 16;
-/// Read-only functions, for which the expected outcome is never a failure.
+/// Read-only functions. Their expected outcome is never a failure.
 pub const READS: [&str; 2] = ["read", "contains"];
 
 /// The operations on one object so far.
@@ -73,12 +73,12 @@ impl Oracle {
     pub fn violation(&self) -> Option<String> {
         /// The bank model tolerates stale reads for a while. The doctor does not, so events are spaced
         /// further apart than that.
-        const APART_NS: u64 = 2 * history::timeline::CATCH_UP_NS;
+        const EVENT_SPACING_NS: u64 = 2 * history::timeline::CATCH_UP_NS;
         let mut lines = Vec::new();
         for (number, event) in (1..).zip(&self.events) {
             let mut event = event.clone();
             if self.model == Model::Bank {
-                event.time = number * APART_NS;
+                event.time = number * EVENT_SPACING_NS;
             }
             serde_json::to_writer(&mut lines, &event).expect("an event is plain JSON");
             lines.push(b'\n');
@@ -97,7 +97,7 @@ impl Oracle {
             ..Options::default()
         };
         let mut settings = checker::Settings::from(options);
-        // As in a run, whose history has a header.
+        // Add a header, as in the history of a run.
         settings.allows_extra_results = true;
         match settings.check(&history, self.model) {
             Ok(analysis) if analysis.verdict == Verdict::Invalid => {

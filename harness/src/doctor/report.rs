@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_rule_is_shown_only_if_rules_interpret_the_answers() {
+    fn a_missing_rule_is_shown_only_if_rules_interpret_the_responses() {
         let exchange = Exchange {
             received: b"x".to_vec(),
             ..Exchange::default()

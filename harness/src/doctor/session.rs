@@ -60,7 +60,7 @@ pub struct Session {
     pub missing_rules: MissingRules,
 }
 
-/// The operation with which [`Session::probe_until_ok`] tests whether a node serves requests.
+/// The probe operation of [`Session::probe_until_ok`], which tests whether a node serves requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Probe {
     /// An update of a new object.
@@ -74,7 +74,7 @@ pub enum Probe {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Until {
     /// A permanent error, such as a response that the descriptor does not expect.
-    LastingError,
+    PermanentError,
     /// Only the timeout. After a fault, a node may return temporary errors that the descriptor does not list.
     Timeout,
 }
@@ -106,8 +106,8 @@ impl Attempt {
                 let text = String::from_utf8_lossy(received);
                 let status = hints::http_status(&text);
                 // A client program reports in JSON. Redis prefixes client errors with ERR.
-                let is_trouble = text.starts_with('{') || text.starts_with('-') && !text.starts_with("-ERR ");
-                status.map_or(is_trouble, |status| {
+                let is_server_error = text.starts_with('{') || text.starts_with('-') && !text.starts_with("-ERR ");
+                status.map_or(is_server_error, |status| {
                     matches!(status, 408 | 425 | 429 | 500 | 502..=504)
                 })
             }
@@ -296,7 +296,7 @@ impl Session {
                 let took = start.elapsed();
                 attempts += 1;
                 let is_final = match until {
-                    Until::LastingError => !attempt.is_temporary(),
+                    Until::PermanentError => !attempt.is_temporary(),
                     Until::Timeout => attempt.completion.kind == EventType::Ok,
                 };
                 if is_final || took > timeout || testbed.has_exits() {
@@ -309,7 +309,7 @@ impl Session {
 
     /// Reads an object like [`Session::verify`], and retries after temporary errors. After a restart, an
     /// object may become available later than its node.
-    pub async fn verify_until_answered(
+    pub async fn verify_with_retries(
         &mut self,
         node: usize,
         key: u64,

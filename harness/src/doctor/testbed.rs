@@ -18,7 +18,7 @@ const LOG_LINES: usize = 5;
 
 /// Time limit for the system to serve requests after the start and after each fault, in addition to its
 /// failover time. It equals the default of a test run.
-pub const RECOVERY_MAX: Duration = Duration::from_secs(10);
+pub const RECOVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Time after the start during which a node may refuse requests only because it knows no leader yet. After
 /// that, a refusal means that the node leaves requests to the primary.
@@ -35,7 +35,7 @@ pub struct Testbed {
     pub failover: Duration,
     /// Time that the system gets to start serving a workload. It drops to zero once a workload has used it
     /// up, so that a wrong descriptor does not cause the same wait for every workload.
-    pub patience: Duration,
+    pub grace_period: Duration,
     /// When all nodes were ready for the first time.
     pub ready_at: Instant,
 }
@@ -74,13 +74,13 @@ impl Testbed {
             dir,
             epoch,
             failover,
-            patience: RECOVERY_MAX + failover,
+            grace_period: RECOVERY_TIMEOUT + failover,
             ready_at: epoch,
         })
     }
 
     /// Whether some nodes may not have seen the end of the first election.
-    pub fn is_young(&self) -> bool {
+    pub fn may_be_electing(&self) -> bool {
         self.ready_at.elapsed() < FIRST_ELECTION
     }
 

@@ -73,7 +73,7 @@ pub struct RunConfig {
     pub max_writes_per_key: u32,
     pub client_timeout: Duration,
     pub nemesis: Nemesis,
-    /// Whether the faults are the defaults, in which case unavailable faults are omitted.
+    /// Whether the faults are the defaults. If so, unavailable faults are omitted.
     pub nemesis_is_default: bool,
     pub nemesis_interval: nemesis::Interval,
     /// A file or the name of a scenario. It replaces `nemesis`.

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn the_share_of_reads_in_transactions_is_that_of_their_steps() {
+    fn the_share_of_reads_applies_to_the_steps_of_transactions() {
         for share in [0.1, 0.9] {
             let workload = mix("txn", None, Some(share)).unwrap().workload;
             let (mut steps, mut reads) = (0, 0);
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn a_workload_without_reads_refuses_options_about_them() {
+    fn a_workload_without_reads_rejects_read_options() {
         let one = Some(Concurrency::Clients(1));
         for refused in [mix("queue", one, None), mix("queue", None, Some(0.9))] {
             let error = refused.err().unwrap().to_string();

@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_decision_explains_itself_and_its_limits_in_one_line() {
+    fn a_decision_prints_its_reason_and_limits_in_one_line() {
         let decision = Decision {
             backend: Backend::Proxy,
             fallback: Some(Missing {

@@ -12,7 +12,7 @@ use results::RunDir;
 use std::path::Path;
 use std::time::Duration;
 
-/// The failover time of systems with a primary whose descriptor has no `failover_ms`.
+/// The default failover time of systems with a primary, if the descriptor has no `failover_ms`.
 const FAILOVER_DEFAULT: Duration = Duration::from_secs(4);
 /// The default interval of `steady` faults. For systems with a primary, it is extended to outlast a failover.
 const STEADY_INTERVAL: Duration = Duration::from_secs(5);
@@ -181,7 +181,7 @@ pub fn add_upgrades(config: &mut RunConfig, versions: &[String]) -> Result<()> {
 
 /// Adds the faults that matter for locks to the default faults: paused or killed clients, and partitions with
 /// all clients on one side. Clients are not killed if their locks would then be held forever.
-pub fn add_faults_of_clients(config: &mut RunConfig, frees_locks: bool) {
+pub fn add_client_faults(config: &mut RunConfig, frees_locks: bool) {
     if !config.nemesis_is_default || config.schedule.is_some() {
         return;
     }
@@ -274,7 +274,7 @@ fn require_member(schedule: &Schedule, config: &RunConfig, system: &System) -> R
     )
 }
 
-/// Checks that the run has every version to which the schedule upgrades nodes.
+/// Checks that the run has every version that the schedule's upgrades need.
 fn require_versions(schedule: &Schedule, versions: &[String]) -> Result<()> {
     for planned in &schedule.faults {
         if let Fault::Upgrade { to, .. } = &planned.fault

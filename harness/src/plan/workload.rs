@@ -212,7 +212,7 @@ pub struct Kind {
     pub functions: &'static [&'static str],
     /// Functions that are used if the system has them.
     pub optional: &'static [&'static str],
-    /// Functions whose result the checker needs. For the others, *ok* is enough.
+    /// The checker needs the results of these functions. For the others, *ok* is enough.
     pub returning: &'static [&'static str],
     pub model: Model,
     make: Make,

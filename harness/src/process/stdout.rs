@@ -25,7 +25,7 @@ pub fn report(error: &io::Error) {
     }
 }
 
-/// The exit code of a command without a verdict, whose only result is its output.
+/// The exit code of a command that only produces output and has no verdict.
 pub fn exit_code(code: ExitCode) -> ExitCode {
     match has_failed() && code == ExitCode::SUCCESS {
         true => ExitCode::from(exit::ERROR),

@@ -88,7 +88,7 @@ fn is_available() -> bool {
 }
 
 /// Asks a question, and returns whether the user has answered yes.
-pub fn agrees_to(question: &str) -> std::io::Result<bool> {
+pub fn prompt_yes_no(question: &str) -> std::io::Result<bool> {
     eprint!("{question} [y/N] ");
     let mut answer = String::new();
     stdin().read_line(&mut answer)?;

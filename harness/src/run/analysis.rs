@@ -62,7 +62,7 @@ fn check_promises(promises: &Promises, model: Model) -> Result<()> {
         Some(_) if !is_lock => bail!("--lease is for locks, not for {name}; see --model"),
         Some(0) if model != Model::FencedLock => {
             bail!(
-                "--lease 0 promises growing fencing tokens alone, and {name} has none; use --model fenced-lock"
+                "--lease 0 checks only that fencing tokens increase, and {name} has no tokens; use --model fenced-lock"
             )
         }
         _ => Ok(()),
@@ -161,7 +161,7 @@ pub fn read_history(path: &Path, import: &Import) -> Result<Imported> {
 fn check(
     imported: Imported,
     info: Option<RunInfo>,
-    question: &CheckSettings,
+    requested: &CheckSettings,
     writer: Writer,
     watch: &Watch,
 ) -> Result<RunAnalysis> {
@@ -169,31 +169,31 @@ fn check(
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
     }
-    let model = match question.model() {
+    let model = match requested.model() {
         Some(model) => model,
         None => model_of_history(&history)?,
     };
-    let model = model_choice::with_isolation(model, question, &history)?;
-    if question.model.is_some_and(|named| named.only_grows) {
+    let model = model_choice::with_isolation(model, requested, &history)?;
+    if requested.model.is_some_and(|named| named.only_grows) {
         model_choice::refuse_subtractions(&history)?;
     }
-    if let Some(initial) = &question.initial {
+    if let Some(initial) = &requested.initial {
         initial.set(&mut history, model)?;
     }
-    let settings = question.checker();
+    let settings = requested.checker();
     check_promises(&settings.promises, model)?;
-    if let (None, Some(name)) = (question.isolation, &history.promises.isolation) {
+    if let (None, Some(name)) = (requested.isolation, &history.promises.isolation) {
         crate::plan::config::parse_isolation(name)
             .map_err(anyhow::Error::msg)
             .context("the header of the history")?;
     }
     let mut settings = complete_settings(settings, &history);
-    settings.isolation = question.isolation.unwrap_or(settings.isolation);
+    settings.isolation = requested.isolation.unwrap_or(settings.isolation);
     // The evidence rules read the promises from the history.
     history.promises.at_most_once = settings.promises.at_most_once;
     let mut analysis = settings.check_watched(&history, model, watch);
     if analysis.is_err()
-        && let Some(remark) = odd_responses::set_aside(&mut history, model, &settings)
+        && let Some(remark) = odd_responses::mark_unknown(&mut history, model, &settings)
     {
         remarks.push(remark);
         analysis = settings.check_watched(&history, model, watch);
@@ -207,7 +207,7 @@ fn check(
         settings.clone(),
     )?);
     let coverage = Coverage::new(&history);
-    let strictness = match (question.evidence, &info, &history.header) {
+    let strictness = match (requested.evidence, &info, &history.header) {
         (Some(evidence), ..) => evidence,
         (None, Some(info), _) => info.strictness(),
         (None, None, Some(_)) => Strictness::Strict,
@@ -247,7 +247,7 @@ fn model_of_history(history: &History) -> Result<Model> {
         // Every model accepts an empty history.
         _ if history.operations.is_empty() => Ok(Model::Decree),
         [] => bail!(
-            "no model has all operations of this history ({}); `harness list models` has those of each model, and --map \
+            "no model has all operations of this history ({}); `harness list models` lists the operations of each model, and --map \
              THEIRS=OURS renames them",
             results::text::visible(&history.functions.join(", "), 200)
         ),

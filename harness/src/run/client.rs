@@ -8,7 +8,7 @@
 //! Read next: `http`, `resp`, `sql`, `text`, `messages` and `program` for the protocols; `decree` for rounds;
 //! `lock` and `job` for clients that hold locks; `recorded` for results in the history, and `steps` for
 //! transaction results; `subscription` for event streams; `deadline` for time limits; `usage` for connections
-//! with more responses than requests; `switch` for client faults; `update_gate` for faults that wait for
+//! with more responses than requests; `fault_control` for client faults; `update_gate` for faults that wait for
 //! updates; `backlog` for undelivered queue messages; `exchange` for recording the bytes on the wire.
 
 mod backlog;
@@ -27,7 +27,7 @@ mod resp;
 mod sql;
 mod steps;
 mod subscription;
-mod switch;
+mod fault_control;
 mod text;
 mod update_gate;
 mod usage;
@@ -40,7 +40,7 @@ pub use failure::Failure;
 pub use job::Resources;
 pub use sql::sql_script;
 pub use subscription::{Ended, Subscription, SubscriptionSource};
-pub use switch::ClientSwitches;
+pub use fault_control::FaultControls;
 
 use crate::plan::workload::{Argument, PlannedOperation, is_update};
 use crate::recorder::Recorder;
@@ -68,11 +68,11 @@ use std::sync::Arc;
 use std::sync::Weak;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use switch::ClientSwitch;
+use fault_control::FaultControl;
 use text::TextCall;
-use usage::{ClientHandle, LAST_ANSWER_MAX};
+use usage::{ClientHandle, EXTRA_RESPONSE_WAIT};
 
-/// Maximum number of keys for which a client remembers the last value.
+/// A client remembers the last value of at most this many keys.
 const LAST_VALUES_MAX: usize = 1024;
 /// Number of the last request. All clients share the counter, so that a server that deduplicates requests
 /// never mistakes a new request for a retry.
@@ -94,7 +94,7 @@ pub struct Client {
     owners: u64,
     last_result_is_empty: bool,
     last_was_update: bool,
-    switch: Arc<ClientSwitch>,
+    fault_control: Arc<FaultControl>,
     /// How often the client had lost its state, by a kill or a program exit, when it began its last
     /// operation.
     ends: u64,
@@ -219,7 +219,7 @@ pub struct ClientSpec {
     pub operations: Arc<Operations>,
     pub recorder: Arc<Recorder>,
     pub clients: u64,
-    /// Time after which the client gives up on a response.
+    /// Timeout for a response.
     pub timeout: Duration,
     /// Working directory and logs of client programs. It must exist if there are any.
     pub dir: PathBuf,
@@ -263,7 +263,7 @@ impl Client {
         asking: Option<Asking>,
         spec: &ClientSpec,
     ) -> Result<Client> {
-        let switch = ClientSwitch::new(number, Arc::clone(&spec.recorder));
+        let fault_control = FaultControl::new(number, Arc::clone(&spec.recorder));
         let handle = ClientHandle {
             number,
             timeout: spec.timeout,
@@ -280,7 +280,7 @@ impl Client {
             Operations::Text(_) => Connection::Text,
             Operations::Program(command) => {
                 let program = ClientProgram::new(command, spec)?;
-                Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&switch))))
+                Connection::Program(Box::new(program.connection(node, ip, Arc::clone(&fault_control))))
             }
         };
         Ok(Client {
@@ -295,7 +295,7 @@ impl Client {
             owners: 0,
             last_result_is_empty: false,
             last_was_update: false,
-            switch,
+            fault_control,
             ends: 0,
             has_job_written: false,
         })
@@ -303,7 +303,7 @@ impl Client {
 
     /// The number of the client, from 0.
     pub fn number(&self) -> u64 {
-        self.switch.number
+        self.fault_control.number
     }
 
     /// The name of the node that the client currently uses.
@@ -337,9 +337,9 @@ impl Client {
     /// Closes the connection at the end of a run, and records whether it had more responses than requests.
     pub async fn end(&mut self) {
         // Wait for the whole timeout only if the system is known to send extra responses.
-        let wait = match self.spec.recorder.has_extra_answers() {
-            true => self.spec.timeout.max(LAST_ANSWER_MAX),
-            false => LAST_ANSWER_MAX,
+        let wait = match self.spec.recorder.has_extra_responses() {
+            true => self.spec.timeout.max(EXTRA_RESPONSE_WAIT),
+            false => EXTRA_RESPONSE_WAIT,
         };
         self.close(wait).await;
     }
@@ -359,7 +359,7 @@ impl Client {
         let Connection::Program(program) = &mut self.connection else {
             return Ok(());
         };
-        let (number, node) = (self.switch.number, &self.node);
+        let (number, node) = (self.fault_control.number, &self.node);
         let context = || format!("cannot start the client program of client {number} for {node}");
         program.open().await.with_context(context)
     }
@@ -384,15 +384,15 @@ impl Client {
         // Before the invocation, because the start of a program is not part of an operation.
         let opened = self.prepare().await;
         let request = self.resolve(operation);
-        self.carry_out(request, opened).await
+        self.execute_request(request, opened).await
     }
 
     /// Waits until no fault stops the client, and starts its program if necessary.
     async fn prepare(&mut self) -> Result<()> {
-        self.switch.running().await;
+        self.fault_control.running().await;
         self.tap.reset();
         let opened = self.open().await;
-        let ends = self.switch.ends();
+        let ends = self.fault_control.ends();
         if ends != self.ends {
             // The client was killed, so it restarts without state.
             self.ends = ends;
@@ -403,7 +403,7 @@ impl Client {
         opened
     }
 
-    async fn carry_out(&mut self, request: Request, opened: Result<()>) -> EventType {
+    async fn execute_request(&mut self, request: Request, opened: Result<()>) -> EventType {
         self.last_was_update = request.is_update();
         let Request { f, key, ref argument } = request;
         self.begin_lock(&request);
@@ -450,7 +450,7 @@ impl Client {
     /// Sends an operation, or runs a job. A paused client sees the response when it resumes; a killed client
     /// never does.
     async fn send_unless_killed(&mut self, f: &'static str, key: u64, argument: &Value) -> Outcome {
-        let (switch, ends) = (Arc::clone(&self.switch), self.ends);
+        let (fault_control, ends) = (Arc::clone(&self.fault_control), self.ends);
         let (resources, decrees) = (self.spec.resources.clone(), self.spec.decrees.clone());
         let round_end = OptionFuture::from(decrees.as_ref().map(|decrees| decrees.round_end()));
         let answered = async {
@@ -458,12 +458,12 @@ impl Client {
                 Some(resources) => self.work(resources, f, key).await,
                 None => self.send(f, key, argument).await,
             };
-            switch.running().await;
+            fault_control.running().await;
             outcome
         };
         let outcome = tokio::select! {
                     outcome = answered => Some(outcome),
-                    () = switch.ended_after(ends) => None,
+                    () = fault_control.ended_after(ends) => None,
         Some(()) = round_end => Some(Outcome::unknown("no response before the end of the round")),
                 };
         match outcome {
@@ -498,7 +498,7 @@ impl Client {
                 connection.send(database, &operations[f], &variables, tap).await
             }
             (Connection::Text, Operations::Text(operations)) => {
-                let (operation, client) = (&operations[f], self.switch.number);
+                let (operation, client) = (&operations[f], self.fault_control.number);
                 TextCall {
                     operation,
                     variables: &variables,

@@ -78,7 +78,7 @@ impl DetachedCluster {
         }
         self.cluster.stop_all().await;
         drop(self.cluster);
-        self.disks.tidy(self.directory, self.store, None).await;
+        self.disks.clean_up(self.directory, self.store, None).await;
         description.map(drop)
     }
 
@@ -123,7 +123,7 @@ impl DetachedCluster {
         info.map_or(&[], |info| &info.ports)
     }
 
-    /// Ports at which a node accepts outside connections. The ports in its descriptor come first.
+    /// A node's ports that accept outside connections. The ports in its descriptor come first.
     async fn open_ports(&self, node: &str) -> Vec<u16> {
         let (ip, named) = (IpAddr::V4(self.cluster.ip(node)), self.ports(node));
         let listening = self.cluster.listening(node).await;

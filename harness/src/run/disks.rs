@@ -30,7 +30,7 @@ impl Disks {
 
     /// Deletes the disks of this run, or starts to compress them. The process waits for that before it exits,
     /// but the verdict does not. Other processes see the run as in progress until then.
-    pub async fn tidy(self, directory: RunDir, store: Store, lock: Option<RunLock>) {
+    pub async fn clean_up(self, directory: RunDir, store: Store, lock: Option<RunLock>) {
         let (started, has_started) = oneshot::channel();
         tokio::task::spawn_blocking(move || {
             // Fails only if the run was cancelled meanwhile.
@@ -62,7 +62,7 @@ mod tests {
         std::fs::write(disk.join("db"), "x".repeat(200_000)).unwrap();
         let lock = directory.lock().unwrap();
         let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
-        runtime.block_on(Disks::Compress.tidy(directory, Store::at(place.path()), Some(lock)));
+        runtime.block_on(Disks::Compress.clean_up(directory, Store::at(place.path()), Some(lock)));
         drop(runtime);
         assert!(disk.join("db.gz").is_file());
     }

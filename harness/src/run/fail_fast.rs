@@ -24,7 +24,7 @@ const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The pause after a check, as a multiple of its duration: checks use at most a sixth of one core.
 const PAUSE_FACTOR: u32 = 5;
 
-pub struct ViolationWatcher {
+pub struct ViolationMonitor {
     pub history: PathBuf,
     pub model: Model,
     /// Records why the run stopped.
@@ -38,7 +38,7 @@ pub struct ViolationWatcher {
     pub events: Events,
 }
 
-impl ViolationWatcher {
+impl ViolationMonitor {
     /// Waits for the first violation or stall and stops the run.
     pub async fn run(self) {
         let finding = match first_finding(self.history, self.model).await {

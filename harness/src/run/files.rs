@@ -109,7 +109,7 @@ impl RunFiles {
             .map(|(analysis, _)| analysis.results.verdict);
         let disks = Disks::new(&plan.config, verdict);
         if !matches!(checked, Ok((_, Some(_)))) {
-            disks.tidy(directory.clone(), store.clone(), Some(lock)).await;
+            disks.clean_up(directory.clone(), store.clone(), Some(lock)).await;
         }
         match checked {
             Ok((analysis, cluster)) => Ok(FinishedRun {

@@ -10,7 +10,7 @@
 mod unserved;
 
 use crate::plan::Plan;
-use crate::plan::final_limits::{MORE_TIME, MORE_TIMES_MAX, TIMEOUT};
+use crate::plan::final_limits::{EXTENSION, EXTENSIONS_MAX, TIMEOUT};
 use crate::plan::workload::{FinalOps, PlannedOperation, Repeat};
 use crate::run::client::{Backlog, Client, ClientSpec};
 use descriptor::ServedBy;
@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 use unserved::{Action, Unserved};
 
 const REPEATS_MAX: usize = 10_000;
-/// Number of consecutive failures after which a client moves on to the other queues.
+/// A client moves on to the other queues after this many consecutive failures.
 const FAILURES_MAX: usize = 3;
 /// Pauses before each attempt to get a response. Together they outlast most elections.
 const PAUSES: [Duration; 4] = [
@@ -32,8 +32,8 @@ const PAUSES: [Duration; 4] = [
     Duration::from_secs(2),
 ];
 
-/// Number of empty results in a row after which a log counts as drained. One is not enough: an
-/// acknowledged message may become visible later.
+/// A log counts as drained after this many consecutive empty results. One is not enough: an acknowledged
+/// message may become visible later.
 const EMPTY_RESULTS_MIN: usize = 5;
 const EMPTY_RESULT_PAUSE: Duration = Duration::from_millis(200);
 
@@ -148,7 +148,7 @@ pub async fn run(
     };
     tokio::select! {
         () = completed => {}
-        () = time_out(&spec.backlog, plan.redelivered_within().max(plan.election_time_max() + MORE_TIME)) => {
+        () = time_out(&spec.backlog, plan.redelivered_within().max(plan.election_time_max() + EXTENSION)) => {
             tracing::warn!("not all of the {total} final reads completed in time");
         }
     }
@@ -160,13 +160,13 @@ pub async fn run(
 async fn time_out(backlog: &Backlog, at_least: Duration) {
     let mut before = backlog.count();
     tokio::time::sleep(TIMEOUT.max(at_least)).await;
-    for _ in 0..MORE_TIMES_MAX {
+    for _ in 0..EXTENSIONS_MAX {
         let missing = backlog.count();
         if !(1..before).contains(&missing) {
             break;
         }
         before = missing;
-        tokio::time::sleep(MORE_TIME).await;
+        tokio::time::sleep(EXTENSION).await;
     }
 }
 

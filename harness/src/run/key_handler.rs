@@ -10,7 +10,7 @@ use std::io::{Read, Seek, SeekFrom};
 use std::path::{Path, PathBuf};
 use tokio::sync::{mpsc, watch};
 
-/// Number of bytes at the end of a log in which to look for its last line.
+/// Number of bytes to search for the last line at the end of a log.
 const TAIL_BYTES: u64 = 4096;
 
 /// The parts of a run that keys control.

@@ -22,7 +22,7 @@ pub use rereads::Rereads;
 
 use super::clients::run_each;
 use crate::plan::workload::PlannedOperation;
-use crate::run::client::{Client, ClientSwitches};
+use crate::run::client::{Client, FaultControls};
 use around_primary::Route;
 use history::EventType;
 use pacer::Slot;
@@ -46,7 +46,7 @@ pub struct Load {
     /// Becomes true when the load has to end.
     pub stop: watch::Receiver<bool>,
     pub paused: watch::Receiver<bool>,
-    pub switches: Arc<ClientSwitches>,
+    pub fault_controls: Arc<FaultControls>,
     /// How long clients hold a lock. By default, they hold it until their next operation.
     pub hold: Option<Duration>,
     /// Number of read-only clients, which are the first clients.
@@ -88,7 +88,7 @@ pub async fn run(clients: Vec<Client>, load: &Load) -> Vec<Client> {
         () = is_over => {}
     }
     // Faults may have stopped all clients.
-    load.switches.end_faults();
+    load.fault_controls.end_faults();
     working.await
 }
 
@@ -103,7 +103,7 @@ enum Turn {
     /// An operation of the workload: its number, and a key that overrides the planned key.
     Operation(u64, Option<u64>),
     /// A read of a recently updated key.
-    Look,
+    RecentRead,
     /// A read of an older key, after an upgrade.
     Reread(Reread),
 }
@@ -141,13 +141,13 @@ impl Worker {
                         self.hold_lock(hold).await;
                     }
                 }
-                Turn::Look => self.look().await,
+                Turn::RecentRead => self.read_recent().await,
                 Turn::Reread(reread) => self.reread(reread).await,
             }
         }
         self.updates.end();
         // Faults that outlast the load would only delay its end.
-        self.load.switches.end_faults();
+        self.load.fault_controls.end_faults();
         // Other clients may still be waiting for the lock.
         self.client.release_lock().await;
         if let Some(route) = &mut self.route {
@@ -163,7 +163,7 @@ impl Worker {
             () = tokio::time::sleep_until(self.load.pacer.end()) => {}
             () = self.client.keep_lock(hold) => {}
         }
-        self.load.pacer.make_room();
+        self.load.pacer.skip_slot();
         self.client.release_lock().await;
     }
 
@@ -184,7 +184,7 @@ impl Worker {
         }
         let extra = match self.next_reread() {
             Some(reread) => Some(Turn::Reread(reread)),
-            None => (self.seen_updates.is_some() || self.looks_next()).then_some(Turn::Look),
+            None => (self.seen_updates.is_some() || self.reads_recent_next()).then_some(Turn::RecentRead),
         };
         let slot = match extra {
             Some(_) => self.load.pacer.extra_slot(),
@@ -246,12 +246,12 @@ impl Worker {
     async fn perform(&mut self, operation: &PlannedOperation) {
         let is_update = operation.is_update();
         if is_update {
-            self.load.switches.update_gate.begin(self.client.number()).await;
+            self.load.fault_controls.update_gate.begin(self.client.number()).await;
         }
         let outcome = self.client.perform(operation).await;
         let is_acknowledged = outcome == EventType::Ok && self.client.last_was_update();
         if is_update {
-            let gate = &self.load.switches.update_gate;
+            let gate = &self.load.fault_controls.update_gate;
             gate.end(self.client.number(), is_acknowledged);
         }
         if is_acknowledged {
@@ -264,9 +264,9 @@ impl Worker {
     }
 
     /// Whether the next operation is a read of a recently updated key.
-    fn looks_next(&self) -> bool {
+    fn reads_recent_next(&self) -> bool {
         let is_readable = |key| self.load.pacer.workload.read_only(key).is_some();
-        self.route.as_ref().is_some_and(Route::looks_next) && self.updates.latest().is_some_and(is_readable)
+        self.route.as_ref().is_some_and(Route::reads_recent_next) && self.updates.latest().is_some_and(is_readable)
     }
 
     /// The key that this client's node has to return after an upgrade.
@@ -288,7 +288,7 @@ impl Worker {
 
     /// Reads recently updated keys. A read-only client reads the latest key. Other clients read several keys
     /// at a node that did not serve their last operation.
-    async fn look(&mut self) {
+    async fn read_recent(&mut self) {
         let keys = match &mut self.seen_updates {
             Some(seen) => {
                 *seen = self.updates.changes();
@@ -297,7 +297,7 @@ impl Worker {
             None => {
                 let (recent, older) = (self.updates.all(), self.updates.older());
                 let route = self.route.as_ref();
-                route.map_or_else(Vec::new, |route| route.keys_to_look_at(&recent, &older))
+                route.map_or_else(Vec::new, |route| route.recent_keys_to_read(&recent, &older))
             }
         };
         if let Some(outcome) = self.read_while_served(&keys, true).await {
@@ -336,12 +336,12 @@ impl Worker {
         last
     }
 
-    fn completed(&mut self, outcome: EventType, is_look: bool) {
+    fn completed(&mut self, outcome: EventType, is_recent_read: bool) {
         if outcome == EventType::Fail {
             self.pause_until = Some(Instant::now() + self.pause);
         }
         if let Some(route) = &mut self.route {
-            route.completed(outcome, is_look, &mut self.client);
+            route.completed(outcome, is_recent_read, &mut self.client);
         }
     }
 }

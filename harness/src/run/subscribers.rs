@@ -5,9 +5,9 @@
 //! After the faults, each subscriber waits for the latest change, and one subscriber per node reads all
 //! changes from the beginning.
 //!
-//! Read next: `habits` for their random choices.
+//! Read next: `subscriber_plan` for their random choices.
 
-mod habits;
+mod subscriber_plan;
 
 use crate::plan::Plan;
 use crate::recorder::PendingSubscription;
@@ -15,7 +15,7 @@ use crate::run::client::{ClientProgram, ClientSpec, Ended, Subscription, Subscri
 use anyhow::Result;
 use cluster::Cluster;
 use descriptor::{Operations, RequestVariables};
-use habits::{Habits, Session};
+use subscriber_plan::{SubscriberPlan, Session};
 use history::EventType;
 use serde_json::json;
 use std::sync::Arc;
@@ -27,10 +27,10 @@ use tokio::time::{Instant, sleep, sleep_until};
 /// Pause between two subscriptions of a subscriber.
 const PAUSE: Duration = Duration::from_millis(300);
 /// How often a subscriber checks whether the latest change has arrived.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// Time limit for the latest change to arrive at the end, in addition to twice the longest fault: a
 /// connection that was cut may need as long again before it retransmits.
-const CATCH_UP: Duration = Duration::from_secs(8);
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(8);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Stage {
@@ -62,7 +62,7 @@ impl Subscribers {
         let stage = watch::Sender::new(Stage::Working);
         let faults = plan.schedule.faults.iter();
         let lengths_ms = faults.map(|fault| fault.end_ms.saturating_sub(fault.start_ms));
-        let catch_up = CATCH_UP + 2 * Duration::from_millis(lengths_ms.max().unwrap_or(0));
+        let catch_up = CATCH_UP_TIMEOUT + 2 * Duration::from_millis(lengths_ms.max().unwrap_or(0));
         let mut tasks = JoinSet::new();
         let nodes = plan.servers.iter();
         let nodes: Arc<[(String, String)]> = nodes
@@ -73,7 +73,7 @@ impl Subscribers {
             let subscriber = Subscriber {
                 nodes: Arc::clone(&nodes),
                 source: source.clone(),
-                habits: Habits::new(plan.seed, index, nodes.len()),
+                subscriber_plan: SubscriberPlan::new(plan.seed, index, nodes.len()),
                 spec: spec.clone(),
                 catch_up,
                 number,
@@ -104,7 +104,7 @@ struct Subscriber {
     /// The name and address of each node.
     nodes: Arc<[(String, String)]>,
     source: SubscriptionSource,
-    habits: Habits,
+    subscriber_plan: SubscriberPlan,
     spec: ClientSpec,
     catch_up: Duration,
     /// The subscriber's number among all clients.
@@ -120,7 +120,7 @@ impl Subscriber {
         loop {
             let (has_all, has_key) = (self.source.has_all(), self.source.has_key());
             let revisions = self.spec.recorder.revisions();
-            if let Some(mut session) = self.habits.next_session(&revisions, has_all, has_key) {
+            if let Some(mut session) = self.subscriber_plan.next_session(&revisions, has_all, has_key) {
                 if !self.source.has_from() {
                     session.from = 0;
                 }
@@ -136,7 +136,7 @@ impl Subscriber {
             }
         }
         if self.reads_everything && self.source.has_all() && self.source.has_from() {
-            self.subscribe(self.habits.whole_history()).await;
+            self.subscribe(self.subscriber_plan.whole_history()).await;
         }
     }
 
@@ -175,7 +175,7 @@ impl Subscriber {
         };
         recorder.unsubscribe(pending, kind, error);
         if kind == EventType::Fail {
-            self.habits.was_refused();
+            self.subscriber_plan.was_refused();
         }
         if kind == EventType::Info {
             self.process += self.spec.clients;
@@ -210,7 +210,7 @@ impl Subscriber {
             let events = tokio::select! {
                 events = subscription.next() => events?,
                 () = sleep_until(end), if is_working => return Ok(()),
-                () = sleep(LOOK), if !is_working => continue,
+                () = sleep(POLL_INTERVAL), if !is_working => continue,
                 _ = self.stage.changed(), if is_working => continue,
             };
             let revisions = events.iter().filter(|event| event.kind.is_change());
@@ -218,7 +218,7 @@ impl Subscriber {
             self.spec.recorder.received(pending, events);
             if let Some(last) = last {
                 seen = seen.max(last);
-                self.habits.has_seen(session.key, last);
+                self.subscriber_plan.has_seen(session.key, last);
             }
             if is_working && !session.pause.is_zero() {
                 sleep(session.pause).await;

@@ -4,17 +4,17 @@
 //! Read next: `clients`, `load`, `rounds`, `subscribers` and `final_ops` for the clients' work in each phase,
 //! `fail_fast` for `--fail-fast`.
 
-use super::fail_fast::ViolationWatcher;
+use super::fail_fast::ViolationMonitor;
 use super::files::RunFiles;
 use super::key_handler::KeyHandler;
 use super::load::{self, Load, Pacer, PrimaryView, Rereads};
 use super::rounds::Rounds;
 use super::subscribers::Subscribers;
-use super::{RunContext, RunOptions, clients, final_ops, observations, primary_watch, stderr_tail};
+use super::{RunContext, RunOptions, clients, final_ops, observations, primary_monitor, stderr_tail};
 use crate::plan::Plan;
 use crate::process;
 use crate::recorder::Recorder;
-use crate::run::client::{Client, ClientSpec, ClientSwitches};
+use crate::run::client::{Client, ClientSpec, FaultControls};
 use crate::run::interrupt::Interrupt;
 use crate::ui::events::Events;
 use crate::ui::log;
@@ -45,7 +45,7 @@ pub struct Testbed {
     /// Whether `--fail-fast` has seen a violation. If so, the nodes are no longer used.
     violation_seen: Arc<AtomicBool>,
     /// The task of `--fail-fast`, during the main phase.
-    watcher: Option<JoinHandle<()>>,
+    fail_fast_task: Option<JoinHandle<()>>,
     /// Background tasks, which end with the run.
     tasks: Vec<JoinHandle<()>>,
     progress: Progress,
@@ -112,7 +112,7 @@ impl Testbed {
         }
         // Before the nodes start, to record the first election.
         if let Some(pattern) = plan.system.node.primary.as_ref().and_then(|it| it.log.as_ref()) {
-            tasks.push(primary_watch::record_log_lines(&cluster, &recorder, pattern));
+            tasks.push(primary_monitor::record_log_lines(&cluster, &recorder, pattern));
         }
         if options.shows_stderr {
             tasks.push(stderr_tail::start(directory, &plan.nodes, progress.console()));
@@ -131,7 +131,7 @@ impl Testbed {
             history,
             controls,
             violation_seen: Arc::default(),
-            watcher: None,
+            fail_fast_task: None,
             tasks,
             progress,
             events: Events::clone(events),
@@ -142,16 +142,16 @@ impl Testbed {
         };
         testbed.cluster.start_all().await?;
         try_join_all(testbed.clients.iter_mut().map(Client::open)).await?;
-        testbed.watch_primary(plan);
+        testbed.monitor_primary(plan);
         Ok(testbed)
     }
 
     /// Starts polling the nodes for the primary, if the descriptor defines how.
-    fn watch_primary(&mut self, plan: &Plan) {
+    fn monitor_primary(&mut self, plan: &Plan) {
         let Some(recipe) = &plan.system.node.primary else {
             return;
         };
-        let (task, claims) = primary_watch::start(&self.cluster, &self.recorder, recipe.is_program());
+        let (task, claims) = primary_monitor::start(&self.cluster, &self.recorder, recipe.is_program());
         self.tasks.push(task);
         let address = |node: &String| (node.clone(), self.cluster.ip(node).to_string());
         self.primary = Some(PrimaryView {
@@ -170,7 +170,7 @@ impl Testbed {
     pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Result<Schedule> {
         self.enter(Phase::Run, Some(plan.config.time_limit));
         if plan.config.fail_fast {
-            self.watcher = Some(tokio::spawn(self.violation_watcher(plan).run()));
+            self.fail_fast_task = Some(tokio::spawn(self.violation_monitor(plan).run()));
         }
         match plan.has_rounds {
             true => self.run_rounds(plan).await.map(|()| plan.schedule.clone()),
@@ -195,8 +195,8 @@ impl Testbed {
     }
 
     fn end_main_phase(&mut self) {
-        if let Some(watcher) = self.watcher.take() {
-            watcher.abort();
+        if let Some(fail_fast_task) = self.fail_fast_task.take() {
+            fail_fast_task.abort();
         }
         self.enter(Phase::Heal, None);
         self.controls.stop.send_replace(true);
@@ -206,17 +206,17 @@ impl Testbed {
         let start = tokio::time::Instant::now();
         match Subscribers::start(plan, &self.cluster, &self.client_spec) {
             Ok(subscribers) => self.subscribers = Some(subscribers),
-            Err(error) => tracing::error!("nobody subscribes: {error:#}"),
+            Err(error) => tracing::error!("cannot start the subscribers: {error:#}"),
         }
         let workers = plan.workers.min(self.clients.len());
-        let switches = Arc::new(ClientSwitches::new(&self.clients[..workers]));
+        let fault_controls = Arc::new(FaultControls::new(&self.clients[..workers]));
         let faults = tokio::spawn({
             let (schedule, cluster) = (plan.schedule.clone(), Arc::clone(&self.cluster));
-            let (journal, clients) = (Arc::clone(&self.recorder), Arc::clone(&switches));
+            let (journal, clients) = (Arc::clone(&self.recorder), Arc::clone(&fault_controls));
             let heal = self.controls.heal.subscribe();
             async move { nemesis::execute(&schedule, cluster, journal, clients, start, heal).await }
         });
-        self.run_load(plan, switches, start).await;
+        self.run_load(plan, fault_controls, start).await;
         self.end_main_phase();
         faults.await.unwrap_or_else(|error| {
             tracing::error!("the nemesis failed: {error}");
@@ -224,8 +224,8 @@ impl Testbed {
         })
     }
 
-    fn violation_watcher(&self, plan: &Plan) -> ViolationWatcher {
-        ViolationWatcher {
+    fn violation_monitor(&self, plan: &Plan) -> ViolationMonitor {
+        ViolationMonitor {
             history: self.history.clone(),
             model: plan.kind.model,
             recorder: Arc::clone(&self.recorder),
@@ -236,7 +236,7 @@ impl Testbed {
         }
     }
 
-    async fn run_load(&mut self, plan: &Plan, switches: Arc<ClientSwitches>, start: tokio::time::Instant) {
+    async fn run_load(&mut self, plan: &Plan, fault_controls: Arc<FaultControls>, start: tokio::time::Instant) {
         let pacer = Pacer::new(
             plan.seed,
             plan.config.rate,
@@ -255,7 +255,7 @@ impl Testbed {
             pacer: Arc::clone(&pacer),
             stop: self.controls.stop.subscribe(),
             paused: self.controls.paused.subscribe(),
-            switches,
+            fault_controls,
             hold: plan.config.hold,
             readers: plan.readers,
             primary: self.primary.clone(),
@@ -301,8 +301,8 @@ impl Testbed {
         self.cluster.nodes().iter().filter(has_crashed).cloned().collect()
     }
 
-    /// Waits until the nodes serve operations again, for at most the recovery time. Skipped for rounds, each
-    /// of which ends with its own recovery.
+    /// Waits until the nodes serve operations again, for at most the recovery time. Skipped for rounds,
+    /// because each round ends with its own recovery.
     pub async fn recover(&mut self, plan: &Plan) {
         if self.has_violation() || plan.has_rounds {
             return;

@@ -60,10 +60,10 @@ pub fn confirm_repetition(arguments: &[String], is_agreed: bool) -> Result<()> {
 
 fn ask(description: &str) -> Result<()> {
     if !terminal::is_interactive() {
-        bail!("{description}cannot ask for confirmation without a terminal; add --yes if that is right");
+        bail!("{description}cannot ask for confirmation without a terminal; add --yes to confirm");
     }
     ensure!(
-        terminal::agrees_to(&format!("{description}Continue?"))?,
+        terminal::prompt_yes_no(&format!("{description}Continue?"))?,
         "nothing was done"
     );
     Ok(())
@@ -72,7 +72,7 @@ fn ask(description: &str) -> Result<()> {
 /// Describes the effects of a run on its hosts.
 fn describe(plan: &Plan, list: &HostList) -> String {
     let mut text = format!(
-        "{} will be disturbed for {} s:\n",
+        "{} will be subjected to faults for {} s:\n",
         counted(plan.nodes.len(), "host"),
         plan.config.time_limit.as_secs()
     );

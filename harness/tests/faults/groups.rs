@@ -7,7 +7,7 @@ use test_support::{NAMESPACES, require};
 
 const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "300", "--seed", "6"];
 
-/// The time at which a fault was requested, in seconds.
+/// The request time of a fault, in seconds.
 fn requested_s(run: &Run, id: u64) -> f64 {
     run.fault(id)["requested_s"].as_f64().unwrap()
 }

@@ -1,6 +1,6 @@
 //! Each kind of fault alone, and all kinds together: they take effect on a correct system, which recovers.
 
-use crate::page::is_silent;
+use crate::page::assert_report_loads_cleanly;
 use crate::place::{HARNESS, Place, Run};
 use serde_json::{Value, json};
 use std::process::Command;
@@ -11,7 +11,7 @@ const LOAD: [&str; 2] = ["--rate", "300"];
 
 /// Runs the correct system under one kind of fault. Asserts that the run is valid, that the fault took effect
 /// with numeric evidence, and that it was healed and every node responded again.
-fn is_felt_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
+fn assert_takes_effect_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
     let place = match kind {
         "clock" => Place::in_shared_memory(),
         _ => Place::new(),
@@ -33,14 +33,14 @@ fn is_felt_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
         .map(Run::evidence)
         .collect();
     for words in evidence {
-        let has = |told: &&String| told.contains(words) && told.contains(|c: char| c.is_ascii_digit());
-        assert!(felt.iter().any(|told| has(&told)), "no {words:?} in {felt:?}");
+        let has = |output_text: &&String| output_text.contains(words) && output_text.contains(|c: char| c.is_ascii_digit());
+        assert!(felt.iter().any(|output_text| has(&output_text)), "no {words:?} in {felt:?}");
     }
-    heals(&run);
+    assert_healed(&run);
 }
 
 /// Asserts that every started fault was healed, and that every node responded again.
-fn heals(run: &Run) {
+fn assert_healed(run: &Run) {
     let steps = run.steps();
     let has = |id: &Value, step: &str| {
         let of_fault = |it: &&Value| it["id"] == *id && it["step"] == step;
@@ -80,56 +80,56 @@ fn every_form_is_in_the_documentation() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn partitions_are_felt_and_heal() {
+fn partitions_take_effect_and_heal() {
     require(&[NAMESPACES]);
-    is_felt_and_heals("partition", "3", &["packets dropped on", "links cut"]);
+    assert_takes_effect_and_heals("partition", "3", &["packets dropped on", "links cut"]);
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn kills_are_felt_and_nodes_start_again() {
+fn kills_take_effect_and_nodes_restart() {
     require(&[NAMESPACES]);
-    is_felt_and_heals("kill", "3", &["gone after", "answering after"]);
+    assert_takes_effect_and_heals("kill", "3", &["gone after", "answering after"]);
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn pauses_are_felt_and_nodes_go_on() {
+fn pauses_take_effect_and_nodes_resume() {
     require(&[NAMESPACES]);
-    is_felt_and_heals("pause", "3", &["stopped after", "resumed after"]);
+    assert_takes_effect_and_heals("pause", "3", &["stopped after", "resumed after"]);
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn terminations_are_felt_and_nodes_start_again() {
+fn terminations_take_effect_and_nodes_restart() {
     require(&[NAMESPACES]);
-    is_felt_and_heals("terminate", "3", &["exit status 0", "answering after"]);
+    assert_takes_effect_and_heals("terminate", "3", &["exit status 0", "answering after"]);
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn disturbances_of_packets_are_felt_and_end() {
+fn packet_faults_take_effect_and_heal() {
     require(&[NAMESPACES]);
-    is_felt_and_heals("packet", "3", &["packets"]);
+    assert_takes_effect_and_heals("packet", "3", &["packets"]);
 }
 
 #[test]
 #[ignore = "needs namespaces, FUSE"]
 fn disk_faults_are_injected_and_healed() {
     require(&[NAMESPACES, FUSE]);
-    is_felt_and_heals("disk", "3", &["requests"]);
+    assert_takes_effect_and_heals("disk", "3", &["requests"]);
 }
 
 #[test]
 #[ignore = "needs namespaces, faketime"]
-fn clocks_go_wrong_and_right_again() {
+fn clock_faults_take_effect_and_heal() {
     require(&[NAMESPACES, FAKETIME]);
-    is_felt_and_heals("clock", "3", &["ms off"]);
+    assert_takes_effect_and_heals("clock", "3", &["ms off"]);
 }
 
 #[test]
 #[ignore = "needs namespaces, FUSE, faketime, Chromium"]
-fn all_kinds_at_once_leave_a_correct_system_right_and_a_page_that_can_be_read() {
+fn all_faults_together_give_a_valid_run_and_a_working_report() {
     require(&[NAMESPACES, FUSE, FAKETIME, CHROMIUM]);
     let place = Place::new();
     // Among so many faults, a short pause may get no operation while a quorum is up, which strict evidence requires.
@@ -148,7 +148,7 @@ fn all_kinds_at_once_leave_a_correct_system_right_and_a_page_that_can_be_read() 
     );
     let (ok, words) = run.rule("faults-took-effect");
     assert!(ok, "{words}");
-    heals(&run);
+    assert_healed(&run);
     let words = |of: &str| {
         run.faults()
             .iter()
@@ -158,5 +158,5 @@ fn all_kinds_at_once_leave_a_correct_system_right_and_a_page_that_can_be_read() 
         words("power failure ") && !words("kill n"),
         "with disks, every kill is a power failure"
     );
-    is_silent(&run);
+    assert_report_loads_cleanly(&run);
 }

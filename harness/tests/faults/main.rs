@@ -4,7 +4,7 @@
 //! Only a few runs overlap (see `place`), with small loads. More would slow each other down on a small
 //! machine.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
 mod groups;
 mod kinds;

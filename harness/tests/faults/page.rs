@@ -7,7 +7,7 @@ use std::process::Command;
 use test_support::{CHROMIUM, NAMESPACES, require};
 
 /// Asserts that the report opens in a browser, runs its script, and logs nothing to the console.
-pub fn is_silent(run: &Run) {
+pub fn assert_report_loads_cleanly(run: &Run) {
     let profile = tempfile::tempdir().unwrap();
     let output = Command::new("chromium")
         .args(["--headless", "--no-sandbox", "--disable-gpu", "--no-first-run"])
@@ -24,11 +24,11 @@ pub fn is_silent(run: &Run) {
         ))
         .output()
         .unwrap();
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    let console: Vec<&str> = told.lines().filter(|line| line.contains("CONSOLE")).collect();
+    let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
+    let console: Vec<&str> = output_text.lines().filter(|line| line.contains("CONSOLE")).collect();
     assert!(console.is_empty(), "{console:?}");
     let became = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(became.contains(r#"data-theme="dark""#), "the script ran: {told}");
+    assert!(became.contains(r#"data-theme="dark""#), "the script ran: {output_text}");
 }
 
 /// Counts the packets in a pcapng file. Panics on a truncated block.
@@ -53,7 +53,7 @@ fn packets(file: &[u8]) -> usize {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_capture_has_the_packets_of_the_run_and_of_a_longer_one_more() {
+fn a_capture_has_the_packets_of_the_run_and_grows_with_its_length() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let held = json!([{
@@ -134,5 +134,5 @@ fn a_captured_violation_has_its_messages_in_the_report() {
         "questions and answers"
     );
     assert!(table.contains("propose"));
-    is_silent(&run);
+    assert_report_loads_cleanly(&run);
 }

@@ -14,18 +14,18 @@ static RUNS: Mutex<usize> = Mutex::new(0);
 static RUN_ENDED: Condvar = Condvar::new();
 
 /// A permit for one run, released on drop.
-struct Turn;
+struct RunPermit;
 
-impl Turn {
+impl RunPermit {
     /// Waits until there are fewer runs than [`RUNS_MAX`].
-    fn wait() -> Turn {
+    fn wait() -> RunPermit {
         let runs = RUNS.lock().unwrap();
         *RUN_ENDED.wait_while(runs, |runs| *runs == RUNS_MAX).unwrap() += 1;
-        Turn
+        RunPermit
     }
 }
 
-impl Drop for Turn {
+impl Drop for RunPermit {
     fn drop(&mut self) {
         *RUNS.lock().unwrap() -= 1;
         RUN_ENDED.notify_one();
@@ -64,7 +64,7 @@ impl Place {
 
     /// Runs `harness test` with these arguments to completion.
     pub fn output(&self, arguments: &[&str]) -> Output {
-        let _turn = Turn::wait();
+        let _permit = RunPermit::wait();
         let mut command = Command::new(HARNESS);
         test_support::isolate(&mut command)
             .arg("test")

@@ -7,7 +7,7 @@ use test_support::{FUSE, NAMESPACES, require};
 
 #[test]
 #[ignore = "needs namespaces, FUSE"]
-fn a_power_failure_is_named_everywhere_and_says_what_was_lost() {
+fn a_power_failure_is_reported_with_the_lost_data() {
     require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let faults = json!([
@@ -41,10 +41,10 @@ const BUG: [&str; 2] = ["--bug", "answer-before-durable"];
 
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
-fn what_was_answered_before_it_was_durable_is_found_when_power_fails() {
+fn answer_before_durable_is_found_by_power_failures() {
     require(&[NAMESPACES, FUSE]);
     let place = Place::new();
-    let mut told = String::new();
+    let mut output_text = String::new();
     // Try several seeds: the system's timing varies, and a power failure may also leave a log that the node
     // refuses to read.
     for seed in ["1", "2", "3", "4", "5"] {
@@ -61,14 +61,14 @@ fn what_was_answered_before_it_was_durable_is_found_when_power_fails() {
             assert_eq!(run.results["reason"]["kind"], "violation");
             return;
         }
-        told += &run.text;
+        output_text += &run.text;
     }
-    panic!("not found by five runs:\n{told}");
+    panic!("not found by five runs:\n{output_text}");
 }
 
 #[test]
 #[ignore = "needs namespaces"]
-fn and_is_not_found_when_processes_are_killed() {
+fn answer_before_durable_is_not_found_by_kills() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let faults = ["--nemesis", "kill", "--time-limit", "3", "--seed", "1"];

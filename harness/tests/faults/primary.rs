@@ -20,7 +20,7 @@ fn schedule(run: &Run) -> Vec<Value> {
 
 const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "300", "--seed", "6"];
 
-/// A primary query, by exit code, for which only `node` succeeds. The long timeout allows for a busy machine.
+/// A primary query, by exit code, that succeeds only on `node`. The long timeout allows for a busy machine.
 pub fn only(node: &str) -> String {
     format!("command = [\"test\", \"{{node}}\", \"=\", \"{node}\"]\ntimeout_ms = 5000")
 }
@@ -157,7 +157,7 @@ fn changes_of_the_primary_are_counted_and_half_of_the_clients_follow_it() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn what_is_drawn_asks_for_the_primary_each_time() {
+fn random_faults_query_the_primary_each_time() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, &only("n2"));
@@ -179,7 +179,7 @@ fn what_is_drawn_asks_for_the_primary_each_time() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn several_are_hit_in_turn() {
+fn several_claimed_primaries_are_hit_in_turn() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let file = descriptor(&place, "url = \"http://{ip}:7000/health\"");
@@ -197,7 +197,7 @@ fn several_are_hit_in_turn() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn where_nobody_says_so_nothing_is_done_and_the_run_is_not_called_valid() {
+fn without_a_primary_faults_are_skipped_and_the_run_is_not_valid() {
     require(&[NAMESPACES]);
     let place = Place::new();
     // Negative responses are tested in cluster/descriptor/tests/descriptor/primary.rs.

@@ -7,16 +7,16 @@ use test_support::{ETCD, FAKETIME, FUSE, NAMESPACES, require};
 /// Asserts exit code 254, an error that contains `words`, and that nothing was started.
 fn refused(place: &Place, arguments: &[&str], words: &[&str]) {
     let output = place.output(arguments);
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(254), "{arguments:?}: {told}");
+    let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(254), "{arguments:?}: {output_text}");
     for words in words {
-        assert!(told.contains(words), "{arguments:?}: no {words:?} in: {told}");
+        assert!(output_text.contains(words), "{arguments:?}: no {words:?} in: {output_text}");
     }
     assert!(!place.store().exists(), "{arguments:?}: nothing was started");
 }
 
 #[test]
-fn a_file_that_is_no_schedule_is_refused_with_its_place() {
+fn an_invalid_schedule_is_refused_with_the_error_location() {
     let place = Place::new();
     let of = |name: &str, text: &str, words: &[&str]| {
         let file = place.write(name, text);
@@ -54,7 +54,7 @@ fn a_file_that_is_no_schedule_is_refused_with_its_place() {
 }
 
 #[test]
-fn a_schedule_stands_alone() {
+fn schedule_conflicts_with_nemesis() {
     let place = Place::new();
     let file = place.write("none.json", "{\"faults\": []}");
     refused(
@@ -69,7 +69,7 @@ fn a_schedule_stands_alone() {
 }
 
 #[test]
-fn a_form_or_a_node_that_there_is_not_is_refused() {
+fn an_unknown_form_or_node_is_refused() {
     let place = Place::new();
     refused(
         &place,
@@ -99,7 +99,7 @@ fn a_form_or_a_node_that_there_is_not_is_refused() {
 }
 
 #[test]
-fn the_primary_is_refused_where_nobody_can_be_asked_for_it() {
+fn primary_faults_are_refused_without_a_primary_query() {
     let place = Place::new();
     let file = place.write(
         "primary.json",
@@ -143,7 +143,7 @@ fn the_primary_is_refused_where_nobody_can_be_asked_for_it() {
 }
 
 #[test]
-fn a_distribution_that_there_is_not_is_refused() {
+fn an_unknown_distribution_is_refused() {
     let place = Place::new();
     refused(
         &place,
@@ -167,7 +167,7 @@ fn without(what: &str, arguments: &[&str]) -> Output {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, faketime"]
-fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_doctor_says() {
+fn faults_that_doctor_reports_as_unsupported_are_refused_before_the_start() {
     require(&[NAMESPACES, FUSE, FAKETIME]);
     const NO_CLOCKS: &str = "export HARNESS_LIBFAKETIME=/no/such/library.so";
     const NO_DISKS: &str = "mount --bind /dev/null /dev/fuse";
@@ -183,12 +183,12 @@ fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_do
         (NO_DISKS, "disk", "kill,disk:slow", "FUSE"),
     ] {
         let doctor = without(what, &["doctor"]);
-        let told = String::from_utf8_lossy(&doctor.stdout).into_owned();
+        let output_text = String::from_utf8_lossy(&doctor.stdout).into_owned();
         assert!(
-            told.contains(&format!("– {kind}: ")) && told.contains("✓ kill: "),
-            "{told}"
+            output_text.contains(&format!("– {kind}: ")) && output_text.contains("✓ kill: "),
+            "{output_text}"
         );
-        assert_eq!(doctor.status.code(), Some(0), "other tests can run: {told}");
+        assert_eq!(doctor.status.code(), Some(0), "other tests can run: {output_text}");
         let test = [
             "test",
             "--nemesis",
@@ -199,11 +199,11 @@ fn what_this_machine_cannot_have_is_refused_before_anything_is_started_as_the_do
             &store,
         ];
         let output = without(what, &test);
-        let told = String::from_utf8_lossy(&output.stderr).into_owned();
-        assert_eq!(output.status.code(), Some(255), "{told}");
+        let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(255), "{output_text}");
         assert!(
-            told.contains(&format!("{kind} is not supported here: ")) && told.contains(words),
-            "{told}"
+            output_text.contains(&format!("{kind} is not supported here: ")) && output_text.contains(words),
+            "{output_text}"
         );
         assert!(!place.store().exists(), "{kind}: nothing was started");
         let json = without(what, &[&test[..], &["--format", "json"]].concat());
@@ -222,8 +222,8 @@ fn a_program_whose_clock_cannot_be_changed_is_refused_before_anything_is_started
     // A Go program gets the time from the kernel directly, bypassing libfaketime.
     let place = Place::new();
     let output = place.output(&["etcd", "--nemesis", "clock"]);
-    let told = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(255), "{told}");
-    assert!(told.contains("clock faults") && told.contains("etcd"), "{told}");
+    let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(255), "{output_text}");
+    assert!(output_text.contains("clock faults") && output_text.contains("etcd"), "{output_text}");
     assert!(!place.store().exists(), "nothing was started");
 }

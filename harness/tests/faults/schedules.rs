@@ -35,7 +35,7 @@ fn assert_at(run: &Run, id: u64, start_ms: u64, end_ms: u64) {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
+fn written_and_stored_schedules_are_executed_exactly() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let pause = json!({"kind": "pause", "nodes": ["n2"]});
@@ -106,7 +106,7 @@ fn a_schedule_by_hand_is_carried_out_exactly_and_that_of_a_run_again() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn the_example_of_the_documentation_does_what_is_said_of_it() {
+fn the_documented_example_schedule_works() {
     require(&[NAMESPACES]);
     let docs = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/schedules.md");
     let docs = std::fs::read_to_string(docs).unwrap();
@@ -140,7 +140,7 @@ fn the_example_of_the_documentation_does_what_is_said_of_it() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_drawn_schedule_fed_back_is_the_same_schedule() {
+fn replaying_a_random_schedule_gives_the_same_schedule() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let faults = ["--nemesis", "partition,pause", "--time-limit", "2", "--seed", "8"];
@@ -162,7 +162,7 @@ fn a_drawn_schedule_fed_back_is_the_same_schedule() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_slow_start_is_stopped_on_its_way_and_the_node_answers_later() {
+fn a_slow_start_pauses_the_node_during_startup() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let slow = |after_ms: u64| json!({"after_ms": after_ms, "stopped_ms": 400});
@@ -175,11 +175,11 @@ fn a_slow_start_is_stopped_on_its_way_and_the_node_answers_later() {
     run.assert_no_violation();
     for id in [1, 2] {
         let evidence = Run::evidence(run.fault(id));
-        let told = evidence.split(" stopped for ").nth(1);
-        let told = told.unwrap_or_else(|| panic!("{evidence}"));
-        let stopped_ms: u64 = told.split(' ').next().unwrap().parse().unwrap();
+        let output_text = evidence.split(" stopped for ").nth(1);
+        let output_text = output_text.unwrap_or_else(|| panic!("{evidence}"));
+        let stopped_ms: u64 = output_text.split(' ').next().unwrap().parse().unwrap();
         assert!(
-            stopped_ms >= 400 && told.ends_with("during startup"),
+            stopped_ms >= 400 && output_text.ends_with("during startup"),
             "{evidence}"
         );
         // The node was down for at least as long as it was stopped.

@@ -32,7 +32,7 @@ fn begun_before(run: &Run, at_s: f64) -> usize {
 }
 
 /// Number of proposals in flight when a fault was requested.
-fn proposals_under_way(run: &Run, id: u64) -> usize {
+fn proposals_in_flight(run: &Run, id: u64) -> usize {
     let mut clients = BTreeSet::new();
     for line in run.read("history.jsonl").lines() {
         let event: Value = serde_json::from_str(line).unwrap();
@@ -52,7 +52,7 @@ fn proposals_under_way(run: &Run, id: u64) -> usize {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_fault_begins_when_what_it_waits_for_happens() {
+fn a_fault_begins_when_its_trigger_fires() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let faults = json!([
@@ -111,7 +111,7 @@ fn a_fault_begins_when_what_it_waits_for_happens() {
     assert_eq!(waited(3), "after a packet from n4 to n3, held until now");
     assert_eq!(waited(4), "trigger did not fire within 300 ms");
     assert_eq!(waited(8), "right after an update was acknowledged");
-    assert_eq!(proposals_under_way(&run, 8), 0);
+    assert_eq!(proposals_in_flight(&run, 8), 0);
 
     for id in [5, 6, 7] {
         let skipped = run.fault(id);

@@ -12,7 +12,7 @@
 //! seed; the timing of requests still depends on the machine. `PAXOS_KILLS=1000` increases the number of
 //! kills.
 
-use crate::nodes::{Answer, Cluster, Connection, Node, log_files};
+use crate::nodes::{Response, Cluster, Connection, Node, log_files};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, VecDeque};
@@ -27,7 +27,7 @@ const CHECKPOINTS_ALL_THE_TIME: [&str; 2] = ["--checkpoint-bytes", "16384"];
 
 /// The responses that the clients have received so far.
 #[derive(Default)]
-struct Told {
+struct Observed {
     decisions: Mutex<BTreeMap<u64, u64>>,
     /// The decrees of the latest decisions, in chronological order.
     latest: Mutex<VecDeque<u64>>,
@@ -38,12 +38,12 @@ struct Told {
     is_over: AtomicBool,
 }
 
-impl Told {
+impl Observed {
     /// Records a response, which may contradict an earlier one. `was_decided` is true if the decree was known
     /// to be decided before the request.
-    fn note(&self, node: usize, decree: u64, was_decided: bool, answer: &Answer) {
+    fn note(&self, node: usize, decree: u64, was_decided: bool, response: &Response) {
         let mut decisions = self.decisions.lock().unwrap();
-        match (decisions.get(&decree), answer.value()) {
+        match (decisions.get(&decree), response.value()) {
             (None, Some(value)) => {
                 decisions.insert(decree, value);
                 let mut latest = self.latest.lock().unwrap();
@@ -94,42 +94,42 @@ impl Told {
 }
 
 /// Stops the clients on drop, even if the killer panics.
-struct Over<'a>(&'a Told);
+struct StopOnDrop<'a>(&'a Observed);
 
-impl Drop for Over<'_> {
+impl Drop for StopOnDrop<'_> {
     fn drop(&mut self) {
         self.0.is_over.store(true, Ordering::Relaxed);
     }
 }
 
 /// Sends requests to random nodes, without pause.
-fn client(cluster: &Cluster, told: &Told, number: u64, mut random: ChaCha8Rng) {
+fn client(cluster: &Cluster, observed: &Observed, number: u64, mut random: ChaCha8Rng) {
     let mut connections: Vec<Option<Connection>> = (0..cluster.size()).map(|_| None).collect();
     let mut value = number;
-    while !told.is_over.load(Ordering::Relaxed) {
+    while !observed.is_over.load(Ordering::Relaxed) {
         value += CLIENTS;
         let node = random.random_range(0..cluster.size());
-        let old = told.decided(&mut random);
+        let old = observed.decided(&mut random);
         let (decree, is_read) = match (random.random_range(0..10), old) {
             (0..2, Some(decree)) => (decree, true),
             (2, Some(decree)) => (decree, false),
             // A decree that another client is about to use.
-            (3, _) => (told.fresh.load(Ordering::Relaxed), false),
-            _ => (told.fresh.fetch_add(1, Ordering::Relaxed), false),
+            (3, _) => (observed.fresh.load(Ordering::Relaxed), false),
+            _ => (observed.fresh.fetch_add(1, Ordering::Relaxed), false),
         };
         let Some(mut connection) = connections[node].take().or_else(|| cluster.connect(node).ok()) else {
             // The node is down.
             std::thread::sleep(Duration::from_millis(1));
             continue;
         };
-        let answer = match is_read {
+        let response = match is_read {
             true => connection.read(&format!("d{decree}")),
             false => connection.propose(&format!("d{decree}"), value),
         };
         // No response means that the node was killed.
-        if let Ok(answer) = answer {
-            if answer.status == 200 {
-                told.note(node, decree, old == Some(decree), &answer);
+        if let Ok(response) = response {
+            if response.status == 200 {
+                observed.note(node, decree, old == Some(decree), &response);
             }
             connections[node] = Some(connection);
         }
@@ -137,7 +137,7 @@ fn client(cluster: &Cluster, told: &Told, number: u64, mut random: ChaCha8Rng) {
 }
 
 /// The parameters of the killer.
-struct Killings {
+struct KillPlan {
     seed: u64,
     /// Number of kills of running processes.
     count: usize,
@@ -147,7 +147,7 @@ struct Killings {
 }
 
 /// The results of a test.
-struct Aftermath {
+struct CrashReport {
     kills: usize,
     decisions: usize,
     checkpoints: u64,
@@ -169,59 +169,59 @@ fn kills() -> usize {
 
 /// Kills nodes under load until the planned count is reached or a contradiction is seen. Then reads all
 /// decisions back from every node.
-fn kill_under_load(cluster: &Cluster, killings: &Killings) -> Aftermath {
+fn kill_under_load(cluster: &Cluster, kill_plan: &KillPlan) -> CrashReport {
     let began = Instant::now();
-    println!("PAXOS_CRASH_SEED={}", killings.seed);
+    println!("PAXOS_CRASH_SEED={}", kill_plan.seed);
     let random = |stream: u64| {
-        let mut random = ChaCha8Rng::seed_from_u64(killings.seed);
+        let mut random = ChaCha8Rng::seed_from_u64(kill_plan.seed);
         random.set_stream(stream);
         random
     };
-    let told = Told::default();
+    let observed = Observed::default();
     let mut nodes = cluster.start_all();
     let mut starts = vec![1; cluster.size()];
     let (mut kills, mut kills_while_starting) = (0, 0);
     std::thread::scope(|scope| {
-        let _over = Over(&told);
+        let _over = StopOnDrop(&observed);
         for number in 0..CLIENTS {
-            let (told, random) = (&told, random(1 + number));
-            scope.spawn(move || client(cluster, told, number, random));
+            let (observed, random) = (&observed, random(1 + number));
+            scope.spawn(move || client(cluster, observed, number, random));
         }
         let mut random = random(0);
-        while kills < killings.count && !told.is_contradicted() {
+        while kills < kill_plan.count && !observed.is_contradicted() {
             std::thread::sleep(Duration::from_micros(random.random_range(0..60_000)));
             let mut victims: Vec<usize> = (0..cluster.size()).collect();
             let chance = random.random_range(0.0..1.0);
             let spared = match () {
-                () if chance < killings.all => 0,
-                () if chance < killings.all + killings.two => 1,
+                () if chance < kill_plan.all => 0,
+                () if chance < kill_plan.all + kill_plan.two => 1,
                 () => cluster.size() - 1,
             };
             for _ in 0..spared {
                 victims.remove(random.random_range(0..victims.len()));
             }
-            let latest = told.latest.lock().unwrap().clone();
-            kill_and_start_again(cluster, &victims, &mut nodes, &mut starts);
+            let latest = observed.latest.lock().unwrap().clone();
+            kill_and_restart(cluster, &victims, &mut nodes, &mut starts);
             kills += victims.len();
             // Sometimes also kill a node while it reads its log. These kills are counted separately.
             if random.random_bool(0.2) {
                 std::thread::sleep(Duration::from_micros(random.random_range(0..20_000)));
-                kill_and_start_again(cluster, &victims, &mut nodes, &mut starts);
+                kill_and_restart(cluster, &victims, &mut nodes, &mut starts);
                 kills_while_starting += victims.len();
             }
             for node in &victims {
                 nodes[*node].wait_until_ready();
             }
             if victims.len() > 1 {
-                read_back(cluster, random.random_range(0..cluster.size()), &told, latest);
+                read_back(cluster, random.random_range(0..cluster.size()), &observed, latest);
             }
         }
     });
-    let decided: Vec<u64> = told.decisions.lock().unwrap().keys().copied().collect();
+    let decided: Vec<u64> = observed.decisions.lock().unwrap().keys().copied().collect();
     std::thread::scope(|scope| {
         for node in 0..cluster.size() {
-            let (told, decided) = (&told, decided.iter().copied());
-            scope.spawn(move || read_back(cluster, node, told, decided));
+            let (observed, decided) = (&observed, decided.iter().copied());
+            scope.spawn(move || read_back(cluster, node, observed, decided));
         }
     });
     let newest = |node| *log_files(&cluster.data(node)).last().unwrap();
@@ -230,27 +230,27 @@ fn kill_under_load(cluster: &Cluster, killings: &Killings) -> Aftermath {
     let checkpoints = checkpoints.sum();
     nodes.iter_mut().for_each(Node::stop);
     for node in &nodes {
-        let said = node.stderr();
-        assert!(!said.contains("failed") && !said.contains("corrupt"), "{said}");
+        let stderr_text = node.stderr();
+        assert!(!stderr_text.contains("failed") && !stderr_text.contains("corrupt"), "{stderr_text}");
     }
-    let aftermath = Aftermath {
+    let report = CrashReport {
         kills,
-        decisions: told.decisions.lock().unwrap().len(),
+        decisions: observed.decisions.lock().unwrap().len(),
         checkpoints,
-        contradictions: told.contradictions.into_inner().unwrap(),
+        contradictions: observed.contradictions.into_inner().unwrap(),
     };
     println!(
         "{} kills and {kills_while_starting} of nodes that had just begun to start, {} decisions, {} checkpoints, {:.1} s",
-        aftermath.kills,
-        aftermath.decisions,
-        aftermath.checkpoints,
+        report.kills,
+        report.decisions,
+        report.checkpoints,
         began.elapsed().as_secs_f64()
     );
-    aftermath
+    report
 }
 
 /// Kills all victims at once, and restarts them.
-fn kill_and_start_again(cluster: &Cluster, victims: &[usize], nodes: &mut [Node], starts: &mut [u64]) {
+fn kill_and_restart(cluster: &Cluster, victims: &[usize], nodes: &mut [Node], starts: &mut [u64]) {
     for node in victims {
         nodes[*node].kill();
     }
@@ -262,17 +262,17 @@ fn kill_and_start_again(cluster: &Cluster, victims: &[usize], nodes: &mut [Node]
 }
 
 /// Reads acknowledged decisions back from a node, and records the responses.
-fn read_back(cluster: &Cluster, node: usize, told: &Told, decrees: impl IntoIterator<Item = u64>) {
+fn read_back(cluster: &Cluster, node: usize, observed: &Observed, decrees: impl IntoIterator<Item = u64>) {
     let mut connection = cluster.connect(node).unwrap();
     for decree in decrees {
         let read = || {
-            let answer = connection.read(&format!("d{decree}")).unwrap();
-            (answer.status == 200).then_some(answer)
+            let response = connection.read(&format!("d{decree}")).unwrap();
+            (response.status == 200).then_some(response)
         };
         // Retry, because competing proposers may preempt each other.
-        let answer = std::iter::repeat_with(read).take(10).flatten().next();
-        let answer = answer.unwrap_or_else(|| panic!("n{}: no answer about d{decree}", node + 1));
-        told.note(node, decree, true, &answer);
+        let response = std::iter::repeat_with(read).take(10).flatten().next();
+        let response = response.unwrap_or_else(|| panic!("n{}: no response about d{decree}", node + 1));
+        observed.note(node, decree, true, &response);
     }
 }
 
@@ -281,34 +281,34 @@ fn read_back(cluster: &Cluster, node: usize, told: &Told, decrees: impl IntoIter
 fn hundreds_of_kills_under_load_lose_no_acknowledged_decision() {
     let count = kills();
     let cluster = Cluster::of(3, &CHECKPOINTS_ALL_THE_TIME);
-    let aftermath = kill_under_load(
+    let report = kill_under_load(
         &cluster,
-        &Killings {
+        &KillPlan {
             seed: seed(),
             count,
             two: 0.2,
             all: 0.1,
         },
     );
-    assert_eq!(aftermath.contradictions, [""; 0]);
-    assert!(aftermath.kills >= count);
-    assert!(aftermath.decisions > 3 * aftermath.kills, "there was load");
+    assert_eq!(report.contradictions, [""; 0]);
+    assert!(report.kills >= count);
+    assert!(report.decisions > 3 * report.kills, "there was load");
     assert!(
-        aftermath.checkpoints > aftermath.kills as u64 / 4,
+        report.checkpoints > report.kills as u64 / 4,
         "kills hit checkpoints as well"
     );
 }
 
 #[test]
 #[ignore = "needs luck"]
-fn the_same_kills_find_what_a_node_forgets_when_it_is_made_to_forget() {
+fn the_same_kills_detect_a_planted_durability_bug() {
     let mut cluster = Cluster::of(3, &CHECKPOINTS_ALL_THE_TIME);
     cluster
         .arguments
         .extend(["--bug", "forget-accepted-on-restart"].map(str::to_owned));
-    let aftermath = kill_under_load(
+    let report = kill_under_load(
         &cluster,
-        &Killings {
+        &KillPlan {
             seed: seed(),
             count: 2000,
             two: 0.3,
@@ -316,8 +316,8 @@ fn the_same_kills_find_what_a_node_forgets_when_it_is_made_to_forget() {
         },
     );
     assert!(
-        !aftermath.contradictions.is_empty(),
+        !report.contradictions.is_empty(),
         "after {} kills nothing was found",
-        aftermath.kills
+        report.kills
     );
 }

@@ -23,21 +23,21 @@ fn start_with_a_limit(cluster: &Cluster, node: usize, bytes: u64) -> Node {
 const LOG_BYTES: u64 = 1 << 20;
 const NO_CHECKPOINTS: [&str; 2] = ["--checkpoint-bytes", "1000000000"];
 
-/// Proposes on new decrees through one node, until the node `sick` reports that it is unhealthy.
-fn propose_until_sick(
+/// Proposes on new decrees through one node, until the node `unhealthy` reports that it is unhealthy.
+fn propose_until_unhealthy(
     cluster: &Cluster,
     through: usize,
-    sick: usize,
+    unhealthy: usize,
     decided: &mut BTreeMap<String, serde_json::Value>,
 ) {
     for number in 0.. {
-        assert!(number < 1000, "n{} is never sick", sick + 1);
-        let decree = format!("until-n{}-{number}", sick + 1);
-        let answer = cluster.propose_json(through, &decree, &large(number));
-        if answer.status == 200 {
-            decided.insert(decree, answer.json()["value"].clone());
+        assert!(number < 1000, "n{} is never sick", unhealthy + 1);
+        let decree = format!("until-n{}-{number}", unhealthy + 1);
+        let response = cluster.propose_json(through, &decree, &large(number));
+        if response.status == 200 {
+            decided.insert(decree, response.json()["value"].clone());
         }
-        let health = cluster.get(sick, "/health");
+        let health = cluster.get(unhealthy, "/health");
         if health.status == 503 {
             let reason = health.json()["reason"].as_str().unwrap().to_owned();
             assert!(
@@ -49,24 +49,24 @@ fn propose_until_sick(
     }
 }
 
-fn assert_all_there(cluster: &Cluster, decided: &BTreeMap<String, serde_json::Value>) {
+fn assert_all_readable(cluster: &Cluster, decided: &BTreeMap<String, serde_json::Value>) {
     for node in 0..cluster.size() {
         let mut connection = cluster.connect(node).unwrap();
         for (decree, value) in decided {
-            let answer = connection.read(decree).unwrap();
-            assert_eq!(answer.status, 200, "n{}: {decree}: {answer:?}", node + 1);
-            assert_eq!(&answer.json()["value"], value, "n{}: {decree}", node + 1);
+            let response = connection.read(decree).unwrap();
+            assert_eq!(response.status, 200, "n{}: {decree}: {response:?}", node + 1);
+            assert_eq!(&response.json()["value"], value, "n{}: {decree}", node + 1);
         }
     }
 }
 
 #[test]
-fn a_node_whose_log_cannot_grow_stops_as_an_acceptor_and_the_others_go_on() {
+fn a_node_whose_log_cannot_grow_stops_as_an_acceptor_and_the_others_continue() {
     let cluster = Cluster::of(3, &NO_CHECKPOINTS);
     let mut nodes = vec![cluster.start(0), cluster.start(1)];
     nodes.push(start_with_a_limit(&cluster, 2, LOG_BYTES));
     let mut decided = BTreeMap::new();
-    propose_until_sick(&cluster, 0, 2, &mut decided);
+    propose_until_unhealthy(&cluster, 0, 2, &mut decided);
     assert!(!decided.is_empty());
     assert!(
         nodes[2].stderr().contains("stopped as an acceptor"),
@@ -75,26 +75,26 @@ fn a_node_whose_log_cannot_grow_stops_as_an_acceptor_and_the_others_go_on() {
     );
     for number in 0..20 {
         let decree = format!("afterwards-{number}");
-        let answer = cluster.propose_json(number % 2, &decree, &large(1));
-        assert_eq!(answer.status, 200, "{answer:?}");
-        decided.insert(decree, answer.json()["value"].clone());
+        let response = cluster.propose_json(number % 2, &decree, &large(1));
+        assert_eq!(response.status, 200, "{response:?}");
+        decided.insert(decree, response.json()["value"].clone());
     }
     assert_is_idle(&nodes[2]);
     // The node still serves the decisions that it has learned, and rejects other requests with the reason.
-    let answer = cluster.read(2, "until-n3-0");
-    assert_eq!(answer.json()["value"], decided["until-n3-0"]);
-    let answer = cluster.propose(2, "never-heard-of", 17);
-    assert_eq!(answer.outcome(), "failed");
-    assert!(answer.body.contains("stopped as an acceptor"), "{answer:?}");
+    let response = cluster.read(2, "until-n3-0");
+    assert_eq!(response.json()["value"], decided["until-n3-0"]);
+    let response = cluster.propose(2, "never-heard-of", 17);
+    assert_eq!(response.outcome(), "failed");
+    assert!(response.body.contains("stopped as an acceptor"), "{response:?}");
     // Its promise would complete a majority, but it makes none.
     nodes[1].stop();
-    let answer = cluster.propose(0, "with-the-sick-one", 17);
-    assert_eq!(answer.outcome(), "failed", "no accept was sent: {answer:?}");
+    let response = cluster.propose(0, "with-the-sick-one", 17);
+    assert_eq!(response.outcome(), "failed", "no accept was sent: {response:?}");
     nodes[1] = cluster.start(1);
     assert_eq!(cluster.propose(1, "with-the-sick-one", 42).value(), Some(42));
     nodes[2].stop();
     nodes[2] = cluster.start(2);
-    assert_all_there(&cluster, &decided);
+    assert_all_readable(&cluster, &decided);
 }
 
 #[test]
@@ -104,8 +104,8 @@ fn with_two_nodes_of_three_that_cannot_write_nothing_is_acknowledged_and_nothing
     nodes.push(start_with_a_limit(&cluster, 1, LOG_BYTES));
     nodes.push(start_with_a_limit(&cluster, 2, 2 * LOG_BYTES));
     let mut decided = BTreeMap::new();
-    propose_until_sick(&cluster, 0, 1, &mut decided);
-    propose_until_sick(&cluster, 0, 2, &mut decided);
+    propose_until_unhealthy(&cluster, 0, 1, &mut decided);
+    propose_until_unhealthy(&cluster, 0, 2, &mut decided);
     let mut failed = Vec::new();
     std::thread::scope(|scope| {
         let ask = |number: usize| {
@@ -122,7 +122,7 @@ fn with_two_nodes_of_three_that_cannot_write_nothing_is_acknowledged_and_nothing
         node.stop();
         *node = cluster.start(number);
     }
-    assert_all_there(&cluster, &decided);
+    assert_all_readable(&cluster, &decided);
     for decree in failed {
         assert_eq!(
             cluster.propose(0, &decree, 42).value(),
@@ -141,9 +141,9 @@ fn a_node_whose_table_cannot_grow_stops_as_an_acceptor_and_says_why() {
     for number in 0.. {
         assert!(number < 1000, "it never fails");
         let decree = format!("d{number}");
-        let answer = cluster.propose_json(0, &decree, &large(number));
-        assert_eq!(answer.status, 200, "{answer:?}");
-        decided.insert(decree, answer.json()["value"].clone());
+        let response = cluster.propose_json(0, &decree, &large(number));
+        assert_eq!(response.status, 200, "{response:?}");
+        decided.insert(decree, response.json()["value"].clone());
         let health = cluster.get(2, "/health");
         if health.status == 503 {
             let reason = health.json()["reason"].as_str().unwrap().to_owned();
@@ -159,19 +159,19 @@ fn a_node_whose_table_cannot_grow_stops_as_an_acceptor_and_says_why() {
     let files = log_files(&cluster.data(2));
     for number in 0..100 {
         let decree = format!("afterwards-{number}");
-        let answer = cluster.propose_json(0, &decree, &large(number));
-        assert_eq!(answer.status, 200, "{answer:?}");
-        decided.insert(decree, answer.json()["value"].clone());
+        let response = cluster.propose_json(0, &decree, &large(number));
+        assert_eq!(response.status, 200, "{response:?}");
+        decided.insert(decree, response.json()["value"].clone());
     }
     assert_eq!(log_files(&cluster.data(2)), files);
     assert!(cluster.metric(2, "paxos_decrees_in_memory") < 100.0);
-    let said = nodes[2].stderr();
-    assert_eq!(said.lines().count(), 1, "it says so once: {said}");
-    assert!(said.contains("stopped as an acceptor"), "{said}");
+    let stderr_text = nodes[2].stderr();
+    assert_eq!(stderr_text.lines().count(), 1, "it says so once: {stderr_text}");
+    assert!(stderr_text.contains("stopped as an acceptor"), "{stderr_text}");
     assert_is_idle(&nodes[2]);
     nodes[2].stop();
     nodes[2] = cluster.start(2);
-    assert_all_there(&cluster, &decided);
+    assert_all_readable(&cluster, &decided);
 }
 
 /// Waits until a checkpoint has started a new log file, or the node has become unhealthy. On a busy machine
@@ -236,11 +236,11 @@ fn a_log_with_a_flipped_byte_is_refused_by_file_and_offset_and_left_as_it_is() {
     for _ in 0..2 {
         let mut node = cluster.spawn(0);
         assert_eq!(node.wait(Duration::from_secs(10)).code(), Some(255));
-        let said = node.stderr();
-        assert_eq!(said.lines().count(), 1, "{said}");
-        let offset = said.split_once(&format!("{file}: corrupt at offset "));
+        let stderr_text = node.stderr();
+        assert_eq!(stderr_text.lines().count(), 1, "{stderr_text}");
+        let offset = stderr_text.split_once(&format!("{file}: corrupt at offset "));
         let offset = offset.and_then(|(_, rest)| rest.split(':').next()?.parse::<usize>().ok());
-        let offset = offset.unwrap_or_else(|| panic!("{said}"));
+        let offset = offset.unwrap_or_else(|| panic!("{stderr_text}"));
         assert!(
             offset <= middle && middle < offset + 300,
             "{offset}, not {middle}"
@@ -260,13 +260,13 @@ fn a_data_directory_that_is_in_use_is_refused() {
     let mut node = cluster.start(0);
     let other = Cluster::of(1, &[]);
     let output = other.command_on(0, &cluster.data(0)).output().unwrap();
-    let said = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(255), "{said}");
+    let stderr_text = String::from_utf8_lossy(&output.stderr).into_owned();
+    assert_eq!(output.status.code(), Some(255), "{stderr_text}");
     assert!(
-        said.starts_with("cannot use ") && said.contains("in use by another process"),
-        "{said}"
+        stderr_text.starts_with("cannot use ") && stderr_text.contains("in use by another process"),
+        "{stderr_text}"
     );
-    assert!(said.contains(&cluster.data(0).display().to_string()), "{said}");
+    assert!(stderr_text.contains(&cluster.data(0).display().to_string()), "{stderr_text}");
     node.assert_up();
     node.stop();
 }

@@ -2,10 +2,10 @@
 //!
 //! Read first: [`nodes`], which starts the processes.
 
-#![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
+#![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod clients;
 mod crash;
 mod errors;
-mod manners;
 mod memory;
 mod nodes;

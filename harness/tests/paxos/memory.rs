@@ -27,12 +27,12 @@ fn decide(cluster: &Cluster, from: u64, count: u64) {
                             .unwrap();
                     }
                     for (number, connection) in batch.iter().zip(&mut connections) {
-                        let mut answer = connection.answer().unwrap();
+                        let mut response = connection.response().unwrap();
                         // The disk may have been busy for longer than the request timeout.
-                        while answer.status == 503 {
-                            answer = connection.propose(&name(*number), *number).unwrap();
+                        while response.status == 503 {
+                            response = connection.propose(&name(*number), *number).unwrap();
                         }
-                        assert_eq!(answer.value(), Some(*number));
+                        assert_eq!(response.value(), Some(*number));
                     }
                 }
             });

@@ -18,12 +18,11 @@ use std::time::{Duration, Instant};
 const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
 /// Time limit for a node to start. It is long because the machine may be busy with other tests.
-const START_MAX: Duration = Duration::from_secs(20);
-/// Time limit for a node to stop. It is below five seconds, after which idle connections would time out
-/// anyway.
-pub const STOP_MAX: Duration = Duration::from_secs(4);
+const START_TIMEOUT: Duration = Duration::from_secs(20);
+/// Time limit for a node to stop. It is below five seconds, the timeout of idle connections.
+pub const STOP_TIMEOUT: Duration = Duration::from_secs(4);
 /// Time limit for a response. A node normally responds within a second.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The nodes' addresses and directories. The test starts the nodes itself.
 pub struct Cluster {
@@ -134,24 +133,24 @@ impl Cluster {
     }
 
     /// Proposes a number over a new connection.
-    pub fn propose(&self, node: usize, decree: &str, value: u64) -> Answer {
+    pub fn propose(&self, node: usize, decree: &str, value: u64) -> Response {
         self.propose_json(node, decree, &value.into())
     }
 
     /// Proposes a JSON value over a new connection.
-    pub fn propose_json(&self, node: usize, decree: &str, value: &Value) -> Answer {
+    pub fn propose_json(&self, node: usize, decree: &str, value: &Value) -> Response {
         let mut connection = self.connect(node).unwrap();
         connection.write(&proposal(decree, value)).unwrap();
-        connection.answer().unwrap()
+        connection.response().unwrap()
     }
 
     /// Reads a decree over a new connection.
-    pub fn read(&self, node: usize, decree: &str) -> Answer {
+    pub fn read(&self, node: usize, decree: &str) -> Response {
         self.connect(node).unwrap().read(decree).unwrap()
     }
 
     /// Sends a GET request over a new connection.
-    pub fn get(&self, node: usize, path: &str) -> Answer {
+    pub fn get(&self, node: usize, path: &str) -> Response {
         self.connect(node).unwrap().get(path).unwrap()
     }
 
@@ -191,16 +190,16 @@ pub struct Node {
 
 impl Node {
     pub fn wait_until_ready(&mut self) {
-        let deadline = Instant::now() + START_MAX;
+        let deadline = Instant::now() + START_TIMEOUT;
         loop {
             self.assert_up();
             let health = Connection::to(self.address).and_then(|mut it| it.get("/health"));
-            if health.is_ok_and(|answer| answer.status == 200) {
+            if health.is_ok_and(|response| response.status == 200) {
                 return;
             }
             assert!(
                 Instant::now() < deadline,
-                "{} does not answer: {}",
+                "{} does not respond: {}",
                 self.name,
                 self.stderr()
             );
@@ -265,7 +264,7 @@ impl Node {
     /// Sends SIGTERM, and asserts that the node exits with code 0 in time.
     pub fn stop(&mut self) {
         self.signal(Signal::SIGTERM);
-        let status = self.wait(STOP_MAX);
+        let status = self.wait(STOP_TIMEOUT);
         assert_eq!(status.code(), Some(0), "{}: {}", self.name, self.stderr());
     }
 }
@@ -280,12 +279,12 @@ impl Drop for Node {
 
 /// A node's HTTP response.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Answer {
+pub struct Response {
     pub status: u16,
     pub body: String,
 }
 
-impl Answer {
+impl Response {
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error}: {self:?}"))
     }
@@ -314,27 +313,27 @@ pub struct Connection {
 
 impl Connection {
     pub fn to(address: SocketAddr) -> io::Result<Connection> {
-        let stream = TcpStream::connect_timeout(&address, ANSWER_MAX)?;
-        stream.set_read_timeout(Some(ANSWER_MAX))?;
-        stream.set_write_timeout(Some(ANSWER_MAX))?;
+        let stream = TcpStream::connect_timeout(&address, RESPONSE_TIMEOUT)?;
+        stream.set_read_timeout(Some(RESPONSE_TIMEOUT))?;
+        stream.set_write_timeout(Some(RESPONSE_TIMEOUT))?;
         stream.set_nodelay(true)?;
         Ok(Connection {
             stream: BufReader::new(stream),
         })
     }
 
-    pub fn propose(&mut self, decree: &str, value: u64) -> io::Result<Answer> {
+    pub fn propose(&mut self, decree: &str, value: u64) -> io::Result<Response> {
         self.write(&proposal(decree, &value.into()))?;
-        self.answer()
+        self.response()
     }
 
-    pub fn read(&mut self, decree: &str) -> io::Result<Answer> {
+    pub fn read(&mut self, decree: &str) -> io::Result<Response> {
         self.get(&format!("/decrees/{decree}"))
     }
 
-    pub fn get(&mut self, path: &str) -> io::Result<Answer> {
+    pub fn get(&mut self, path: &str) -> io::Result<Response> {
         self.write(&format!("GET {path} HTTP/1.1\r\nhost: node\r\n\r\n"))?;
-        self.answer()
+        self.response()
     }
 
     pub fn write(&mut self, text: &str) -> io::Result<()> {
@@ -342,7 +341,7 @@ impl Connection {
     }
 
     /// Reads the next response.
-    pub fn answer(&mut self) -> io::Result<Answer> {
+    pub fn response(&mut self) -> io::Result<Response> {
         let status = self.line()?;
         let status = status.split(' ').nth(1).and_then(|it| it.parse().ok());
         let mut length = 0;
@@ -357,7 +356,7 @@ impl Connection {
         }
         let mut body = vec![0; length];
         self.stream.read_exact(&mut body)?;
-        Ok(Answer {
+        Ok(Response {
             status: status.ok_or_else(|| io::Error::other("no status"))?,
             body: String::from_utf8(body).map_err(io::Error::other)?,
         })

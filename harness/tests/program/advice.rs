@@ -112,7 +112,7 @@ fn a_partition_of_the_primary_is_suggested_unless_the_run_had_it() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_slow_probe_for_the_primary_is_named_with_its_time_limit() {
+fn a_slow_primary_probe_is_reported_with_its_time_limit() {
     test_support::require(&[NAMESPACES]);
     let descriptor = format!("{PAXOS}\n[node.primary]\ncommand = [\"sleep\", \"5\"]\ntimeout_ms = 100\n");
     let summary = unknown_summary(
@@ -126,7 +126,7 @@ fn a_slow_probe_for_the_primary_is_named_with_its_time_limit() {
 
 #[test]
 #[ignore = "needs FUSE"]
-fn nodes_that_keep_their_data_elsewhere_are_named() {
+fn nodes_that_keep_their_data_elsewhere_are_reported() {
     test_support::require(&[NAMESPACES, FUSE]);
     let place = Place::new();
     let fault = json!({"kind": "disk", "nodes": ["n1"], "effect": {"does": "full"}});
@@ -143,7 +143,7 @@ fn nodes_that_keep_their_data_elsewhere_are_named() {
     assert!(summary.contains("The nodes wrote nothing to {data}"), "{summary}");
     let options: Vec<&str> = options.split(' ').collect();
     let (_, results) =
-        place.tested(&[&["test", "--node-count", "3", "--rate", "100"], &options[..]].concat());
+        place.run_test(&[&["test", "--node-count", "3", "--rate", "100"], &options[..]].concat());
     assert_eq!(
         results["run"]["observations"],
         Value::Null,

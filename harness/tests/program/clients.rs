@@ -1,7 +1,7 @@
 //! Client programs: the templates of `harness init`, the Rust example, and programs that violate the
 //! protocol.
 
-use crate::place::{GO_CACHE, Place, ROOT, err, nothing_is_wrong, out};
+use crate::place::{GO_CACHE, Place, ROOT, err, assert_valid_history, out};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
@@ -17,43 +17,43 @@ fn example(place: &Place, language: &str) -> String {
 }
 
 /// Tests a single node of a descriptor.
-fn tested(place: &Place, descriptor: &str, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, descriptor: &str, more: &str) -> (Option<i32>, Value) {
     let arguments = "--node-count 1 --concurrency 3 --rate 100 --seed 5 --progress none";
     let arguments: Vec<&str> = ["test", descriptor]
         .into_iter()
         .chain(arguments.split(' '))
         .chain(more.split(' '))
         .collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 /// Runs the example, and asserts that its operations succeed without a violation.
-fn is_right(place: &Place, descriptor: &str) {
-    let (_, results) = tested(
+fn assert_example_is_valid(place: &Place, descriptor: &str) {
+    let (_, results) = run_test(
         place,
         descriptor,
         "--workload cas-register --nemesis pause --op-limit 200 --time-limit 60",
     );
-    nothing_is_wrong(&results, &["read", "write", "cas"]);
+    assert_valid_history(&results, &["read", "write", "cas"]);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn the_example_in_python_works_at_once_and_a_kill_shows_when_it_keeps_nothing() {
+fn the_python_example_works_and_kills_reveal_missing_persistence() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
-    is_right(&place, &descriptor);
+    assert_example_is_valid(&place, &descriptor);
     let log = place.read("clients/0.log");
     assert!(log.contains("started, pid"), "{log}");
     // With a data directory, the server also survives kills. Without one, it keeps everything in memory.
     let kills = "--workload register --nemesis kill --time-limit 3";
-    nothing_is_wrong(&tested(&place, &descriptor, kills).1, &["read", "write"]);
+    assert_valid_history(&run_test(&place, &descriptor, kills).1, &["read", "write"]);
     let text = std::fs::read_to_string(&descriptor).unwrap();
     let in_memory = text.replace(r#", "{data}""#, "");
     assert_ne!(in_memory, text);
     std::fs::write(&descriptor, in_memory).unwrap();
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         &descriptor,
         "--workload register --nemesis kill --time-limit 20 --fail-fast",
@@ -64,12 +64,12 @@ fn the_example_in_python_works_at_once_and_a_kill_shows_when_it_keeps_nothing() 
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_run_keeps_what_it_was_about_and_that_works_without_the_originals() {
+fn a_run_keeps_a_working_copy_of_its_system() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
     let quickly = "--workload register --nemesis none --op-limit 60 --time-limit 20";
-    let (_, results) = tested(&place, &descriptor, quickly);
+    let (_, results) = run_test(&place, &descriptor, quickly);
     assert_eq!(results["files"]["descriptor"], "system/descriptor.toml");
     assert!(place.read("report.html").contains("system/descriptor.toml"));
     let folder = Path::new(&descriptor).parent().unwrap();
@@ -78,8 +78,8 @@ fn a_run_keeps_what_it_was_about_and_that_works_without_the_originals() {
     assert_eq!(place.read("system/client.py"), original("client.py"));
     std::fs::remove_dir_all(folder).unwrap();
     let kept = place.latest().join("system/descriptor.toml");
-    let (_, results) = tested(&place, kept.to_str().unwrap(), quickly);
-    nothing_is_wrong(&results, &["read", "write"]);
+    let (_, results) = run_test(&place, kept.to_str().unwrap(), quickly);
+    assert_valid_history(&results, &["read", "write"]);
 }
 
 /// Checks that the example in a language works, after running these commands in its directory. The commands
@@ -94,15 +94,15 @@ fn example_works(language: &str, commands: &[&[&str]]) {
             .env("GOCACHE", GO_CACHE)
             .output()
             .unwrap();
-        let told = format!("{}{}", out(&output), err(&output));
-        assert!(output.status.success() && told.is_empty(), "{command:?}: {told}");
+        let output_text = format!("{}{}", out(&output), err(&output));
+        assert!(output.status.success() && output_text.is_empty(), "{command:?}: {output_text}");
     }
-    is_right(&place, &descriptor);
+    assert_example_is_valid(&place, &descriptor);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, curl"]
-fn the_example_in_shell_works_at_once() {
+fn the_example_in_shell_works() {
     require(&[NAMESPACES, PYTHON, CURL]);
     example_works("shell", &[]);
 }
@@ -173,12 +173,12 @@ fn a_client_in_rust_is_built_outside_the_workspace_and_works() {
         .replace("{dir}/target/debug/rust-client", program.to_str().unwrap())
         .replace("{dir}/../../..", &format!("{ROOT}/harness"));
     let descriptor = place.write("rust.toml", &text);
-    is_right(&place, &descriptor);
+    assert_example_is_valid(&place, &descriptor);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python, Redis"]
-fn what_speaks_http_or_resp_needs_no_program() {
+fn http_and_resp_need_no_client_program() {
     require(&[NAMESPACES, PYTHON, REDIS]);
     let examples = [
         ("http", "cas-register", &["read", "write", "cas"][..]),
@@ -191,8 +191,8 @@ fn what_speaks_http_or_resp_needs_no_program() {
         assert!(!std::fs::read_to_string(&descriptor).unwrap().contains("client ="));
         assert_eq!(folder.join("server.py").exists(), language == "http");
         let quickly = format!("--workload {workload} --nemesis none --op-limit 150 --time-limit 20");
-        let (_, results) = tested(&place, &descriptor, &quickly);
-        nothing_is_wrong(&results, functions);
+        let (_, results) = run_test(&place, &descriptor, &quickly);
+        assert_valid_history(&results, functions);
     }
 }
 
@@ -263,7 +263,7 @@ for line in sys.stdin:
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn whatever_a_client_program_does_wrong_it_is_started_anew_and_nobody_is_accused() {
+fn a_misbehaving_client_program_is_restarted_and_causes_no_violation() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
@@ -274,12 +274,12 @@ fn whatever_a_client_program_does_wrong_it_is_started_anew_and_nobody_is_accused
         text.replace(r#"{dir}/client.py""#, r#"{dir}/client.py", "{dir}""#),
     )
     .unwrap();
-    let (_, results) = tested(
+    let (_, results) = run_test(
         &place,
         &descriptor,
         "--workload register --nemesis none --op-limit 80 --time-limit 40 --client-timeout 300ms",
     );
-    nothing_is_wrong(&results, &[]);
+    assert_valid_history(&results, &[]);
     let history = place.read("history.jsonl");
     for words in [
         "invalid answer of the client program",
@@ -300,21 +300,21 @@ fn whatever_a_client_program_does_wrong_it_is_started_anew_and_nobody_is_accused
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_client_program_that_does_not_begin_ends_the_run_with_its_own_words() {
+fn a_client_program_that_fails_to_start_ends_the_run_with_its_stderr() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let descriptor = example(&place, "python");
     let program = Path::new(&descriptor).with_file_name("client.py");
-    let does_not_begin = || {
+    let failing_start = || {
         let options = "--node-count 1 --time-limit 2 --nemesis none --progress none";
         let arguments: Vec<&str> = ["test", &descriptor]
             .into_iter()
             .chain(options.split(' '))
             .collect();
         let output = place.run(&arguments);
-        let told = format!("{}{}", out(&output), err(&output));
-        assert_eq!(output.status.code(), Some(255), "{told}");
-        told
+        let output_text = format!("{}{}", out(&output), err(&output));
+        assert_eq!(output.status.code(), Some(255), "{output_text}");
+        output_text
     };
     for (text, words) in [
         ("import mydb\n", "No module named 'mydb'"),
@@ -325,9 +325,9 @@ fn a_client_program_that_does_not_begin_ends_the_run_with_its_own_words() {
         ("import sys; sys.exit(7)\n", "exit status 7"),
     ] {
         std::fs::write(&program, text).unwrap();
-        let told = does_not_begin();
-        assert!(told.contains(words), "{told}");
-        assert!(told.contains("clients/"), "{told}");
+        let output_text = failing_start();
+        assert!(output_text.contains(words), "{output_text}");
+        assert!(output_text.contains("clients/"), "{output_text}");
     }
     let text = std::fs::read_to_string(&descriptor).unwrap();
     std::fs::write(
@@ -335,6 +335,6 @@ fn a_client_program_that_does_not_begin_ends_the_run_with_its_own_words() {
         text.replace("[\"python3\", \"{dir}/client.py\"]", "[\"no-such-program\"]"),
     )
     .unwrap();
-    let told = does_not_begin();
-    assert!(told.contains("no-such-program: No such file"), "{told}");
+    let output_text = failing_start();
+    assert!(output_text.contains("no-such-program: No such file"), "{output_text}");
 }

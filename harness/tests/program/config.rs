@@ -106,13 +106,13 @@ fn a_flag_that_is_set_to_false_conflicts_with_nothing() {
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn the_printed_faults_are_those_of_the_run() {
+fn the_printed_faults_match_the_run() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
     let typed = "test redis --workload jobs/lease --node-count 3 --concurrency 1n --time-limit 1";
     let typed: Vec<&str> = typed.split(' ').collect();
     let shown = in_folder(&place, &[&typed[..], &["--print-config"]].concat(), &[]);
-    let (_, results) = place.tested(&typed);
+    let (_, results) = place.run_test(&typed);
     let nemesis = results["run"]["options"]["nemesis"].as_str().unwrap();
     assert!(nemesis.contains("client-pause"), "{nemesis}");
     assert_eq!(

@@ -4,7 +4,7 @@
 
 mod wrong;
 
-use crate::place::{GO_CACHE, Place, err, loners, out, processes_of, two_at_a_time};
+use crate::place::{GO_CACHE, Place, err, isolated_nodes, out, processes_of, two_at_a_time};
 use std::fs;
 use std::path::Path;
 use std::process::Output;
@@ -79,11 +79,11 @@ fn assert_passes(place: &Place, descriptor: &str, more: &[&str]) -> String {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, faketime"]
-fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
+fn a_program_that_exits_only_with_a_simulated_disk_or_clock_is_reported() {
     require(&[NAMESPACES, FUSE, FAKETIME]);
     let with_helper = |place: &Place, start: &str, script: &str| {
         let helper = format!("[[node.also]]\nname = 'helper'\ncommand = [{start} 'sh', '-c', '{script}']\n");
-        place.write("system.toml", &(loners("decrees") + &helper))
+        place.write("system.toml", &(isolated_nodes("decrees") + &helper))
     };
     let on_time =
         "last=$(date +%s); while sleep 0.1; now=$(date +%s); [ $now -ge $last ]; do last=$now; done";
@@ -93,7 +93,7 @@ fn a_program_that_ends_only_with_the_disk_or_clock_of_faults_is_named() {
         ["--node-count", "1", "--with", "disk,clock"],
     );
     let helpers = [
-        (on_time, "it ended while its clock was wrong"),
+        (on_time, "it exited during a clock fault"),
         // The helper may exit before or after the node is ready.
         (on_plain_disks, ": helper ended"),
     ];
@@ -136,7 +136,7 @@ fn paxos_passes_all_checks() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn unknown_answers_after_a_restart_are_retried() {
+fn unknown_responses_after_a_restart_are_retried() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // After each start, the server responds five times with a status that no rule matches.

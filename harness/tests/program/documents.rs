@@ -214,7 +214,7 @@ fn json_is_one_document_and_a_valid_run_has_no_annotation() {
 #[test]
 fn a_run_without_a_verdict_is_an_error_in_junit_and_ends_the_stream() {
     let place = Place::new();
-    let broken = crate::place::loners("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
+    let broken = crate::place::isolated_nodes("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
     let descriptor = place.write("broken.toml", &broken);
     let mut command = place.command(&["test", &descriptor, "--time-limit", "2", "--format", "ndjson"]);
     command.env("GITHUB_ACTIONS", "true");

@@ -1,6 +1,6 @@
 //! etcd through its built-in descriptor: valid where it promises linearizability, and invalid elsewhere.
 
-use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
+use crate::place::{Place, err, assert_valid_history, out, two_at_a_time};
 use serde_json::Value;
 use test_support::{ETCD, NAMESPACES, require};
 
@@ -17,29 +17,29 @@ const LOAD: [&str; 8] = [
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_keeps_its_promise_while_members_are_cut_off_and_killed() {
+fn etcd_is_linearizable_under_partitions_and_kills() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     // Elections take longer than the default fault duration.
     let what =
         "test etcd --workload cas-register --nemesis partition,kill --nemesis-interval 1s --time-limit 8";
     let arguments: Vec<&str> = what.split(' ').chain(LOAD).collect();
-    place.tested(&arguments);
-    nothing_is_wrong(&place.results(), &["read", "write", "cas"]);
+    place.run_test(&arguments);
+    assert_valid_history(&place.results(), &["read", "write", "cas"]);
 }
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_keeps_its_promise_while_members_come_and_go() {
+fn etcd_is_linearizable_under_membership_changes() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let what =
         "test etcd --nemesis member --time-limit 15 --rate 100 --seed 5 --progress none --evidence relaxed";
     let output = place.run(&what.split(' ').collect::<Vec<_>>());
-    let told = format!("{}{}", out(&output), err(&output));
-    assert_eq!(output.status.code(), Some(0), "{told}");
+    let output_text = format!("{}{}", out(&output), err(&output));
+    assert_eq!(output.status.code(), Some(0), "{output_text}");
     let results = place.results();
-    nothing_is_wrong(&results, &["read", "write"]);
+    assert_valid_history(&results, &["read", "write"]);
     let faults = results["faults"].as_array().unwrap();
     let done: Vec<_> = faults
         .iter()
@@ -73,26 +73,26 @@ fn reads_that_etcd_calls_serializable_are_found_stale() {
 
 #[test]
 #[ignore = "needs namespaces, etcd, luck"]
-fn a_late_answer_makes_etcd_return_an_old_value_and_one_that_is_too_late_does_not() {
+fn etcd_20418_causes_a_stale_read_and_its_control_does_not() {
     require(&[NAMESPACES, ETCD]);
     // A run has about three rounds. A busy machine may spoil one round, but hardly all fifteen.
     const SEEDS: u32 = 5;
     let place = Place::new();
-    let tested = |scenario: &str, time_limit: &str, seed: u32| {
+    let run_test = |scenario: &str, time_limit: &str, seed: u32| {
         let what = format!(
             "test etcd --schedule {scenario} --time-limit {time_limit} --seed {seed} --progress none"
         );
         let arguments: Vec<&str> = what.split(' ').chain(["--fail-fast"]).collect();
-        place.tested(&arguments)
+        place.run_test(&arguments)
     };
     let found = (1..=SEEDS).find_map(|seed| {
-        let (code, results) = tested("etcd-20418", "16", seed);
+        let (code, results) = run_test("etcd-20418", "16", seed);
         (code == Some(1)).then_some(results)
     });
     let found = found.expect("issue 20418 is in this version of etcd, and the scenario shows it");
     assert_eq!(found["run"]["scenario"]["name"], "etcd-20418");
-    let (_, control) = tested("etcd-20418-control", "6", 1);
-    nothing_is_wrong(&control, &["read", "write"]);
+    let (_, control) = run_test("etcd-20418-control", "6", 1);
+    assert_valid_history(&control, &["read", "write"]);
     let faults = control["faults"].as_array().unwrap();
     let has_late_answers = |fault: &Value| fault["id"] == 1 && fault["confirmed"] == true;
     assert!(faults.iter().any(has_late_answers), "{faults:?}");
@@ -114,7 +114,7 @@ const OBJECTS: [(&str, &[&str]); 10] = [
 
 #[test]
 #[ignore = "needs namespaces, etcd"]
-fn etcd_keeps_its_promise_about_everything_that_it_has() {
+fn etcd_is_valid_for_all_its_workloads() {
     require(&[NAMESPACES, ETCD]);
     two_at_a_time(OBJECTS, |(workload, functions)| {
         let place = Place::new();
@@ -122,8 +122,8 @@ fn etcd_keeps_its_promise_about_everything_that_it_has() {
         let what = "test etcd --nemesis kill --time-limit 3 --evidence relaxed --node-count 1 --rate 200 --seed 31 \
                     --progress none --workload";
         let arguments: Vec<&str> = what.split(' ').chain([workload]).collect();
-        place.tested(&arguments);
-        nothing_is_wrong(&place.results(), functions);
+        place.run_test(&arguments);
+        assert_valid_history(&place.results(), functions);
     });
 }
 
@@ -142,8 +142,8 @@ fn faults_hit_the_leader_of_etcd() {
     let arguments: Vec<&str> = what.split(' ').chain([whom.as_str()]).chain(LOAD).collect();
     // On a busy machine an election may take too long, but hardly in all three attempts.
     let found = (0..3).find_map(|_| {
-        let (_, results) = place.tested(&arguments);
-        nothing_is_wrong(&results, &["read", "write"]);
+        let (_, results) = place.run_test(&arguments);
+        assert_valid_history(&results, &["read", "write"]);
         let mut faults = results["faults"].as_array().unwrap().iter();
         faults.all(|fault| fault["confirmed"] == true).then_some(results)
     });
@@ -160,7 +160,7 @@ fn faults_hit_the_leader_of_etcd() {
 }
 
 #[test]
-fn a_program_that_is_not_there_is_named_with_its_option() {
+fn a_missing_program_is_reported_with_its_option() {
     let place = Place::new();
     let output = place.run(&["test", "etcd", "--program", "./nowhere/etcd"]);
     assert_eq!(output.status.code(), Some(254));

@@ -9,7 +9,7 @@ const UNKNOWN: i32 = 2;
 const REFUSED: i32 = 255;
 
 struct Case {
-    /// What is unusual about the file.
+    /// A description of the file's peculiarity.
     about: &'static str,
     file: &'static str,
     options: &'static str,

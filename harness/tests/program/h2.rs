@@ -1,7 +1,7 @@
 //! H2, a database that is not built in, tested with the example in `docs/`: fewer than 30 lines, and no
 //! client program.
 
-use crate::place::{Place, ROOT, nothing_is_wrong};
+use crate::place::{Place, ROOT, assert_valid_history};
 use test_support::{H2, JAVA, NAMESPACES, require};
 
 /// Kills for H2, which writes to disk half a second after a commit.
@@ -17,14 +17,14 @@ fn a_short_descriptor_shows_that_h2_loses_writes_when_it_is_killed() {
     let descriptor = format!("{ROOT}/docs/examples/h2.toml");
     let lines = std::fs::read_to_string(&descriptor).unwrap().lines().count();
     assert!(lines < 30, "{lines}");
-    let tested = |more: &str| {
+    let run_test = |more: &str| {
         let options = "--node-count 1 --rate 300 --progress none".split(' ');
         let arguments = ["test", &descriptor].into_iter().chain(options);
-        place.tested(&arguments.chain(more.split(' ')).collect::<Vec<_>>())
+        place.run_test(&arguments.chain(more.split(' ')).collect::<Vec<_>>())
     };
-    let (_, results) = tested("--nemesis none --time-limit 2");
-    nothing_is_wrong(&results, &["read", "write"]);
+    let (_, results) = run_test("--nemesis none --time-limit 2");
+    assert_valid_history(&results, &["read", "write"]);
     let schedule = place.write("kills.json", KILLS);
-    let (code, results) = tested(&format!("--schedule {schedule} --time-limit 7"));
+    let (code, results) = run_test(&format!("--schedule {schedule} --time-limit 7"));
     assert_eq!(code, Some(1), "{results}");
 }

@@ -6,7 +6,7 @@
 mod faults;
 mod lab;
 
-use crate::place::{HARNESS, err, out, wait_until, were_of_use};
+use crate::place::{HARNESS, err, out, wait_until, assert_functions_succeeded};
 use lab::{Lab, processes};
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 use test_support::{FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 
 /// Runs a test on the hosts of a lab until its verdict, and returns its results.
-fn tested(lab: &Lab, arguments: &str) -> Value {
+fn run_test(lab: &Lab, arguments: &str) -> Value {
     let output = lab
         .harness(&format!("test --hosts hosts.toml --yes {arguments}"))
         .output()
@@ -47,11 +47,11 @@ fn bound(variable: &str, default: u64) -> u64 {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft"]
-fn a_cluster_on_other_machines_is_tested_like_a_local_one_and_nothing_stays_there() {
+fn a_remote_cluster_is_tested_like_a_local_one_and_cleaned_up() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     for seed in 1..=bound("HOST_SEEDS", 1) {
-        let results = tested(
+        let results = run_test(
             &lab,
             &format!("--nemesis partition,kill,pause --time-limit 6 --rate 300 --seed {seed}"),
         );
@@ -60,7 +60,7 @@ fn a_cluster_on_other_machines_is_tested_like_a_local_one_and_nothing_stays_ther
             Some(0),
             "seed {seed}: {results}"
         );
-        were_of_use(&results, &["propose", "read"]);
+        assert_functions_succeeded(&results, &["propose", "read"]);
         for kind in ["partition", "kill", "pause"] {
             assert!(
                 is_confirmed(&results, kind),
@@ -76,7 +76,7 @@ fn a_cluster_on_other_machines_is_tested_like_a_local_one_and_nothing_stays_ther
 fn a_planted_bug_is_found_on_other_machines() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
-    let results = tested(
+    let results = run_test(
         &lab,
         "--bug accept-below-promise --nemesis partition,kill --time-limit 60 --fail-fast --seed 1",
     );
@@ -86,7 +86,7 @@ fn a_planted_bug_is_found_on_other_machines() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft"]
-fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
+fn an_attached_cluster_is_tested_repeatedly_without_a_restart() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let services = Services::start(&lab);
@@ -94,7 +94,7 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
     let before = services.pids();
     // Decrees are decided once, so a second run that reused the first run's keys would see its values.
     for seed in 1..=2 {
-        let results = tested(
+        let results = run_test(
             &lab,
             &format!("--nemesis partition,pause --time-limit 4 --rate 200 --seed {seed}"),
         );
@@ -103,7 +103,7 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
             Some(0),
             "{results}"
         );
-        were_of_use(&results, &["propose", "read"]);
+        assert_functions_succeeded(&results, &["propose", "read"]);
         assert!(is_confirmed(&results, "pause"), "{results}");
     }
     assert_eq!(services.pids(), before);
@@ -114,14 +114,14 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
         ("clock", "only for a node that it starts itself"),
     ] {
         let mut test = lab.harness(&format!("test --hosts hosts.toml --yes --nemesis {fault}"));
-        let told = err(&test.output().unwrap());
-        assert!(told.contains(reason), "{told}");
+        let output_text = err(&test.output().unwrap());
+        assert!(output_text.contains(reason), "{output_text}");
     }
     let mut all = lab.harness("test --hosts hosts.toml --yes --nemesis all --time-limit 1 --rate 100");
-    let told = err(&all.output().unwrap());
+    let output_text = err(&all.output().unwrap());
     assert!(
-        told.contains("note: --nemesis all leaves out kill and terminate (n1: "),
-        "{told}"
+        output_text.contains("note: --nemesis all leaves out kill and terminate (n1: "),
+        "{output_text}"
     );
 
     // With a start command, the services can be killed, and they are running again however the run ends.
@@ -129,7 +129,7 @@ fn a_cluster_that_runs_already_is_tested_again_and_again_without_a_restart() {
         "attach = {{ port = 7000, start = \"{}\" }}",
         services.script.display()
     ));
-    let results = tested(&lab, "--nemesis kill --time-limit 4 --rate 200 --seed 3");
+    let results = run_test(&lab, "--nemesis kill --time-limit 4 --rate 200 --seed 3");
     assert_eq!(
         results["violations"].as_array().map(Vec::len),
         Some(0),
@@ -231,7 +231,7 @@ fn no_process_outlives_a_lab() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft"]
-fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
+fn heal_removes_the_leftovers_of_killed_agents() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(2);
     let mut run = lab
@@ -264,7 +264,7 @@ fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
         "{}",
         out(&healed)
     );
-    lab.is_healed();
+    lab.wait_until_healed();
     assert!(!has_temporary_folder());
     let again = lab.harness("heal --hosts hosts.toml").output().unwrap();
     assert_eq!(out(&again), "n1: ✓ nothing was left\nn2: ✓ nothing was left\n");
@@ -272,7 +272,7 @@ fn what_is_left_after_everything_was_killed_is_healed_and_proved() {
 
 #[test]
 #[ignore = "needs root, sshd, ip, nft"]
-fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
+fn hosts_need_confirmation_and_the_local_machine_is_refused() {
     require(&[ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(2);
     let refused = lab
@@ -280,22 +280,22 @@ fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
         .output()
         .unwrap();
     assert_eq!(refused.status.code(), Some(254));
-    let told = err(&refused);
+    let output_text = err(&refused);
     assert!(
-        told.contains("2 hosts will be disturbed") && told.contains("on the ports 7000 and 7001"),
-        "{told}"
+        output_text.contains("2 hosts will be subjected to faults") && output_text.contains("on the ports 7000 and 7001"),
+        "{output_text}"
     );
-    assert!(told.contains("add --yes"), "{told}");
+    assert!(output_text.contains("add --yes"), "{output_text}");
     assert!(!lab.path("remote").exists());
 
     let examined = lab.harness("doctor paxos --hosts hosts.toml").output().unwrap();
-    let told = out(&examined);
-    assert_eq!(examined.status.code(), Some(0), "{told}{}", err(&examined));
+    let output_text = out(&examined);
+    assert_eq!(examined.status.code(), Some(0), "{output_text}{}", err(&examined));
     assert!(
-        told.contains("✓ n2: 10.99.0.2, its clock is known to") && told.contains("  ✓ packets: nftables"),
-        "{told}"
+        output_text.contains("✓ n2: 10.99.0.2, its clock is known to") && output_text.contains("  ✓ packets: nftables"),
+        "{output_text}"
     );
-    assert!(told.contains("  ✓ delay\n"), "{told}");
+    assert!(output_text.contains("  ✓ delay\n"), "{output_text}");
     assert_eq!(lab.left(), Vec::<String>::new());
 
     for (hosts, expected) in [
@@ -349,7 +349,7 @@ fn nothing_happens_to_hosts_without_a_yes_and_never_to_this_machine() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, faketime, root, sshd, ip, nft"]
-fn every_host_is_without_faults_ten_seconds_after_any_part_was_killed() {
+fn every_host_is_healed_within_ten_seconds_after_any_component_is_killed() {
     require(&[NAMESPACES, FUSE, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     for number in 0..bound("HOST_KILLS", 4) {
@@ -376,14 +376,14 @@ fn every_host_is_without_faults_ten_seconds_after_any_part_was_killed() {
             Victim::Connection => kill(connections(&lab)[0]),
             Victim::Network => lab.set_connected(false),
         }
-        lab.is_healed();
+        lab.wait_until_healed();
         lab.set_connected(true);
         let output = run.wait_with_output().unwrap();
         if victim != Victim::Harness {
             assert_eq!(output.status.code(), Some(255), "{victim:?}: {}", err(&output));
-            let told = out(&output) + &err(&output);
+            let output_text = out(&output) + &err(&output);
             // The wording differs if some hosts were not connected yet.
-            assert!(told.contains("the connection"), "{victim:?}: {told}");
+            assert!(output_text.contains("the connection"), "{victim:?}: {output_text}");
         }
     }
 }

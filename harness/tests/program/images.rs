@@ -1,7 +1,7 @@
 //! Systems in container images, without Docker: the same verdicts as for installed programs. The images are
 //! built from this machine's programs, with the layout of the official images.
 
-use crate::place::{HARNESS, Place, err, nothing_is_wrong, out};
+use crate::place::{HARNESS, Place, err, assert_valid_history, out};
 use images::testing::{Layer, TestImage};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -112,10 +112,10 @@ fn run(place: &Place, arguments: &[&str]) -> Output {
     command.output().unwrap()
 }
 
-fn tested(place: &Place, arguments: &[&str]) -> (Option<i32>, Value) {
+fn run_test(place: &Place, arguments: &[&str]) -> (Option<i32>, Value) {
     let output = run(place, arguments);
-    let told = format!("{}{}", out(&output), err(&output));
-    assert!(matches!(output.status.code(), Some(0..=2)), "{told}");
+    let output_text = format!("{}{}", out(&output), err(&output));
+    assert!(matches!(output.status.code(), Some(0..=2)), "{output_text}");
     (output.status.code(), place.results())
 }
 
@@ -128,7 +128,7 @@ fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
     let config = json!({ "Cmd": ["/usr/bin/etcd"], "ExposedPorts": { "2379/tcp": {} } });
     save(&archive, &["/usr/bin/etcd"], "etcd", config);
     let image = archive.display().to_string();
-    let (_, results) = tested(
+    let (_, results) = run_test(
         &place,
         &[
             "test",
@@ -145,7 +145,7 @@ fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
             "3",
         ],
     );
-    nothing_is_wrong(&results, &["read", "write"]);
+    assert_valid_history(&results, &["read", "write"]);
     assert_eq!(results["system"]["version"], image.as_str());
     // The next run does not need the archive.
     std::fs::remove_file(&archive).unwrap();
@@ -156,7 +156,7 @@ fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
         out(&replay),
         err(&replay)
     );
-    nothing_is_wrong(&place.results(), &["read", "write"]);
+    assert_valid_history(&place.results(), &["read", "write"]);
     for node in ["n1", "n2", "n3"] {
         assert!(!place.latest().join("nodes").join(node).join("image").exists());
     }
@@ -173,7 +173,7 @@ fn a_node_changes_to_another_image_on_its_old_data() {
         save(&archive, &["/usr/bin/etcd"], "etcd", config);
         archive.display().to_string()
     });
-    let (_, results) = tested(
+    let (_, results) = run_test(
         &place,
         &[
             "test",
@@ -193,7 +193,7 @@ fn a_node_changes_to_another_image_on_its_old_data() {
             "3",
         ],
     );
-    nothing_is_wrong(&results, &["read", "write"]);
+    assert_valid_history(&results, &["read", "write"]);
     let changes = crate::upgrades::changes(&results);
     assert!(
         changes.len() == 3 && changes.values().all(|versions| versions == &["new", "old.tar"]),
@@ -218,7 +218,7 @@ fn redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
         config,
     );
     let image = archive.display().to_string();
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         &[
             "test",
@@ -318,10 +318,10 @@ fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
         .into_iter()
         .chain(options.split(' '))
         .collect();
-    let (_, results) = tested(&place, &arguments);
-    nothing_is_wrong(&results, &["read", "write"]);
-    let told = std::fs::read_to_string(place.latest().join("nodes/n1/setup.stderr.log")).unwrap();
-    assert!(told.contains("ended: exit status 0"), "{told}");
+    let (_, results) = run_test(&place, &arguments);
+    assert_valid_history(&results, &["read", "write"]);
+    let output_text = std::fs::read_to_string(place.latest().join("nodes/n1/setup.stderr.log")).unwrap();
+    assert!(output_text.contains("ended: exit status 0"), "{output_text}");
 }
 
 /// The path of the newest installed version, where each version is a subdirectory.
@@ -332,7 +332,7 @@ fn newest(folder: &str) -> Option<String> {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, PostgreSQL"]
-fn postgresql_in_an_image_keeps_what_it_promises_when_disks_fail_and_nodes_die() {
+fn postgresql_in_an_image_is_valid_under_disk_faults_and_kills() {
     require(&[NAMESPACES, FUSE, POSTGRES]);
     let server = newest("/usr/lib/postgresql").unwrap();
     let place = Place::new();
@@ -351,8 +351,8 @@ fn postgresql_in_an_image_keeps_what_it_promises_when_disks_fail_and_nodes_die()
         .into_iter()
         .chain(options.split(' '))
         .collect();
-    let (_, results) = tested(&place, &arguments);
-    nothing_is_wrong(&results, &["read", "write"]);
+    let (_, results) = run_test(&place, &arguments);
+    assert_valid_history(&results, &["read", "write"]);
 }
 
 #[test]
@@ -389,12 +389,12 @@ fn mariadb_in_an_image_forms_a_cluster() {
         .into_iter()
         .chain(options.split(' '))
         .collect();
-    let (_, results) = tested(&place, &arguments);
-    nothing_is_wrong(&results, &["read", "write"]);
+    let (_, results) = run_test(&place, &arguments);
+    assert_valid_history(&results, &["read", "write"]);
 }
 
 #[test]
-fn an_image_that_cannot_be_had_is_an_error_before_the_run() {
+fn an_unavailable_image_is_an_error_before_the_run() {
     let place = Place::new();
     let missing = run(&place, &["test", "etcd", "--image", "./no-such-image.tar"]);
     assert_eq!(missing.status.code(), Some(254), "{}", err(&missing));

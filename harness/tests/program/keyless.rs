@@ -1,6 +1,6 @@
-//! Systems whose requests contain no `{key}`: they have one object, in `test` and in `doctor`.
+//! Systems without `{key}` in their requests: they have one object, in `test` and in `doctor`.
 
-use crate::place::{Place, nothing_is_wrong, out};
+use crate::place::{Place, assert_valid_history, out};
 use test_support::{NAMESPACES, PYTHON};
 
 const WORKLOADS: [(&str, &[&str]); 6] = [
@@ -44,8 +44,8 @@ fn a_correct_server_without_keys_has_no_violation() {
         let arguments = ["test", &path, "--workload", workload]
             .into_iter()
             .chain(options.split(' '));
-        let (_, results) = place.tested(&arguments.collect::<Vec<_>>());
-        nothing_is_wrong(&results, functions);
+        let (_, results) = place.run_test(&arguments.collect::<Vec<_>>());
+        assert_valid_history(&results, functions);
     }
 }
 

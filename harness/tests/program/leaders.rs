@@ -1,4 +1,4 @@
-//! Systems in which only the primary serves.
+//! Systems that serve requests only on the primary.
 
 use crate::place::Place;
 use test_support::{NAMESPACES, PYTHON};
@@ -25,7 +25,7 @@ fn final_reads_outlast_an_election() {
     let options = "--node-count 1 --concurrency 1 --nemesis none --op-limit 40 --rate 200 --client-timeout 10s \
                    --evidence relaxed --seed 1";
     let arguments = ["test", &path].into_iter().chain(options.split(' '));
-    let (code, results) = place.tested(&arguments.collect::<Vec<_>>());
+    let (code, results) = place.run_test(&arguments.collect::<Vec<_>>());
     assert_eq!(code, Some(0), "{results}");
     assert_eq!(results["errors"][0]["error"], "no leader", "{results}");
 }

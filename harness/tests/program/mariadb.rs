@@ -2,14 +2,14 @@
 //! all statements wait for the cluster. Transactions are checked at the level that MariaDB promises with its
 //! settings.
 
-use crate::place::{Place, nothing_is_wrong};
+use crate::place::{Place, assert_valid_history};
 use serde_json::Value;
 use test_support::{MARIADB, NAMESPACES, require};
 
-fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test mariadb --rate 300 --nemesis none --seed 31 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 #[test]
@@ -20,13 +20,13 @@ fn reads_of_mariadb_are_stale_unless_they_wait_for_the_cluster() {
     let cluster = "--node-count 2 --concurrency 4n";
     // A read has to arrive during the short time that its node lags.
     let until_found = "--rate 1000 --time-limit 20 --fail-fast --test-count 4";
-    let (code, results) = tested(&place, &format!("{cluster} {until_found}"));
+    let (code, results) = run_test(&place, &format!("{cluster} {until_found}"));
     assert_eq!(code, Some(1), "{results}");
     let version = results["system"]["version"].as_str().unwrap_or_default();
     assert!(version.contains("MariaDB"), "{version}");
     let waiting = format!("{cluster} --set wsrep_sync_wait=7 --workload set --time-limit 3");
-    let (_, results) = tested(&place, &waiting);
-    nothing_is_wrong(&results, &["read", "add", "remove"]);
+    let (_, results) = run_test(&place, &waiting);
+    assert_valid_history(&results, &["read", "add", "remove"]);
 }
 
 #[test]
@@ -35,13 +35,13 @@ fn lost_updates_of_mariadb_are_found_unless_its_settings_prevent_them() {
     require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
     let alone = "--node-count 1 --concurrency 12 --set wsrep_on=OFF";
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         &format!("{alone} --workload bank --time-limit 20 --fail-fast"),
     );
     assert_eq!(code, Some(1), "{results}");
     let snapshots = "--workload txn --set innodb_snapshot_isolation=ON --time-limit 3";
-    let (_, results) = tested(&place, &format!("{alone} {snapshots}"));
-    nothing_is_wrong(&results, &["txn"]);
+    let (_, results) = run_test(&place, &format!("{alone} {snapshots}"));
+    assert_valid_history(&results, &["txn"]);
     assert_eq!(results["isolation"]["level"], "snapshot-isolation");
 }

@@ -1,16 +1,16 @@
 //! Debian's Mosquitto through its built-in descriptor and client program: bridges deliver messages with
 //! either QoS, and a killed broker loses messages that it has acknowledged.
 
-use crate::place::{Place, ROOT, nothing_is_wrong};
+use crate::place::{Place, ROOT, assert_valid_history};
 use serde_json::{Value, json};
 use std::fs;
 use test_support::{MOSQUITTO, NAMESPACES, PYTHON, require};
 
 /// Runs 150 operations, however long they take.
-fn tested(place: &Place, more: &[&str]) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &[&str]) -> (Option<i32>, Value) {
     let load =
         "test --rate 150 --op-limit 150 --concurrency 3 --client-timeout 10s --seed 31 --progress none";
-    place.tested(&load.split(' ').chain(more.iter().copied()).collect::<Vec<_>>())
+    place.run_test(&load.split(' ').chain(more.iter().copied()).collect::<Vec<_>>())
 }
 
 #[test]
@@ -29,8 +29,8 @@ fn bridges_of_mosquitto_deliver_every_message_with_either_qos() {
             "--set",
             unlimited,
         ];
-        let (_, results) = tested(&Place::new(), &options);
-        nothing_is_wrong(&results, &["enqueue", "dequeue"]);
+        let (_, results) = run_test(&Place::new(), &options);
+        assert_valid_history(&results, &["enqueue", "dequeue"]);
         assert_eq!(results["elements"]["lost"]["count"], 0, "{results}");
     }
 }
@@ -53,7 +53,7 @@ fn a_mosquitto_that_is_killed_loses_the_messages_that_wait_for_its_bridge() {
     ]});
     let schedule = place.write("faults.json", &faults.to_string());
     let options = [&descriptor, "--workload", "queue/qos1", "--schedule", &schedule];
-    let (code, results) = tested(&place, &options);
+    let (code, results) = run_test(&place, &options);
     assert_eq!(code, Some(1), "{results}");
     assert_eq!(results["violations"][0]["code"], "total-queue.lost", "{results}");
 }

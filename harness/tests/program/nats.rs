@@ -1,15 +1,15 @@
 //! NATS with JetStream, through its built-in descriptor and client program. It is valid without faults, and
 //! loses acknowledged writes in a power failure, because it syncs only every two minutes.
 
-use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
+use crate::place::{Place, err, assert_valid_history, out, assert_functions_succeeded};
 use serde_json::Value;
 use std::process::Command;
 use test_support::{FUSE, NAMESPACES, NATS, PYTHON, require};
 
-fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test nats --node-count 3 --rate 400 --seed 31 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 /// Whether NATS is version 2.9, which acknowledges a conditional put although another put has intervened,
@@ -21,7 +21,7 @@ fn is_2_9() -> bool {
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python"]
-fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_9() {
+fn nats_is_valid_except_for_compare_and_set_in_2_9() {
     require(&[NAMESPACES, NATS, PYTHON]);
     for (workload, functions, nemesis, time_limit) in [
         ("register", &["read", "write"][..], "none", 3),
@@ -32,14 +32,14 @@ fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_
         let more = format!(
             "--nemesis {nemesis} --time-limit {time_limit} --concurrency 2n --ops-per-key 60 --workload {workload}"
         );
-        let (code, results) = tested(&place, &more);
+        let (code, results) = run_test(&place, &more);
         if workload == "cas-register" && is_2_9() && code == Some(1) {
             // Usually two compare-and-sets replaced the same value, or one replaced a value that a write had
             // overwritten, which loses that write.
             assert_eq!(results["violations"][0]["shrink"]["verified"], true, "{results}");
-            were_of_use(&results, functions);
+            assert_functions_succeeded(&results, functions);
         } else {
-            nothing_is_wrong(&results, functions);
+            assert_valid_history(&results, functions);
         }
         // The run keeps a copy of the client program.
         assert!(place.read("system/nats/client.py").contains("$JS.API."));
@@ -48,12 +48,12 @@ fn nothing_is_wrong_with_a_nats_that_is_left_alone_but_the_compare_and_set_of_2_
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python, luck"]
-fn whoever_leads_the_stream_of_nats_is_found() {
+fn the_nats_stream_leader_is_found() {
     require(&[NAMESPACES, NATS, PYTHON]);
     // A busy machine may be too slow to query the primary in time, but hardly in all four attempts.
     let is_found = (0..4).any(|_| {
         let place = Place::new();
-        tested(
+        run_test(
             &place,
             "--nemesis pause:primary --time-limit 5 --concurrency 2n --workload unique-ids",
         );
@@ -68,7 +68,7 @@ fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
     require(&[NAMESPACES, NATS, PYTHON, FUSE]);
     let place = Place::new();
     // A busy machine may spoil one run, but hardly all four.
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         "--schedule nats-7567 --rate 300 --concurrency 10n --time-limit 20 --fail-fast --test-count 4",
     );
@@ -79,10 +79,10 @@ fn writes_that_nats_acknowledged_are_lost_when_one_node_loses_power() {
 
 #[test]
 #[ignore = "needs namespaces, NATS, Python, luck"]
-fn any_replica_of_nats_answers_with_what_was_overwritten() {
+fn direct_reads_from_nats_replicas_are_stale() {
     require(&[NAMESPACES, NATS, PYTHON]);
     let place = Place::new();
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         "--workload register/direct --nemesis partition --nemesis-interval 2s --concurrency 3n --time-limit 20 --fail-fast \
          --test-count 8",
@@ -91,7 +91,7 @@ fn any_replica_of_nats_answers_with_what_was_overwritten() {
 }
 
 #[test]
-fn a_machine_without_nats_is_told_where_it_comes_from() {
+fn a_missing_nats_server_is_reported_with_install_instructions() {
     let place = Place::new();
     let output = place
         .command(&["test", "nats"])

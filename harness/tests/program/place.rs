@@ -23,18 +23,18 @@ pub const CERTAIN_BUG: &str = "answer-own-value";
 
 /// Checks that the checker found the history of a run valid, and that each function succeeded at least once.
 /// The evidence rules are ignored, because a short run on a busy machine may fail them.
-pub fn nothing_is_wrong(results: &Value, functions: &[&str]) {
+pub fn assert_valid_history(results: &Value, functions: &[&str]) {
     assert_eq!(results["checks"][0]["verdict"], "valid", "{results}");
     assert_eq!(
         results["violations"].as_array().map(Vec::len),
         Some(0),
         "{results}"
     );
-    were_of_use(results, functions);
+    assert_functions_succeeded(results, functions);
 }
 
 /// Checks that each function succeeded at least once.
-pub fn were_of_use(results: &Value, functions: &[&str]) {
+pub fn assert_functions_succeeded(results: &Value, functions: &[&str]) {
     for f in functions {
         let ok = results["ops"]["by_f"][f]["ok"].as_u64();
         assert!(ok > Some(0), "{f}: {ok:?} of them ok: {results}");
@@ -111,10 +111,10 @@ impl Place {
     }
 
     /// Runs a test that reaches a verdict. Returns its exit code and its results.
-    pub fn tested(&self, arguments: &[&str]) -> (Option<i32>, Value) {
+    pub fn run_test(&self, arguments: &[&str]) -> (Option<i32>, Value) {
         let output = self.run(arguments);
-        let told = format!("{}{}", out(&output), err(&output));
-        assert!(matches!(output.status.code(), Some(0..=2)), "{told}");
+        let output_text = format!("{}{}", out(&output), err(&output));
+        assert!(matches!(output.status.code(), Some(0..=2)), "{output_text}");
         (output.status.code(), self.results())
     }
 
@@ -180,10 +180,10 @@ pub fn two_at_a_time<T: Send>(cases: impl IntoIterator<Item = T>, test: impl Fn(
 }
 
 /// Waits until a condition holds. Panics after a minute.
-pub fn wait_until(what: &str, mut is_so: impl FnMut() -> bool) {
+pub fn wait_until(what: &str, mut condition: impl FnMut() -> bool) {
     let deadline = Instant::now() + Duration::from_secs(60);
-    while !is_so() {
-        assert!(Instant::now() < deadline, "it never came: {what}");
+    while !condition() {
+        assert!(Instant::now() < deadline, "timed out waiting for: {what}");
         std::thread::sleep(Duration::from_millis(20));
     }
 }
@@ -204,7 +204,7 @@ pub fn wait_for_a_node(place: &Place) {
 }
 
 /// The descriptor of a system whose nodes never communicate, so that each one decides alone.
-pub fn loners(read_path: &str) -> String {
+pub fn isolated_nodes(read_path: &str) -> String {
     format!(
         r#"
 name = "loners"

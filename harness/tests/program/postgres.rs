@@ -1,15 +1,15 @@
 //! Debian's PostgreSQL through its built-in SQL descriptor: the primary is linearizable, and a hot standby is
 //! stale.
 
-use crate::place::{Place, err, nothing_is_wrong};
+use crate::place::{Place, err, assert_valid_history};
 use serde_json::Value;
 use test_support::{NAMESPACES, POSTGRES, require};
 
-fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments =
         "test postgres --node-count 2 --rate 300 --concurrency 4n --nemesis none --seed 31 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 #[test]
@@ -17,14 +17,14 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
 fn the_primary_of_postgres_is_linearizable_and_its_standby_is_behind() {
     require(&[NAMESPACES, POSTGRES]);
     let place = Place::new();
-    let (_, results) = tested(&place, "--workload cas-register --time-limit 4");
-    nothing_is_wrong(&results, &["read", "write", "cas"]);
+    let (_, results) = run_test(&place, "--workload cas-register --time-limit 4");
+    assert_valid_history(&results, &["read", "write", "cas"]);
     let version = results["system"]["version"].as_str().unwrap_or_default();
     assert!(version.starts_with("postgres (PostgreSQL) "), "{version}");
     // The standby refuses writes, with an error code.
     let history = place.read("history.jsonl");
     assert!(history.contains("25006: cannot execute"), "{results}");
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         "--workload register/standby --rate 1000 --time-limit 20 --fail-fast --test-count 4",
     );
@@ -38,22 +38,22 @@ fn write_skew_is_found_in_postgres_unless_transactions_are_serializable() {
     let place = Place::new();
     let options = "test postgres --node-count 1 --concurrency 12 --rate 1000 --nemesis none --seed 31 --progress none \
                    --workload txn";
-    let tested = |more: &str| {
+    let run_test = |more: &str| {
         let arguments: Vec<&str> = options.split_whitespace().chain(more.split(' ')).collect();
-        place.tested(&arguments)
+        place.run_test(&arguments)
     };
-    let (_, results) = tested("--time-limit 3");
-    nothing_is_wrong(&results, &["txn"]);
+    let (_, results) = run_test("--time-limit 3");
+    assert_valid_history(&results, &["txn"]);
     assert_eq!(results["isolation"]["level"], "serializable");
     let weaker = "--set isolation=repeatable-read --isolation serializable --time-limit 20 --fail-fast";
-    let (code, results) = tested(weaker);
+    let (code, results) = run_test(weaker);
     assert_eq!(code, Some(1), "{results}");
     let broken = &results["isolation"]["weakest_broken"];
     assert_eq!(*broken, serde_json::json!(["repeatable-read"]), "{results}");
 }
 
 #[test]
-fn an_unknown_setting_is_refused_with_those_that_there_are() {
+fn an_unknown_setting_is_refused_with_the_known_settings() {
     let place = Place::new();
     let output = place.run(&["test", "postgres", "--set", "isolaton=read-committed"]);
     assert_eq!(output.status.code(), Some(254), "{}", err(&output));

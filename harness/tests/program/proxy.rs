@@ -103,7 +103,7 @@ fn refused(place: &Place, arguments: &[&str], words: &[&str]) {
 }
 
 #[test]
-fn the_default_faults_are_those_that_a_proxy_supports() {
+fn default_faults_are_limited_to_proxy_capabilities() {
     let place = Place::new();
     let output = place.run(&[
         "test",
@@ -130,7 +130,7 @@ fn the_default_faults_are_those_that_a_proxy_supports() {
 }
 
 #[test]
-fn all_faults_are_those_that_a_proxy_supports() {
+fn nemesis_all_is_limited_to_proxy_capabilities() {
     let place = Place::new();
     let arguments = "test --network proxy --node-count 3 --time-limit 1 --nemesis all --evidence off --rate";
     let output = place.run(&arguments.split(' ').chain([LIGHT]).collect::<Vec<_>>());
@@ -215,8 +215,8 @@ fn kill_9_of_the_harness_leaves_no_node() {
 
 /// Runs the harness in new namespaces, after a shell command has removed something from the
 /// machine.
-fn without(place: &Place, take_away: &str, arguments: &[&str]) -> Output {
-    let script = format!(r#"{take_away} && exec "$@""#);
+fn without(place: &Place, removal: &str, arguments: &[&str]) -> Output {
+    let script = format!(r#"{removal} && exec "$@""#);
     let output = Command::new("unshare")
         .args([
             "--user",
@@ -242,7 +242,7 @@ const NO_NAMESPACES: &str = "echo 0 > /proc/sys/user/max_user_namespaces";
 #[ignore = "needs namespaces"]
 fn without_namespaces_the_proxy_is_used_with_a_reason() {
     require(&[NAMESPACES]);
-    for (take_away, errors) in [
+    for (removal, errors) in [
         (NO_TUN, "/dev/net/tun is missing"),
         (NO_NAMESPACES, "max_user_namespaces = 0"),
     ] {
@@ -259,7 +259,7 @@ fn without_namespaces_the_proxy_is_used_with_a_reason() {
             "--node-count",
             "3",
         ];
-        let output = without(&place, take_away, &arguments);
+        let output = without(&place, removal, &arguments);
         let text = err(&output);
         assert_eq!(output.status.code(), Some(0), "{}{text}", out(&output));
         let line = text

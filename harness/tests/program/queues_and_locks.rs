@@ -2,7 +2,7 @@
 //! missing messages are counted.
 
 use crate::objects::descriptor;
-use crate::place::{Place, err, nothing_is_wrong, out, were_of_use};
+use crate::place::{Place, err, assert_valid_history, out, assert_functions_succeeded};
 use std::process::Output;
 use test_support::{ETCD, NAMESPACES, PYTHON, require};
 
@@ -31,7 +31,7 @@ fn history(script: &str) -> String {
 }
 
 #[test]
-fn a_lease_that_ended_and_a_message_that_came_again_are_no_violations() {
+fn expired_leases_and_redeliveries_are_no_violations() {
     let place = Place::new();
     let late = r#"0 acquire "a" ok "a"; 0 release "a" fail "a"; 1 acquire "b" ok "b"; 1 release "b" ok "b""#;
     let together =
@@ -57,13 +57,13 @@ fn a_lease_that_ended_and_a_message_that_came_again_are_no_violations() {
         let mut arguments = vec!["check", &file];
         arguments.extend(options.split(' '));
         let output = place.run(&arguments);
-        let told = format!("{name} {options}: {}{}", out(&output), err(&output));
-        assert_eq!(output.status.code(), Some(code), "{told}");
+        let output_text = format!("{name} {options}: {}{}", out(&output), err(&output));
+        assert_eq!(output.status.code(), Some(code), "{output_text}");
     }
 }
 
 #[test]
-fn promises_without_a_use_are_refused() {
+fn inapplicable_promises_are_refused() {
     let place = Place::new();
     let lock = r#"0 acquire "a" ok "a"; 0 release "a" ok "a""#;
     let file = place.write("lock.jsonl", &history(lock));
@@ -108,7 +108,7 @@ fn run(place: &Place, bug: &str, more: &str) -> Output {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn jobs_under_a_lock_that_two_can_have_lose_additions_unless_they_are_fenced() {
+fn jobs_under_a_broken_lock_lose_additions_unless_they_are_fenced() {
     require(&[NAMESPACES, PYTHON]);
     for (workload, bug, is_wrong) in [
         ("jobs", "", false),
@@ -118,31 +118,31 @@ fn jobs_under_a_lock_that_two_can_have_lose_additions_unless_they_are_fenced() {
         let place = Place::new();
         let load = "--nemesis none --rate 300 --concurrency 8 --key-count 2 --workload";
         let output = run(&place, bug, &format!("{load} {workload}"));
-        let told = format!("{workload} {bug}: {}{}", out(&output), err(&output));
-        assert_eq!(output.status.code() == Some(1), is_wrong, "{told}");
+        let output_text = format!("{workload} {bug}: {}{}", out(&output), err(&output));
+        assert_eq!(output.status.code() == Some(1), is_wrong, "{output_text}");
         assert_eq!(
-            told.contains("Two jobs held the same lock at once"),
+            output_text.contains("Two jobs held the same lock at once"),
             is_wrong,
-            "{told}"
+            "{output_text}"
         );
-        were_of_use(&place.results(), &["add", "read"]);
+        assert_functions_succeeded(&place.results(), &["add", "read"]);
         assert!(
             out(&output).contains(&format!(" workload {workload} on objects")),
-            "{told}"
+            "{output_text}"
         );
     }
 }
 
 #[test]
 #[ignore = "needs namespaces, etcd, Python, luck"]
-fn a_client_that_stands_still_outlives_the_lease_of_its_lock() {
+fn a_paused_client_outlives_the_lease_of_its_lock() {
     require(&[NAMESPACES, ETCD, PYTHON]);
     let place = Place::new();
     let load =
         "--key-count 1 --ops-per-key 100000 --rate 10 --hold 300ms --concurrency 6 --client-timeout 2s";
     let what = "test etcd --node-count 1 --workload jobs/lease --nemesis client-pause:holder --time-limit 15 --seed 5";
     let command = format!("{what} {load} --fail-fast --test-count 3 --progress none");
-    let (code, results) = place.tested(&command.split(' ').collect::<Vec<_>>());
+    let (code, results) = place.run_test(&command.split(' ').collect::<Vec<_>>());
     assert_eq!(code, Some(1), "{results}");
     assert!(place.read("system/locks/client.py").contains("class Etcd"));
 }
@@ -155,11 +155,11 @@ fn clients_that_hold_a_lock_are_paused_and_killed() {
     let faults = "--nemesis client-pause:holder,client-kill:holder --nemesis-interval 200ms";
     let load = "--workload lock --rate 300 --concurrency 8 --hold 10ms";
     let output = run(&place, "", &format!("{faults} {load}"));
-    let told = format!("{}{}", out(&output), err(&output));
-    nothing_is_wrong(&place.results(), &["acquire", "release"]);
+    let output_text = format!("{}{}", out(&output), err(&output));
+    assert_valid_history(&place.results(), &["acquire", "release"]);
     let history = place.read("history.jsonl");
     for part in ["client-pause", "client-kill", "client-end", "which held a lock"] {
-        assert!(history.contains(part), "no {part}: {told}");
+        assert!(history.contains(part), "no {part}: {output_text}");
     }
     // A check with another model prints a verdict, but leaves the run's stored verdict unchanged.
     let stored = place.read("results.json");

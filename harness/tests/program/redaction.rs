@@ -1,6 +1,6 @@
 //! `--redact`: a secret appears in no human-readable output, but stays in the run's raw records.
 
-use crate::place::{LIGHT, Place, err, loners, out};
+use crate::place::{LIGHT, Place, err, isolated_nodes, out};
 use std::fs;
 use std::path::Path;
 
@@ -12,7 +12,7 @@ fn descriptor_with_secret(place: &Place, then: &str) -> String {
     let secret_file = place.write("secret", &format!("login token={SECRET} decree=1\n"));
     let shell =
         format!(r#"command = ["/bin/sh", "-c", "cat {secret_file} >&2; {then}", "sh", "{{harness}}", "#);
-    let text = loners("decrees").replace(r#"command = ["{harness}", "#, &shell);
+    let text = isolated_nodes("decrees").replace(r#"command = ["{harness}", "#, &shell);
     place.write("secret.toml", &text)
 }
 

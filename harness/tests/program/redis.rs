@@ -1,23 +1,23 @@
 //! Redis with Sentinel through its built-in descriptor: two processes on each node, commands over RESP, and
 //! acknowledged writes that are lost in a partition.
 
-use crate::place::{Place, nothing_is_wrong};
+use crate::place::{Place, assert_valid_history};
 use serde_json::Value;
 use test_support::{FAKETIME, NAMESPACES, REDIS, require};
 
-fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test redis --node-count 3 --rate 300 --seed 31 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn nothing_is_wrong_with_a_redis_that_is_left_alone() {
+fn redis_is_valid_without_faults() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let (_, results) = tested(&place, "--nemesis none --time-limit 3");
-    nothing_is_wrong(&results, &[]);
+    let (_, results) = run_test(&place, "--nemesis none --time-limit 3");
+    assert_valid_history(&results, &[]);
     for f in ["read", "write"] {
         let ok = results["ops"]["by_f"][f]["ok"].as_u64().unwrap();
         assert!(ok > 10, "{f}: {ok} of them ok");
@@ -33,10 +33,10 @@ fn nothing_is_wrong_with_a_redis_that_is_left_alone() {
 /// Debian's Redis links jemalloc, which would call libfaketime before it is initialised.
 #[test]
 #[ignore = "needs namespaces, faketime, Redis"]
-fn the_clocks_of_redis_can_be_wrong() {
+fn clock_faults_take_effect_on_redis() {
     require(&[NAMESPACES, FAKETIME, REDIS]);
     let place = Place::new();
-    let (_, results) = tested(&place, "--nemesis clock --time-limit 5");
+    let (_, results) = run_test(&place, "--nemesis clock --time-limit 5");
     let faults = results["faults"].as_array().unwrap();
     assert!(faults.iter().any(|fault| fault["confirmed"] == true), "{results}");
 }
@@ -48,7 +48,7 @@ fn writes_that_redis_acknowledged_are_lost_behind_a_partition() {
     let place = Place::new();
     // On a busy machine the sentinels may need longer than the partition lasts.
     let is_found = (0..3).any(|_| {
-        let (code, results) = tested(&place, "--nemesis partition --time-limit 40 --fail-fast");
+        let (code, results) = run_test(&place, "--nemesis partition --time-limit 40 --fail-fast");
         code == Some(1) && results["violations"][0]["shrink"]["verified"] == true
     });
     assert!(is_found, "no acknowledged write was lost in three runs");
@@ -56,10 +56,10 @@ fn writes_that_redis_acknowledged_are_lost_behind_a_partition() {
 
 #[test]
 #[ignore = "needs namespaces, Redis"]
-fn replicas_answer_with_what_was_overwritten() {
+fn replica_reads_are_stale() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         "--workload register/replica --nemesis partition --time-limit 30 --fail-fast",
     );

@@ -1,6 +1,6 @@
 //! Errors in arguments, descriptors and histories: each names its location and a fix.
 
-use crate::place::{Place, err, loners, out};
+use crate::place::{Place, err, isolated_nodes, out};
 use std::path::Path;
 use test_support::{FAKETIME, NAMESPACES, REDIS, require};
 
@@ -54,7 +54,7 @@ fn a_broken_descriptor_is_refused_with_file_line_and_field() {
     let place = Place::new();
     let descriptor = place.write(
         "my.toml",
-        &loners("decrees").replace("method = \"GET\"", "method = \"GRAB\""),
+        &isolated_nodes("decrees").replace("method = \"GET\"", "method = \"GRAB\""),
     );
     let output = place.run(&["test", &descriptor]);
     assert_eq!(output.status.code(), Some(254), "{}", err(&output));

@@ -26,7 +26,7 @@ fn put_invalid(place: &Place, argv: &str) -> std::path::PathBuf {
 }
 
 #[test]
-fn a_violation_that_comes_back_is_counted_where_it_was_found() {
+fn a_reproduced_violation_is_counted_in_the_original_run() {
     let place = Place::new();
     let first = place.run(&[
         "test",

@@ -1,17 +1,17 @@
 //! Nodes that differ: roles, and ports on a shared localhost.
 
-use crate::place::{Place, err, loners, nothing_is_wrong, out};
+use crate::place::{Place, err, isolated_nodes, assert_valid_history, out};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use test_support::{NAMESPACES, PYTHON};
 
-/// The built-in Paxos, in which only one node serves clients.
+/// The built-in Paxos, with only one node serving clients.
 fn with_roles(place: &Place) -> String {
     let roles = "[role.front]\nnodes = 1\n[role.back]\nnodes = 2\nserves_clients = false\n";
     let peers = "\"{role.front},{role.back}\"]\npeers.each = '{node}={ip}:7001'";
     place.write(
         "system.toml",
-        &(loners("decrees").replace("\"{node}={ip}:7001\"]", peers) + roles),
+        &(isolated_nodes("decrees").replace("\"{node}={ip}:7001\"]", peers) + roles),
     )
 }
 
@@ -21,8 +21,8 @@ fn clients_use_only_serving_roles_and_faults_hit_only_their_role() {
     let path = with_roles(&place);
     let options =
         "--nemesis kill@back --time-limit 2 --nemesis-interval 200ms --rate 50 --client-timeout 20s --seed 1";
-    let (_, results) = place.tested(&[&["test", &path][..], &Vec::from_iter(options.split(' '))].concat());
-    nothing_is_wrong(&results, &["propose"]);
+    let (_, results) = place.run_test(&[&["test", &path][..], &Vec::from_iter(options.split(' '))].concat());
+    assert_valid_history(&results, &["propose"]);
     let events = place.read("history.jsonl");
     let events = events
         .lines()
@@ -75,7 +75,7 @@ fn on_localhost_partitions_drop_packets_and_closed_ports_refuse_them() {
         {"start_ms": 1500, "end_ms": 2500, "fault": {"kind": "kill", "nodes": ["n1"]}},
     ]});
     let schedule = place.write("faults.json", &schedule.to_string());
-    let (_, results) = place.tested(&[
+    let (_, results) = place.run_test(&[
         "test",
         &path,
         "--schedule",
@@ -85,7 +85,7 @@ fn on_localhost_partitions_drop_packets_and_closed_ports_refuse_them() {
         "--rate",
         "30",
     ]);
-    nothing_is_wrong(&results, &["propose"]);
+    assert_valid_history(&results, &["propose"]);
     let log = place.read("nodes/n2/stdout.log");
     for line in [
         "udp ok",

@@ -1,13 +1,13 @@
 //! Runs of rounds, for systems that decide one value in their lifetime.
 
-use crate::place::{CERTAIN_BUG, Place, ROOT, loners, nothing_is_wrong, out};
+use crate::place::{CERTAIN_BUG, Place, ROOT, isolated_nodes, assert_valid_history, out};
 use history::{History, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 use test_support::{NAMESPACES, PYTHON};
 
 /// Three nodes of the built-in Paxos, used for a single decree. Each prints a line on stdout when it starts.
 fn one_decree(place: &Place, node_keys: &str) -> String {
-    let text = loners("decrees")
+    let text = isolated_nodes("decrees")
         .replace("{key}", "1")
         .replace("[node]", &format!("nodes = 3\n[node]\n{node_keys}"))
         .replace(
@@ -40,8 +40,8 @@ fn each_round_decides_a_new_value_on_an_empty_cluster() {
     let place = Place::new();
     let path = one_decree(&place, "");
     let options = "--nemesis partition,kill --op-limit 90 --time-limit 3m --client-timeout 20s --seed 1";
-    let (_, results) = place.tested(&[&["test", &path][..], &Vec::from_iter(options.split(' '))].concat());
-    nothing_is_wrong(&results, &["propose", "read"]);
+    let (_, results) = place.run_test(&[&["test", &path][..], &Vec::from_iter(options.split(' '))].concat());
+    assert_valid_history(&results, &["propose", "read"]);
     let history = place.history();
     let decisions = decisions(&history);
     assert!(history.setup.rounds && decisions.len() >= 3, "{decisions:?}");
@@ -70,7 +70,7 @@ fn a_violation_in_a_round_is_reported_with_stdout_and_replayed() {
 fn without_rounds_the_run_has_one_decree() {
     let place = Place::new();
     let path = one_decree(&place, "");
-    let (_, results) = place.tested(&[
+    let (_, results) = place.run_test(&[
         "test",
         &path,
         "--no-rounds",
@@ -132,8 +132,8 @@ fn rounds_without_decisions_are_not_valid() {
 fn the_example_of_the_tutorial_is_correct_unless_a_bug_is_planted() {
     test_support::require(&[NAMESPACES, PYTHON]);
     let (place, path) = (Place::new(), format!("{ROOT}/docs/examples/paxos.toml"));
-    let (_, results) = place.tested(&["test", &path, "--op-limit", "150", "--seed", "1"]);
-    nothing_is_wrong(&results, &["propose", "read"]);
+    let (_, results) = place.run_test(&["test", &path, "--op-limit", "150", "--seed", "1"]);
+    assert_valid_history(&results, &["propose", "read"]);
     let text = place.expect(
         1,
         &format!("test {path} --set bug=minority --fail-fast --time-limit 3m"),

@@ -1,7 +1,7 @@
 //! The scenarios of the built-in Paxos: the correct system passes each of them. `tests/scorecard.rs` checks
 //! that they find their bugs. The scenarios of other systems are tested in those systems' modules.
 
-use crate::place::{LIGHT, Place, err, loners, out, two_at_a_time};
+use crate::place::{LIGHT, Place, err, isolated_nodes, out, two_at_a_time};
 use serde_json::Value;
 use test_support::{FUSE, NAMESPACES, require};
 
@@ -15,35 +15,35 @@ fn names(place: &Place) -> Vec<String> {
 }
 
 /// Checks that the correct system passes a scenario. Returns whether a third of the faults had an effect.
-fn passes_and_feels(name: &str) -> bool {
+fn passes_with_confirmed_faults(name: &str) -> bool {
     let place = Place::new();
     // One scenario needs five seconds for a single round.
     let seconds = if name.starts_with("q10") { 6 } else { 2 };
     let typed = format!("test --schedule {name} --time-limit {seconds} --rate {LIGHT} --evidence relaxed");
     let output = place.run(&typed.split(' ').collect::<Vec<_>>());
-    let told = format!("{name}: {}{}", out(&output), err(&output));
-    assert_eq!(output.status.code(), Some(0), "{told}");
+    let output_text = format!("{name}: {}{}", out(&output), err(&output));
+    assert_eq!(output.status.code(), Some(0), "{output_text}");
     let results = place.results();
-    assert_eq!(results["run"]["scenario"]["name"], name, "{told}");
+    assert_eq!(results["run"]["scenario"]["name"], name, "{output_text}");
     assert!(
-        told.contains(&format!("The faults are those of {name}: ")),
-        "{told}"
+        output_text.contains(&format!("The faults are those of {name}: ")),
+        "{output_text}"
     );
     // On a busy machine, not all faults start in so short a run.
     let mut faults = results["faults"].as_array().unwrap().clone();
     faults.retain(|fault| !fault["started_s"].is_null());
-    assert_eq!(faults.is_empty(), name == "q2-contended", "{told}");
+    assert_eq!(faults.is_empty(), name == "q2-contended", "{output_text}");
     let confirmed = faults.iter().filter(|fault| fault["confirmed"] == true).count();
     confirmed * 3 >= faults.len()
 }
 
 #[test]
 #[ignore = "needs namespaces, FUSE, luck"]
-fn the_correct_system_passes_every_scenario_and_feels_its_faults() {
+fn the_correct_system_passes_every_scenario_with_confirmed_faults() {
     require(&[NAMESPACES, FUSE]);
     let names = names(&Place::new());
     two_at_a_time(names, |name| {
-        let is_felt = (0..4).any(|_| passes_and_feels(&name));
+        let is_felt = (0..4).any(|_| passes_with_confirmed_faults(&name));
         assert!(is_felt, "{name}: in four runs, most faults had no effect");
     });
 }
@@ -51,7 +51,7 @@ fn the_correct_system_passes_every_scenario_and_feels_its_faults() {
 #[test]
 fn a_scenario_belongs_to_a_system_and_has_to_exist() {
     let place = Place::new();
-    let loners = place.write("loners.toml", &loners("decrees"));
+    let isolated_nodes = place.write("loners.toml", &isolated_nodes("decrees"));
     for (arguments, complaint) in [
         (
             &["test", "--schedule", "q6-pausd-proposer"][..],
@@ -62,7 +62,7 @@ fn a_scenario_belongs_to_a_system_and_has_to_exist() {
             "this is a scenario of etcd, not of paxos; use harness test etcd --schedule etcd-20418",
         ),
         (
-            &["test", &loners, "--schedule", "alone"],
+            &["test", &isolated_nodes, "--schedule", "alone"],
             "no such file, and loners has no scenarios",
         ),
         (

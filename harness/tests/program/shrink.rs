@@ -17,7 +17,7 @@ fn faults(schedule: &Path) -> usize {
 
 #[test]
 #[ignore = "needs namespaces, luck"]
-fn a_failing_run_loses_faults_that_it_does_not_need() {
+fn shrinking_removes_unnecessary_faults() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let options = "test --schedule q9-minority-killed --bug forget-accepted-on-restart --time-limit 5 --fail-fast --seed 7";
@@ -101,7 +101,7 @@ fn a_failing_run_loses_faults_that_it_does_not_need() {
 }
 
 #[test]
-fn a_failure_that_does_not_come_back_is_2() {
+fn an_unreproducible_failure_exits_with_2() {
     let place = Place::new();
     let run = place.put_run("20261123T064512Z-11", "kill", TWICE);
     let options = fs::read_to_string(run.join("options.json")).unwrap();
@@ -113,7 +113,7 @@ fn a_failure_that_does_not_come_back_is_2() {
     let output = place.run(&["shrink", "11", "--budget", "4s"]);
     assert_eq!(output.status.code(), Some(2), "{}{}", out(&output), err(&output));
     assert!(
-        out(&output).contains(" did not come back in "),
+        out(&output).contains(" did not recur in "),
         "{}",
         out(&output)
     );

@@ -74,7 +74,7 @@ fn a_run_on_a_terminal_ends_at_a_signal_in_every_display_mode() {
 fn a_second_ctrl_c_ends_a_run_without_a_display() {
     let place = Place::new();
     // After the first Ctrl-C, the run waits for a recovery that never comes.
-    let descriptor = place.write("nowhere.toml", &crate::place::loners("nowhere"));
+    let descriptor = place.write("nowhere.toml", &crate::place::isolated_nodes("nowhere"));
     let arguments = format!(
         "test {descriptor} --node-count 1 -q --nemesis none --time-limit 100 --recovery-time 100 --rate {LIGHT}"
     );

@@ -143,7 +143,7 @@ fn gc_asks_before_it_deletes_and_keeps_violations() {
 }
 
 #[test]
-fn gc_deletes_what_a_killed_command_left_behind() {
+fn gc_deletes_the_leftovers_of_a_killed_command() {
     let place = Place::new();
     place.put_three();
     let left = place.store().join("shrink-aB3dE6/1");

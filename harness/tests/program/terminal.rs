@@ -1,6 +1,6 @@
 //! Runs on a pseudo-terminal.
 
-use crate::place::{HARNESS, Place, loners, wait_for_operations};
+use crate::place::{HARNESS, Place, isolated_nodes, wait_for_operations};
 use nix::fcntl::OFlag;
 use nix::libc;
 use nix::pty::{grantpt, posix_openpt, ptsname_r, unlockpt};
@@ -86,7 +86,7 @@ impl Terminal {
             if what(&screen) {
                 return screen;
             }
-            assert!(Instant::now() < deadline, "it never came:\n{screen}");
+            assert!(Instant::now() < deadline, "timed out; the screen shows:\n{screen}");
             std::thread::sleep(Duration::from_millis(20));
         }
     }
@@ -203,7 +203,7 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
     );
     // The system never recovers. After the first Ctrl-C, the run waits for the recovery until the second
     // Ctrl-C.
-    let descriptor = place.write("nowhere.toml", &loners("nowhere"));
+    let descriptor = place.write("nowhere.toml", &isolated_nodes("nowhere"));
     let arguments = format!(
         "test '{descriptor}' --node-count 1 --nemesis none --time-limit 60 --recovery-time 60 --rate 300"
     );

@@ -1,6 +1,6 @@
 //! Operations without a client program: a text over TCP, a command, and a line on the node's stdin.
 
-use crate::place::{CERTAIN_BUG, Place, nothing_is_wrong};
+use crate::place::{CERTAIN_BUG, Place, assert_valid_history};
 
 const OPTIONS: &str = "--nemesis none --op-limit 20 --concurrency 3 --client-timeout 20s --seed 1";
 
@@ -11,7 +11,7 @@ fn finds_only_the_bug(tables: &str, correct: &str, wrong: &str) {
     let path = place.write("system.toml", &text);
     let test = |bug: &str| {
         let setting = format!("bug={bug}");
-        place.tested(
+        place.run_test(
             &[
                 &["test", &path, "--set", &setting][..],
                 &Vec::from_iter(OPTIONS.split(' ')),
@@ -19,7 +19,7 @@ fn finds_only_the_bug(tables: &str, correct: &str, wrong: &str) {
             .concat(),
         )
     };
-    nothing_is_wrong(&test(correct).1, &["propose"]);
+    assert_valid_history(&test(correct).1, &["propose"]);
     let (code, results) = test(wrong);
     assert_eq!(
         (code, &results["checks"][0]["verdict"]),

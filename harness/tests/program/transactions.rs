@@ -1,15 +1,15 @@
 //! Transactions on the built-in minidb: valid at its isolation level, and invalid at a stronger level or with
 //! a bug.
 
-use crate::place::{Place, err, nothing_is_wrong};
+use crate::place::{Place, err, assert_valid_history};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, require};
 
 /// Tests the database for a few seconds.
-fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test minidb --node-count 1 --nemesis none --rate 500 --seed 5 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 #[test]
@@ -17,8 +17,8 @@ fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
 fn a_correct_database_is_valid_at_the_level_of_its_descriptor() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let (_, results) = tested(&place, "--time-limit 3");
-    nothing_is_wrong(&results, &["txn"]);
+    let (_, results) = run_test(&place, "--time-limit 3");
+    assert_valid_history(&results, &["txn"]);
     assert_eq!(results["run"]["workload"], "txn");
     let isolation = &results["isolation"];
     assert_eq!(isolation["level"], "strict-serializable");
@@ -26,8 +26,8 @@ fn a_correct_database_is_valid_at_the_level_of_its_descriptor() {
         isolation["strongest_held"],
         serde_json::json!(["strict-serializable"])
     );
-    let (_, results) = tested(&place, "--workload bank --time-limit 2");
-    nothing_is_wrong(&results, &["transfer", "read"]);
+    let (_, results) = run_test(&place, "--workload bank --time-limit 2");
+    assert_valid_history(&results, &["transfer", "read"]);
 }
 
 #[test]
@@ -36,7 +36,7 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let options = "--set isolation=snapshot-isolation --isolation serializable --time-limit 20 --fail-fast";
-    let (code, results) = tested(&place, options);
+    let (code, results) = run_test(&place, options);
     assert_eq!(code, Some(1), "{results}");
     let violation = &results["violations"][0];
     assert_eq!(violation["code"], "transactions.G2-item", "{violation}");
@@ -58,13 +58,13 @@ fn write_skew_is_found_where_snapshot_isolation_is_taken_for_serializable_and_it
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn bugs_are_found_with_what_they_break() {
+fn bugs_are_reported_with_the_broken_invariant() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let (code, results) = tested(&place, "--set bug=lost-update --time-limit 20 --fail-fast");
+    let (code, results) = run_test(&place, "--set bug=lost-update --time-limit 20 --fail-fast");
     assert_eq!(code, Some(1), "{results}");
     let bank = "--workload bank --set isolation=read-committed --time-limit 20 --fail-fast";
-    let (code, results) = tested(&place, bank);
+    let (code, results) = run_test(&place, bank);
     assert_eq!(code, Some(1), "{results}");
     let violation = &results["violations"][0];
     assert_eq!(violation["code"], "bank.wrong-total", "{violation}");

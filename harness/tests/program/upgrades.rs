@@ -1,12 +1,12 @@
 //! Upgrades: nodes change to other versions during a run.
 
-use crate::place::{LIGHT, Place, err, nothing_is_wrong, out, two_at_a_time};
+use crate::place::{LIGHT, Place, err, assert_valid_history, out, two_at_a_time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use test_support::{NAMESPACES, require};
 
-/// The versions to which each node changed, in order.
+/// The sequence of versions of each node.
 pub fn changes(results: &Value) -> BTreeMap<String, Vec<String>> {
     let mut changes: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for change in results["versions"]["changes"].as_array().unwrap() {
@@ -18,7 +18,7 @@ pub fn changes(results: &Value) -> BTreeMap<String, Vec<String>> {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn every_node_gets_the_next_version_and_the_old_one_again_while_other_faults_go_on() {
+fn every_node_is_upgraded_and_rolled_back_during_other_faults() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let arguments = [
@@ -36,16 +36,16 @@ fn every_node_gets_the_next_version_and_the_old_one_again_while_other_faults_go_
         .args(["--time-limit", "12", "--rate", "100"])
         .output()
         .unwrap();
-    let (told, results) = (out(&output), place.results());
-    nothing_is_wrong(&results, &["propose", "read"]);
-    assert_eq!(results["versions"]["first"], "1", "{told}");
+    let (output_text, results) = (out(&output), place.results());
+    assert_valid_history(&results, &["propose", "read"]);
+    assert_eq!(results["versions"]["first"], "1", "{output_text}");
     let changes = changes(&results);
-    assert_eq!(changes.len(), 3, "{told}");
+    assert_eq!(changes.len(), 3, "{output_text}");
     assert!(
         changes.values().all(|versions| versions == &["2", "1"]),
         "{changes:?}"
     );
-    assert!(told.contains("The nodes ran 1, then 2, and 1 again."), "{told}");
+    assert!(output_text.contains("The nodes ran 1, then 2, and 1 again."), "{output_text}");
     let mixes = results["versions"]["mixes"].as_array().unwrap();
     assert!(
         mixes
@@ -56,9 +56,9 @@ fn every_node_gets_the_next_version_and_the_old_one_again_while_other_faults_go_
     assert!(report.contains("version-1") && report.contains("n1 ran 2"));
     // The schedule names the versions, and the command line provides them.
     let replay = place.run(&["replay", "latest", "--times", "1"]);
-    let told = format!("{}{}", out(&replay), err(&replay));
-    nothing_is_wrong(&place.results(), &["propose", "read"]);
-    assert_eq!(self::changes(&place.results()).len(), 3, "{told}");
+    let output_text = format!("{}{}", out(&replay), err(&replay));
+    assert_valid_history(&place.results(), &["propose", "read"]);
+    assert_eq!(self::changes(&place.results()).len(), 3, "{output_text}");
 }
 
 #[test]
@@ -88,7 +88,7 @@ fn a_bug_of_mixed_versions_is_found_only_during_an_upgrade() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_version_that_does_not_start_is_named_first_and_the_old_one_goes_on() {
+fn a_version_that_fails_to_start_is_reported_and_stops_the_rollout() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let program = place.write(
@@ -110,8 +110,8 @@ fn a_version_that_does_not_start_is_named_first_and_the_old_one_goes_on() {
         .args(["--rate", LIGHT])
         .output()
         .unwrap();
-    let (told, results) = (out(&output), place.results());
-    assert_eq!(output.status.code(), Some(2), "{told}");
+    let (output_text, results) = (out(&output), place.results());
+    assert_eq!(output.status.code(), Some(2), "{output_text}");
     let sentence = results["reason"]["sentence"].as_str().unwrap();
     assert!(
         sentence.contains("did not start with mydb-3: exit status 3")
@@ -121,7 +121,7 @@ fn a_version_that_does_not_start_is_named_first_and_the_old_one_goes_on() {
     let upgrades = results["faults"].as_array().unwrap().iter();
     let begun = upgrades.filter(|fault| !fault["started_s"].is_null());
     assert_eq!(begun.count(), 1, "the other nodes keep their version");
-    nothing_is_wrong(&results, &["propose", "read"]);
+    assert_valid_history(&results, &["propose", "read"]);
 }
 
 /// Version 3 can only follow version 2, which has pre- and post-upgrade hooks.
@@ -162,7 +162,7 @@ fn a_step_between_versions_that_the_descriptor_does_not_allow_is_refused() {
     let refused = place.run(&["test", &descriptor, "--upgrade-to", "3"]);
     assert_eq!(refused.status.code(), Some(254));
     assert!(
-        err(&refused).contains("paxos cannot change from 1 to 3: by its descriptor, only from 2"),
+        err(&refused).contains("paxos cannot change from 1 to 3: its descriptor allows this version only after 2"),
         "{}",
         err(&refused)
     );
@@ -190,10 +190,10 @@ fn an_upgrade_runs_the_hooks_and_writes_the_files_of_its_version() {
         .args(["--time-limit", "5", "--rate", LIGHT, "--node-count", "3"])
         .output()
         .unwrap();
-    let told = format!("{}{}", out(&output), err(&output));
-    nothing_is_wrong(&place.results(), &["propose", "read"]);
+    let output_text = format!("{}{}", out(&output), err(&output));
+    assert_valid_history(&place.results(), &["propose", "read"]);
     let steps = std::fs::read_to_string(place.folder.path().join("steps")).unwrap();
-    assert_eq!(steps, "before n1\nafter\n", "{told}");
+    assert_eq!(steps, "before n1\nafter\n", "{output_text}");
     assert_eq!(place.read("nodes/n2/data/node.conf"), "release 2 of n2");
 }
 
@@ -219,7 +219,7 @@ fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
             .output()
             .unwrap();
         let results = place.results();
-        nothing_is_wrong(&results, &["propose", "read"]);
+        assert_valid_history(&results, &["propose", "read"]);
         let changes = changes(&results);
         assert_eq!(changes.len(), 3, "{rollout}: {}", out(&output));
         assert!(
@@ -232,7 +232,7 @@ fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
 }
 
 #[test]
-fn a_version_needs_a_program_and_a_way_back_a_version() {
+fn invalid_upgrade_options_are_refused() {
     let place = Place::new();
     let refused = |arguments: &[&str], expected: &str| {
         let output = place.run(&[&["test"], arguments].concat());
@@ -241,7 +241,7 @@ fn a_version_needs_a_program_and_a_way_back_a_version() {
     };
     refused(
         &["--and-back"],
-        "--and-back needs a version from which the cluster returns",
+        "--and-back needs an upgrade to roll back",
     );
     refused(&["--upgrade-to", "a b=/bin/true"], "invalid name \"a b\"");
     refused(
@@ -249,7 +249,7 @@ fn a_version_needs_a_program_and_a_way_back_a_version() {
         "--upgrade-to ./no-such-program",
     );
     refused(&["--from-version", "12"], "--from-version: unknown version `12`");
-    let loner = place.write("loner.toml", &crate::place::loners("registers"));
+    let loner = place.write("loner.toml", &crate::place::isolated_nodes("registers"));
     refused(
         &[&loner, "--nemesis", "upgrade"],
         "--nemesis upgrade needs another version",

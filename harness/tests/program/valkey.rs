@@ -1,7 +1,7 @@
 //! Valkey with Sentinel and as a cluster: both are valid without faults, and return stale values when a
 //! primary hands over its keys. Failure detection is slowed down, so that a busy machine causes no failover.
 
-use crate::place::{Place, nothing_is_wrong};
+use crate::place::{Place, assert_valid_history};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, VALKEY, require};
 
@@ -15,19 +15,19 @@ const UNHEARD_TAKEOVER: &str = r#"{"faults": [{
     "fault": {"kind": "packet", "links": [["n2", "n1"], ["n3", "n1"]], "effect": {"does": "hold"}}
 }]}"#;
 
-fn tested(place: &Place, system: &str, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, system: &str, more: &str) -> (Option<i32>, Value) {
     let arguments = format!("test {system} --rate 100 --seed 31 --progress none {more}");
-    place.tested(&arguments.split(' ').collect::<Vec<_>>())
+    place.run_test(&arguments.split(' ').collect::<Vec<_>>())
 }
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python"]
-fn nothing_is_wrong_with_a_valkey_that_is_left_alone() {
+fn valkey_is_valid_without_faults() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let more = "--workload cas-register --nemesis none --time-limit 2";
-    let (_, results) = tested(&place, SENTINEL, more);
-    nothing_is_wrong(&results, &["read", "write"]);
+    let (_, results) = run_test(&place, SENTINEL, more);
+    assert_valid_history(&results, &["read", "write"]);
     // The run began only after the sentinels were able to fail over.
     let log = place.read("nodes/n2/sentinel.stdout.log");
     assert!(log.contains("+slave slave 10.0.0.3:6379"), "{log}");
@@ -38,18 +38,18 @@ fn nothing_is_wrong_with_a_valkey_that_is_left_alone() {
 fn a_forced_failover_leaves_valkey_with_two_primaries() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--set switchover=forced --nemesis none --time-limit 120 --fail-fast";
-    let (code, results) = tested(&Place::new(), SENTINEL, more);
+    let (code, results) = run_test(&Place::new(), SENTINEL, more);
     assert_eq!(code, Some(1), "{results}");
 }
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python"]
-fn nothing_is_wrong_with_a_valkey_cluster_that_is_left_alone() {
+fn a_valkey_cluster_is_valid_without_faults() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let more = "--workload append --nemesis none --time-limit 2 --concurrency 1n";
-    let (_, results) = tested(&place, CLUSTER, more);
-    nothing_is_wrong(&results, &["read", "append"]);
+    let (_, results) = run_test(&place, CLUSTER, more);
+    assert_valid_history(&results, &["read", "append"]);
     let log = place.read("nodes/n6/stdout.log");
     assert!(log.contains("PRIMARY <-> REPLICA sync"), "{log}");
 }
@@ -60,7 +60,7 @@ fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let more = "--schedule valkey-unsynced-import-control --time-limit 1 --concurrency 1n";
     let place = Place::new();
-    let (_, results) = tested(&place, "valkey-cluster", more);
+    let (_, results) = run_test(&place, "valkey-cluster", more);
     assert_eq!(results["run"]["nodes"], serde_json::json!(["n1", "n2", "n3"]));
     let options = place.read("options.json");
     assert!(
@@ -71,13 +71,13 @@ fn a_scenario_has_its_own_number_of_nodes_and_its_own_settings() {
 
 #[test]
 #[ignore = "needs namespaces, Valkey, Python"]
-fn the_source_of_a_slot_migration_answers_with_what_the_target_has_overwritten() {
+fn the_source_of_a_slot_migration_returns_stale_values() {
     require(&[NAMESPACES, VALKEY, PYTHON]);
     let place = Place::new();
     let schedule = place.write("schedule.json", UNHEARD_TAKEOVER);
     let more =
         format!("--node-count 3 --set admin=migrate --schedule {schedule} --time-limit 120 --fail-fast");
-    let (code, results) = tested(&place, CLUSTER, &more);
+    let (code, results) = run_test(&place, CLUSTER, &more);
     assert_eq!(code, Some(1), "{results}");
     assert_eq!(results["violations"][0]["shrink"]["verified"], true, "{results}");
 }

@@ -1,6 +1,6 @@
 //! The verdict of a run, its exit code, output and files.
 
-use crate::place::{CERTAIN_BUG, LIGHT, Place, err, loners, nothing_is_wrong, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, err, isolated_nodes, assert_valid_history, out};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -138,7 +138,7 @@ fn a_fault_without_an_effect_is_no_evidence() {
     require(&[NAMESPACES]);
     let place = Place::new();
     // All clients use the first node.
-    let text = loners("decrees").replace("{ip}:7000/decrees", "10.0.0.1:7000/decrees");
+    let text = isolated_nodes("decrees").replace("{ip}:7000/decrees", "10.0.0.1:7000/decrees");
     let descriptor = place.write("loners.toml", &text);
     let output = place.run(&[
         "test",
@@ -166,7 +166,7 @@ fn a_fault_without_an_effect_is_no_evidence() {
 #[test]
 fn a_run_in_which_an_operation_never_worked_is_unknown() {
     let place = Place::new();
-    let descriptor = place.write("loners.toml", &loners("nowhere"));
+    let descriptor = place.write("loners.toml", &isolated_nodes("nowhere"));
     let output = place.run(&[
         "test",
         &descriptor,
@@ -191,7 +191,7 @@ fn a_run_in_which_an_operation_never_worked_is_unknown() {
 #[test]
 fn a_node_that_does_not_start_is_reported_with_its_stderr() {
     let place = Place::new();
-    let broken = loners("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
+    let broken = isolated_nodes("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
     let descriptor = place.write("broken.toml", &broken);
     let output = place.run(&["test", &descriptor, "--time-limit", "2"]);
     let text = out(&output);
@@ -225,11 +225,11 @@ fn hostile_output_of_a_node_is_escaped() {
     let place = Place::new();
     // The node is a shell that prints hostile text before it starts the real one. The values are
     // hostile, too.
-    let hostile = loners("decrees").replace(
+    let hostile = isolated_nodes("decrees").replace(
         r#"command = ["{harness}", "#,
         r#"command = ["/bin/sh", "-c", "printf '</script><script>alert(1)</script> \\033[31m decree=1\\n' >&2; exec \"$@\"", "sh", "{harness}", "#,
     );
-    // Every node decides alone, which is a violation whose report shows the logs.
+    // Every node decides alone. This is a violation, so the report shows the logs.
     let descriptor = place.write("hostile.toml", &hostile);
     let load = ["--nemesis", "none", "--time-limit", "1", "--rate", LIGHT];
     let output = place.run(&[&["test", descriptor.as_str()][..], &load].concat());
@@ -247,7 +247,7 @@ fn hostile_output_of_a_node_is_escaped() {
 #[test]
 fn a_single_node_has_the_default_faults_that_apply_to_it() {
     let place = Place::new();
-    let (_, results) = place.tested(&[
+    let (_, results) = place.run_test(&[
         "test",
         "--node-count",
         "1",
@@ -260,7 +260,7 @@ fn a_single_node_has_the_default_faults_that_apply_to_it() {
         "--progress",
         "none",
     ]);
-    nothing_is_wrong(&results, &["propose", "read"]);
+    assert_valid_history(&results, &["propose", "read"]);
     let kinds: std::collections::BTreeSet<&str> = results["faults"]
         .as_array()
         .unwrap()
@@ -354,7 +354,7 @@ fn many_reads_follow_an_update_of_another_client() {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn all_faults_are_those_that_this_machine_supports() {
+fn nemesis_all_is_limited_to_supported_faults() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let without_clocks = |nemesis| {

@@ -1,14 +1,14 @@
 //! Watches: etcd, ZooKeeper and PostgreSQL are valid, etcd's known bugs are found, and so is each bug planted
 //! in minidb or in a Redis that publishes its changes.
 
-use crate::place::{Place, err, nothing_is_wrong, out, two_at_a_time};
+use crate::place::{Place, err, assert_valid_history, out, two_at_a_time};
 use serde_json::Value;
 use test_support::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, require};
 
-fn tested(arguments: &str) -> (Place, Option<i32>, Value) {
+fn run_test(arguments: &str) -> (Place, Option<i32>, Value) {
     let place = Place::new();
     let arguments: Vec<&str> = arguments.split(' ').collect();
-    let (code, results) = place.tested(&arguments);
+    let (code, results) = place.run_test(&arguments);
     (place, code, results)
 }
 
@@ -16,11 +16,11 @@ fn tested(arguments: &str) -> (Place, Option<i32>, Value) {
 #[ignore = "needs namespaces, etcd"]
 fn no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
     require(&[NAMESPACES, ETCD]);
-    let (place, _, results) = tested(
+    let (place, _, results) = run_test(
         "test etcd --workload watch --nemesis partition,kill --node-count 3 --rate 300 --time-limit 8 --seed 31 \
          --progress none",
     );
-    nothing_is_wrong(&results, &["write", "read"]);
+    assert_valid_history(&results, &["write", "read"]);
     let history = place.read("history.jsonl");
     assert!(
         history
@@ -41,11 +41,11 @@ fn no_event_of_etcd_is_lost_while_members_are_cut_off_and_killed() {
 
 #[test]
 #[ignore = "needs namespaces, etcd, luck"]
-fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_itself_does_not() {
+fn only_requested_progress_notifications_of_old_etcd_overtake_events() {
     require(&[NAMESPACES, ETCD]);
     let (_, _, control) =
-        tested("test etcd --schedule etcd-15220-control --time-limit 4 --seed 5 --progress none");
-    nothing_is_wrong(&control, &["write", "read"]);
+        run_test("test etcd --schedule etcd-15220-control --time-limit 4 --seed 5 --progress none");
+    assert_valid_history(&control, &["write", "read"]);
     let version = std::process::Command::new("etcd")
         .arg("--version")
         .output()
@@ -53,7 +53,7 @@ fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_
     if out(&version).contains(" 3.4.23\n") {
         // Each run triggers the bug only with some probability.
         let (_, code, results) =
-            tested("test etcd --schedule etcd-15220 --time-limit 8 --test-count 6 --progress none");
+            run_test("test etcd --schedule etcd-15220 --time-limit 8 --test-count 6 --progress none");
         assert_eq!(code, Some(1), "{results}");
         let found = results["violations"][0]["code"].as_str().unwrap();
         assert!(found.starts_with("watch."), "{results}");
@@ -62,7 +62,7 @@ fn a_requested_progress_note_of_old_etcd_overtakes_events_and_one_that_it_sends_
 
 #[test]
 #[ignore = "needs namespaces, Python, luck"]
-fn every_planted_mistake_is_found_and_told() {
+fn every_planted_watch_bug_is_found_and_explained() {
     require(&[NAMESPACES, PYTHON]);
     let run = |bug: &str| {
         // These bugs need two hundred revisions, or a subscriber that resumes.
@@ -71,12 +71,12 @@ fn every_planted_mistake_is_found_and_told() {
         } else {
             400
         };
-        tested(&format!(
+        run_test(&format!(
             "test minidb --workload watch --nemesis none --node-count 2 --rate 200 --op-limit {operations} --seed 7 \
              --set bug={bug} --progress none"
         ))
     };
-    nothing_is_wrong(&run("none").2, &["write", "read"]);
+    assert_valid_history(&run("none").2, &["write", "read"]);
     let mistakes = [
         ("lost-event", "watch.missing-event"),
         ("repeated-event", "watch.repeated-event"),
@@ -113,13 +113,13 @@ fn every_planted_mistake_is_found_and_told() {
             "{bug}: {changes:?}"
         );
         if bug == "lost-event" {
-            is_kept_by_the_history(&place, sentence);
+            assert_history_reproduces(&place, sentence);
         }
     });
 }
 
 /// Asserts that the history file alone gives the same verdict, and that exports contain the events.
-fn is_kept_by_the_history(place: &Place, sentence: &str) {
+fn assert_history_reproduces(place: &Place, sentence: &str) {
     let file = place.latest().join("history.jsonl").display().to_string();
     let again = place.run(&["check", &file]);
     assert!(
@@ -156,11 +156,11 @@ fn events(place: &Place, f: &str) -> usize {
 #[ignore = "needs namespaces, ZooKeeper, Python"]
 fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
-    let (place, _, results) = tested(
+    let (place, _, results) = run_test(
         "test zookeeper --workload watch --nemesis none --node-count 3 --concurrency 2n --rate 300 --time-limit 4 \
          --progress none",
     );
-    nothing_is_wrong(&results, &["write", "read"]);
+    assert_valid_history(&results, &["write", "read"]);
     assert!(events(&place, "write") > 10 && events(&place, "progress") > 10);
 }
 
@@ -169,11 +169,11 @@ fn a_client_of_zookeeper_is_notified_of_a_change_before_it_can_read_it() {
 fn notifications_of_postgres_come_in_the_order_of_the_commits() {
     require(&[NAMESPACES, POSTGRES]);
     // With shorter intervals, the primary may be down for most of the run.
-    let (place, _, results) = tested(
+    let (place, _, results) = run_test(
         "test postgres --workload watch --nemesis kill:one --nemesis-interval fixed:2s --node-count 2 --rate 300 \
          --concurrency 4n --time-limit 7 --progress none",
     );
-    nothing_is_wrong(&results, &["write", "read"]);
+    assert_valid_history(&results, &["write", "read"]);
     let (writes, deletes) = (events(&place, "write"), events(&place, "delete"));
     assert!(writes > 50 && deletes > 10, "{writes}, {deletes}: {results}");
 }
@@ -233,9 +233,9 @@ fn a_descriptor_can_subscribe_over_resp() {
         let arguments = "--node-count 1 --nemesis none --rate 300 --time-limit 2 --progress none";
         let arguments = arguments.split(' ').chain(more.split_whitespace());
         let arguments: Vec<&str> = ["test", &file].into_iter().chain(arguments).collect();
-        place.tested(&arguments)
+        place.run_test(&arguments)
     };
-    nothing_is_wrong(&run("").1, &["write", "read"]);
+    assert_valid_history(&run("").1, &["write", "read"]);
     assert!(events(&place, "write") > 50);
     let (code, results) = run("--set silent_every=20");
     assert_eq!(code, Some(1), "{results}");
@@ -243,7 +243,7 @@ fn a_descriptor_can_subscribe_over_resp() {
         results["violations"][0]["code"], "watch.missing-event",
         "{results}"
     );
-    nothing_is_wrong(
+    assert_valid_history(
         &run("--set silent_every=20 --promises ordered,unique").1,
         &["write", "read"],
     );

@@ -1,40 +1,40 @@
 //! Debian's ZooKeeper through its built-in descriptor and client program: reads after `sync` are
 //! linearizable, and local reads are stale.
 
-use crate::place::{Place, err, nothing_is_wrong};
+use crate::place::{Place, err, assert_valid_history};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, ZOOKEEPER, require};
 
-fn tested(place: &Place, more: &str) -> (Option<i32>, Value) {
+fn run_test(place: &Place, more: &str) -> (Option<i32>, Value) {
     let arguments = "test zookeeper --node-count 3 --concurrency 2n --rate 300 --seed 31 --progress none";
     let arguments: Vec<&str> = arguments.split(' ').chain(more.split(' ')).collect();
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 #[test]
 #[ignore = "needs namespaces, ZooKeeper, Python"]
-fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
+fn zookeeper_is_linearizable_with_sync_before_reads() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     for (workload, functions, nemesis) in [
         ("cas-register", &["read", "write", "cas"][..], "partition"),
         ("unique-ids", &["generate"], "partition:primary"),
     ] {
         let place = Place::new();
-        let (_, results) = tested(
+        let (_, results) = run_test(
             &place,
             &format!(
                 "--nemesis {nemesis} --nemesis-interval 2s --time-limit 6 --ops-per-key 60 --workload {workload}"
             ),
         );
-        nothing_is_wrong(&results, functions);
+        assert_valid_history(&results, functions);
         // The run keeps a copy of the client program.
         assert!(place.read("system/zookeeper/client.py").contains("SYNC"));
         let version = results["system"]["version"].as_str().unwrap_or_default();
         assert!(version.starts_with("Apache ZooKeeper, version 3."), "{version}");
         // The leader was found.
-        let told = place.read("history.jsonl");
+        let output_text = place.read("history.jsonl");
         assert_eq!(
-            told.contains("claims to be the primary"),
+            output_text.contains("claims to be the primary"),
             nemesis != "partition",
             "{results}"
         );
@@ -43,11 +43,11 @@ fn zookeeper_keeps_its_promise_when_reads_come_after_a_sync() {
 
 #[test]
 #[ignore = "needs namespaces, ZooKeeper, Python"]
-fn reads_of_what_a_server_of_zookeeper_has_are_found_stale() {
+fn local_reads_of_zookeeper_are_stale() {
     require(&[NAMESPACES, ZOOKEEPER, PYTHON]);
     let place = Place::new();
     // Followers receive writes late.
-    let (code, results) = tested(
+    let (code, results) = run_test(
         &place,
         "--workload register/local --nemesis packet:delay --time-limit 20 --fail-fast",
     );
@@ -56,7 +56,7 @@ fn reads_of_what_a_server_of_zookeeper_has_are_found_stale() {
 }
 
 #[test]
-fn a_file_that_a_system_needs_is_named_with_the_way_to_it() {
+fn a_missing_file_is_reported_with_install_instructions() {
     let place = Place::new();
     let descriptor = place.write(
         "jar.toml",

@@ -11,7 +11,7 @@ use crate::cli::{BenchOptions, BenchSystem};
 use serde::Serialize;
 use std::time::Duration;
 
-/// Utilisation from which the processors or the logs count as the bottleneck.
+/// Utilisation threshold for reporting the processors or the logs as the bottleneck.
 const SATURATED: f64 = 0.9;
 
 /// All results.

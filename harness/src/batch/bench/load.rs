@@ -21,7 +21,7 @@ use tokio::task::JoinSet;
 /// Pause after an error, so that clients do not flood a system that refuses everything.
 const ERROR_PAUSE: Duration = Duration::from_millis(10);
 /// Time limit for the responses that are outstanding at the end.
-const LAST_ANSWERS_MAX: Duration = Duration::from_secs(10);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The running clients. Dropping this stops them.
 pub struct Load {
@@ -103,9 +103,9 @@ impl CountingLoad {
                 total.first_error = total.first_error.take().or(stats.first_error);
             }
         };
-        tokio::time::timeout(LAST_ANSWERS_MAX, merge)
+        tokio::time::timeout(DRAIN_TIMEOUT, merge)
             .await
-            .with_context(|| format!("clients got no answer within {} s", LAST_ANSWERS_MAX.as_secs()))?;
+            .with_context(|| format!("clients got no answer within {} s", DRAIN_TIMEOUT.as_secs()))?;
         if total.latencies.is_empty() {
             let reason = total.first_error.as_deref().unwrap_or("no answer in time");
             bail!("no proposal was decided: {reason}");
@@ -141,7 +141,7 @@ async fn run_client(system: BenchSystem, node: SocketAddr, client: usize, phase:
     stats
 }
 
-/// Sends one proposal and checks the response. Opens the connection if there is none.
+/// Sends one proposal and checks the response. Connects first if necessary.
 async fn propose(
     system: BenchSystem,
     node: SocketAddr,

@@ -17,11 +17,11 @@ use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
 /// Time limit for all nodes to become ready.
-const READY_MAX: Duration = Duration::from_secs(20);
+const READY_TIMEOUT: Duration = Duration::from_secs(20);
 /// Pause between two readiness probes.
 const PROBE_INTERVAL: Duration = Duration::from_millis(50);
 /// Time limit of a request for health, metrics or version.
-const ANSWER_MAX: Duration = Duration::from_secs(5);
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Number of log lines that an error quotes.
 const LOG_LINES: usize = 5;
 
@@ -105,11 +105,11 @@ impl Nodes {
                 if health.is_ok_and(|body| system::is_ready(self.system, &body)) {
                     break;
                 }
-                if start.elapsed() > READY_MAX {
+                if start.elapsed() > READY_TIMEOUT {
                     bail!(
                         "node n{} was not ready within {} s{}",
                         node + 1,
-                        READY_MAX.as_secs(),
+                        READY_TIMEOUT.as_secs(),
                         self.log_tail(node)
                     );
                 }
@@ -168,9 +168,9 @@ impl Nodes {
             let mut connection = Connection::open(self.addresses[node].clients).await?;
             connection.get(path).await
         };
-        let (status, body) = tokio::time::timeout(ANSWER_MAX, request)
+        let (status, body) = tokio::time::timeout(REQUEST_TIMEOUT, request)
             .await
-            .with_context(|| format!("GET {path}: no answer within {} s", ANSWER_MAX.as_secs()))??;
+            .with_context(|| format!("GET {path}: no answer within {} s", REQUEST_TIMEOUT.as_secs()))??;
         match status {
             200 => Ok(body),
             _ => bail!("GET {path}: status {status}"),

@@ -36,7 +36,7 @@ pub fn find(system: BenchSystem) -> Result<PathBuf> {
     }
 }
 
-/// The arguments of the node with index `node`, whose data is in `data`.
+/// The arguments of the node with index `node` and data directory `data`.
 pub fn arguments(system: BenchSystem, node: usize, all: &[Addresses], data: &Path) -> Vec<OsString> {
     let name = |node: usize| format!("n{}", node + 1);
     let Addresses { clients, peers } = all[node];

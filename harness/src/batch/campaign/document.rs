@@ -40,7 +40,7 @@ pub struct Campaign {
     pub complete: bool,
     /// Reasons why the campaign is not complete, as sentences.
     pub remarks: Vec<String>,
-    /// Seed from which the seeds of the runs are derived.
+    /// Base seed for deriving the seeds of the runs.
     pub seed: u64,
     /// The shard that this document covers, such as `2/8`; null for the whole campaign.
     #[schemars(with = "Option<String>")]
@@ -69,7 +69,7 @@ pub struct Combination {
     pub nemesis: String,
     /// The arguments of `harness` for such a run, without `--seed`.
     pub command: Vec<String>,
-    /// Time after which a run is stopped and counts as an error, in seconds.
+    /// Time limit of a run, in seconds. A run that exceeds it is stopped and counts as an error.
     pub run_time_max_s: f64,
 }
 
@@ -90,10 +90,10 @@ pub struct RunRow {
     pub verdict: Outcome,
     /// The reason for the verdict.
     pub sentence: String,
-    /// The kinds of violation in this run. Absent if there are none.
+    /// The kinds of violation in this run. Omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub violations: Vec<ViolationKind>,
-    /// The crashes of nodes in this run, whatever the verdict. Absent if there are none.
+    /// The node crashes in this run, regardless of the verdict. Omitted if empty.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub crashes: Vec<ViolationKind>,
     /// Number of faults.
@@ -117,7 +117,7 @@ pub struct ViolationKind {
     pub code: String,
     /// The problem in one sentence.
     pub sentence: String,
-    /// Number of operations in the smallest counterexample of this kind; null if there is none.
+    /// Number of operations in the smallest counterexample of this kind; null without a counterexample.
     pub operations: Option<usize>,
     /// For a crash: how the program exited and the log line that gives the cause, without numbers. Absent for
     /// a violation.
@@ -165,7 +165,7 @@ pub struct Rate {
 pub struct SmallestRun {
     /// The seed of the run.
     pub seed: u64,
-    /// Number of operations in the counterexample; null if there is none.
+    /// Number of operations in the counterexample; null without a counterexample.
     pub operations: Option<usize>,
     /// Number of faults in the run.
     pub faults: usize,

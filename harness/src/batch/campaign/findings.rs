@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn crashes_are_one_if_they_have_the_same_signature_whatever_the_verdict() {
+    fn crashes_are_grouped_by_signature_regardless_of_the_verdict() {
         let campaign = campaign();
         let row = |index, verdict, signature: &str| RunRow {
             crashes: vec![crash(signature)],

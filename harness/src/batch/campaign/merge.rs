@@ -46,7 +46,7 @@ fn missing_parts(parts: &[Campaign]) -> Result<Option<String>> {
         return Ok(None);
     };
     if let Some(other) = shards.iter().find(|shard| shard.parts != first.parts) {
-        bail!("{first} and {other} do not fit together; merge parts of the same total");
+        bail!("{first} and {other} have different totals; merge only parts of the same campaign");
     }
     let is_missing = |part: &u32| shards.iter().all(|shard| shard.part != *part);
     let missing: Vec<String> = (1..=first.parts)
@@ -71,7 +71,7 @@ mod tests {
     use super::*;
     use results::Outcome;
 
-    /// A finished shard in which every run has the same violation.
+    /// A finished shard with the same violation in every run.
     fn part(part: u32, parts: u32) -> Campaign {
         let mut campaign = campaign();
         campaign.shard = Some(Shard { part, parts });

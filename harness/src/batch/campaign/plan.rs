@@ -96,11 +96,11 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
         crate::process::redaction::configure(results::Redaction::requested(base.redact.as_deref()));
         check_test_args(options, &base)?;
         // Options after `--` override campaign options that come from the environment or `harness.toml`.
-        let workloads = match is_typed(&base.origins, "workload") {
+        let workloads = match is_from_command_line(&base.origins, "workload") {
             true => Vec::new(),
             false => workloads(options, &base)?,
         };
-        let faults: &[Nemesis] = match FAULTS.iter().any(|id| is_typed(&base.origins, id)) {
+        let faults: &[Nemesis] = match FAULTS.iter().any(|id| is_from_command_line(&base.origins, id)) {
             true => &[],
             false => options.nemesis.as_slice(),
         };
@@ -131,11 +131,11 @@ fn combinations(options: &CampaignOptions) -> Result<Vec<Combination>, Refusal> 
 }
 
 /// Whether an option was set on the command line.
-fn is_typed(origins: &Origins, id: &str) -> bool {
+fn is_from_command_line(origins: &Origins, id: &str) -> bool {
     origins.get(id) == Some(&Origin::CommandLine)
 }
 
-/// The values of an option, or `None` for its default if there are none.
+/// The values of an option. Without values, a single `None` stands for the default.
 fn or_default<T>(values: &[T]) -> Vec<Option<&T>> {
     match values {
         [] => vec![None],
@@ -177,10 +177,10 @@ pub fn check_origins(origins: &Origins) -> Result<()> {
         let mut known = definition.get_arguments().map(|arg| arg.get_id().as_str());
         known.any(|known| known == id) && !SINGLE_RUN_ONLY.contains(&id)
     };
-    let mut typed = origins.keys().filter(|id| is_typed(origins, id));
+    let mut typed = origins.keys().filter(|id| is_from_command_line(origins, id));
     if let Some(id) = typed.find(|id| !defines_run(id)) {
         bail!(
-            "--{} cannot follow `--`, where only options are allowed that define a test; options of the campaign come \
+            "--{} cannot follow `--`, which only takes options that define a test; options of the campaign come \
              before it",
             id.replace('_', "-")
         );
@@ -197,7 +197,7 @@ fn check_test_args(options: &CampaignOptions, config: &RunConfig) -> Result<()> 
         ("nemesis", "schedule"),
     ] {
         ensure!(
-            !(is_typed(&options.origins, before) && is_typed(&config.origins, after)),
+            !(is_from_command_line(&options.origins, before) && is_from_command_line(&config.origins, after)),
             "--{after} after `--` contradicts --{before} before it; remove one of them"
         );
     }
@@ -273,7 +273,7 @@ mod tests {
     const PROXY: &str = "-- --network proxy --node-count 3";
 
     #[test]
-    fn every_workload_meets_every_list_of_faults() {
+    fn every_workload_is_combined_with_every_fault_list() {
         let campaign = plan(&format!(
             "--seed 5 --nemesis pause,kill --nemesis none --nemesis none {PROXY}"
         ))
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_are_light_unless_the_user_or_a_schedule_decides() {
+    fn the_rate_is_low_unless_the_user_or_a_schedule_sets_it() {
         let rate = |more: &str| {
             let command = plan(&format!("-- --network proxy {more}"))
                 .unwrap()
@@ -311,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_on_hosts_come_one_after_another() {
+    fn runs_on_hosts_are_sequential() {
         let mut combinations = plan(PROXY).unwrap().combinations;
         assert_eq!(jobs(Jobs::Auto, &combinations).unwrap(), Jobs::Auto);
         let config = RunConfig {

@@ -135,13 +135,13 @@ pub fn facts(campaign: &Campaign) -> Vec<String> {
         minutes => format!("{} min {} s", count(minutes), took_s % 60),
     };
     let mut facts = vec![format!("seed {}{part}, {took}", campaign.seed)];
-    facts.extend(use_of_time(campaign));
+    facts.extend(time_utilisation(campaign));
     facts.extend(campaign.remarks.iter().map(|remark| line(remark)));
     facts
 }
 
 /// `96 finds per hour; 4.2 runs at once, 18 % of their time in starts, recoveries and checks`
-fn use_of_time(campaign: &Campaign) -> Option<String> {
+fn time_utilisation(campaign: &Campaign) -> Option<String> {
     let runs = || campaign.runs.iter();
     let finds = runs().filter(|run| run.problems().next().is_some()).count();
     let runs_s: f64 = runs().map(|run| run.took_s).sum();
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn text_of_a_system_is_no_markup() {
+    fn text_from_a_system_is_escaped() {
         let mut campaign = finished();
         campaign.runs[0].violations[0].sentence = "Read <b>|\u{1b}[31m @all".to_owned();
         campaign.combinations[1].nemesis = "a|b".to_owned();

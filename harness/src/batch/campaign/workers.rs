@@ -36,16 +36,16 @@ struct Runs<'a> {
 
 impl Runs<'_> {
     /// The combinations that have produced only errors since the campaign was started or resumed.
-    fn hopeless(&self) -> Vec<Combination> {
+    fn failing_combinations(&self) -> Vec<Combination> {
         let runs = &self.campaign.runs[self.earlier_runs..];
-        let is_hopeless = |combination: &&Combination| {
+        let always_fails = |combination: &&Combination| {
             let mut own = runs.iter().filter(|run| combination.has(run));
             own.clone().count() >= CONSECUTIVE_ERRORS_MIN && own.all(|run| run.verdict == Outcome::Error)
         };
         self.campaign
             .combinations
             .iter()
-            .filter(is_hopeless)
+            .filter(always_fails)
             .cloned()
             .collect()
     }
@@ -59,8 +59,8 @@ impl Jobs for Runs<'_> {
         if self.errors >= self.errors_max || !self.campaign.has_time() {
             return None;
         }
-        let hopeless = self.hopeless();
-        let is_worth_a_run = |index: &u64| !hopeless.contains(self.campaign.planned(*index).0);
+        let failing_combinations = self.failing_combinations();
+        let is_worth_a_run = |index: &u64| !failing_combinations.contains(self.campaign.planned(*index).0);
         let index = self.pending.find(is_worth_a_run)?;
         let (combination, seed) = self.campaign.planned(index);
         let job = Job {
@@ -121,7 +121,7 @@ pub async fn run_all(
     if keeps_failing {
         remarks.push(format!("Stopped because {} runs in a row failed.", runs.errors));
     } else {
-        for combination in runs.hopeless() {
+        for combination in runs.failing_combinations() {
             let (system, workload, nemesis) = combination.names();
             remarks.push(format!(
                 "Left out {system} · {workload} · {nemesis}, because its first runs all failed."

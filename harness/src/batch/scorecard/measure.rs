@@ -13,7 +13,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 /// A fault counts as present at the violation if it was healed at most this long before.
-const AFTERMATH_NS: u64 = 2_000_000_000;
+const FAULT_GRACE_NS: u64 = 2_000_000_000;
 
 /// Creates the row of a run. `directory` is the directory that the run created, if any.
 pub fn row(job: &Job, results: Result<Results>, directory: Option<&Path>, took_s: f64) -> RunRow {
@@ -122,7 +122,7 @@ fn crash_ns(crash: &CrashRow) -> u64 {
     (crash.at_s * 1e9) as u64
 }
 
-/// Start and end of the main phase, or zeros if there is none.
+/// Start and end of the main phase; zeros for a run without a main phase.
 fn main_phase_ns(history: &History) -> (u64, u64) {
     let phases = history::timeline::phases(history);
     let main = phases.iter().find(|(phase, ..)| *phase == Phase::Run);
@@ -142,7 +142,7 @@ fn operations_begun(history: &History, at_ns: u64) -> usize {
 fn faults_at(faults: &[FaultSpan], at_ns: u64) -> Vec<String> {
     let near = faults.iter().filter(|span| {
         let active = span.active_ns(u64::MAX);
-        active.is_some_and(|(start, end)| start <= at_ns && at_ns <= end.saturating_add(AFTERMATH_NS))
+        active.is_some_and(|(start, end)| start <= at_ns && at_ns <= end.saturating_add(FAULT_GRACE_NS))
     });
     let kinds: BTreeSet<&str> = near.map(|span| span.fault.kind()).collect();
     kinds.into_iter().map(str::to_owned).collect()
@@ -185,7 +185,7 @@ mod tests {
         assert!(at(kill(None, None), 4).is_empty(), "never in force");
     }
 
-    /// The row of a run whose history has a violation.
+    /// The row of a run with a violation in its history.
     fn invalid_run(planted: bool) -> RunRow {
         const FILE: &str = r#"{"time":1000000000,"process":"harness","type":"info","f":"phase","value":"run"}
 {"index":0,"time":1100000000,"process":0,"type":"invoke","f":"propose","key":1,"value":1}
@@ -223,7 +223,7 @@ mod tests {
     }
 
     #[test]
-    fn the_time_is_from_the_main_phase_to_the_last_answer_of_the_counterexample() {
+    fn the_time_is_from_the_main_phase_to_the_last_response_of_the_counterexample() {
         let row = invalid_run(true);
         assert_eq!(row.verdict, Outcome::Invalid, "{row:?}");
         assert_eq!(
@@ -234,7 +234,7 @@ mod tests {
         assert!(row.faults.is_empty());
     }
 
-    /// The output of a run in which this rule failed.
+    /// The output of a run that failed this rule.
     fn unknown(rule: &str) -> Results {
         let history = History::default();
         let mut results = Results::error(None, &history, "Too little was tested.".into(), Vec::new());

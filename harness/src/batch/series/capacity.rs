@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn runs_are_added_until_the_processors_are_busy_and_make_way_for_other_programs() {
+    fn runs_are_added_until_the_cpus_are_busy_and_yield_to_other_programs() {
         let mut capacity = Capacity::of_machine(Jobs::Auto, 2, Some(100 * GIB));
         assert_eq!(capacity.at_once(), 1);
         assert_eq!(settled(&mut capacity, 0.4, 0.0), 4);

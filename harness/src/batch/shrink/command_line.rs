@@ -76,7 +76,7 @@ impl CommandLine {
         Ok((command, case))
     }
 
-    /// Returns the arguments of `harness` for a case whose faults are in the file `schedule`.
+    /// Returns the arguments of `harness` for a case. The file `schedule` holds its faults.
     pub fn for_case(&self, case: &Case, schedule: &Path) -> Vec<String> {
         let mut words = self.own_args.clone();
         if case.workload != self.workload {

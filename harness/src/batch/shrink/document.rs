@@ -204,7 +204,7 @@ impl Document {
             Some(smallest) => self.smallest_lines(smallest),
             None => vec![
                 format!(
-                    " The failure ({}) did not come back in {}.",
+                    " The failure ({}) did not recur in {}.",
                     visible(&self.code, 60),
                     counted(self.runs as usize, "run")
                 ),
@@ -294,7 +294,7 @@ mod tests {
     }
 
     #[test]
-    fn the_text_begins_with_what_the_failure_needs() {
+    fn the_text_begins_with_the_required_faults() {
         let text = document().text();
         for line in [
             " needs: n1 restarts\n\n failure  Client 5 read 1.\n",
@@ -316,7 +316,7 @@ mod tests {
     }
 
     #[test]
-    fn a_search_that_ended_early_promises_less() {
+    fn an_incomplete_search_reports_an_upper_bound() {
         let mut document = document();
         document.ended_early = Some("budget".to_owned());
         document.smallest.as_mut().unwrap().minimal = false;
@@ -328,7 +328,7 @@ mod tests {
         document.smallest = None;
         let text = document.text();
         assert!(
-            text.contains("(register.stale-read) did not come back in 70 runs."),
+            text.contains("(register.stale-read) did not recur in 70 runs."),
             "{text}"
         );
     }

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 /// How long before the violation a fault may have ended to be among the first suspects.
 const SUSPECT_MS: [u64; 2] = [1_000, 5_000];
-/// Approximate time without progress after which `--fail-fast` ends a run.
+/// Approximate time that `--fail-fast` tolerates without progress.
 const STALL_MS: u64 = 2_000;
 
 /// The kind of failure to reproduce.
@@ -60,7 +60,7 @@ pub struct Hints {
     /// Start and end of the first violation of that kind, or of the stall; `None` if the failure only
     /// appeared after the main phase.
     violation_ms: Option<(u64, u64)>,
-    /// The time span in which each fault was active, by fault ID.
+    /// The active period of each fault, by fault ID.
     faults_ms: BTreeMap<u32, (u64, u64)>,
     /// Whether `--fail-fast` ends a run at this failure, and not at another one before it.
     pub stops_early: bool,

@@ -11,7 +11,7 @@ const SHORTEST_MS: u64 = 50;
 /// Returns simpler versions of a fault in a cluster of `nodes`, the simplest first. Some may be
 /// invalid, such as a plain kill where a trigger needs a power failure.
 pub fn simpler(planned: &PlannedFault, nodes: &[String]) -> Vec<PlannedFault> {
-    let faults = plainer(&planned.fault)
+    let faults = without_modifiers(&planned.fault)
         .into_iter()
         .chain(with_fewer_targets(&planned.fault, nodes));
     faults
@@ -24,7 +24,7 @@ pub fn simpler(planned: &PlannedFault, nodes: &[String]) -> Vec<PlannedFault> {
 }
 
 /// The same fault without flapping, slow starts and power failures.
-fn plainer(fault: &Fault) -> Vec<Fault> {
+fn without_modifiers(fault: &Fault) -> Vec<Fault> {
     let mut simpler = match fault.clone() {
         Fault::Partition {
             shape, sides, cut, ..
@@ -63,8 +63,8 @@ fn with_fewer_targets(fault: &Fault, nodes: &[String]) -> Vec<Fault> {
     match fault {
         Fault::Partition { sides, cut, flap, .. } => smallest_sides(sides)
             .flatten()
-            .map(|node| isolation(node, nodes, *flap))
-            .filter(|isolation| isolation.cut().len() < cut.len())
+            .map(|node| isolate_node(node, nodes, *flap))
+            .filter(|candidate| candidate.cut().len() < cut.len())
             .collect(),
         Fault::Packet {
             links,
@@ -93,7 +93,7 @@ fn smallest_sides(sides: &[Vec<String>]) -> impl Iterator<Item = &Vec<String>> {
 }
 
 /// The partition that cuts off a single node.
-fn isolation(node: &str, nodes: &[String], flap: Option<Flap>) -> Fault {
+fn isolate_node(node: &str, nodes: &[String], flap: Option<Flap>) -> Fault {
     let others: Vec<String> = nodes.iter().filter(|other| *other != node).cloned().collect();
     let both_ways = |other: &String| [(node.to_owned(), other.clone()), (other.clone(), node.to_owned())];
     Fault::Partition {
@@ -173,7 +173,7 @@ pub fn without_node(fault: &Fault, name: &str) -> Option<Fault> {
 }
 
 /// Whether a fault targets this node. A partition targets the nodes on its smallest sides.
-pub fn is_about(fault: &Fault, name: &str) -> bool {
+pub fn targets_node(fault: &Fault, name: &str) -> bool {
     match fault {
         Fault::Partition { sides, .. } => smallest_sides(sides).flatten().any(|node| node == name),
         other => other.nodes().contains(&name),
@@ -240,11 +240,11 @@ mod tests {
         let case = case(halves);
         let isolated = &simpler(&case.faults[0], &case.nodes)[0];
         assert!(simpler(isolated, &case.nodes).is_empty());
-        assert!(is_about(&isolated.fault, "n1") && !is_about(&isolated.fault, "n2"));
+        assert!(targets_node(&isolated.fault, "n1") && !targets_node(&isolated.fault, "n2"));
     }
 
     #[test]
-    fn a_packet_fault_is_reduced_to_one_host_and_then_to_one_direction() {
+    fn a_packet_fault_is_reduced_to_one_endpoint_and_then_to_one_direction() {
         let links = |links: &str| {
             versions(&format!(
                 r#"{{"end_ms": 9, "fault": {{"kind": "packet", "links": [{links}], "effect": {{"does": "hold"}}}}}}"#

@@ -10,7 +10,7 @@
 //! probability of at most 10 %. This holds however often the rule is evaluated, because under this hypothesis
 //! the expected ratio never grows (Ville's inequality). There is no such guarantee against rejecting a good
 //! case: about one in three is rejected, but the search goes on to try similar cases. It later retries each
-//! remaining fault with the [thorough](RateRule::patient) rule.
+//! remaining fault with the [thorough](RateRule::thorough) rule.
 
 use results::replays::wilson;
 
@@ -23,10 +23,10 @@ const ACCEPT: f64 = 10.0;
 /// without a failure is enough.
 const REJECT: f64 = 0.4;
 /// The rejection threshold of the thorough rule, which needs about twice as many runs.
-const REJECT_PATIENTLY: f64 = 0.1;
+const REJECT_THOROUGH: f64 = 0.1;
 /// The likelihood ratio at or below which new runs refute an accepted case.
 const REFUTE: f64 = 0.05;
-/// The number of runs after which an undecided case is rejected.
+/// An undecided case is rejected after this many runs.
 const RUNS_MAX: u32 = 30;
 
 /// Results of several runs of one case.
@@ -69,9 +69,9 @@ impl RateRule {
 
     /// The thorough rule, which seldom rejects a case that fails as often as the original. It can continue
     /// where the quick rule stopped, because the guarantee does not depend on when a case is rejected.
-    pub fn patient(self) -> RateRule {
+    pub fn thorough(self) -> RateRule {
         RateRule {
-            reject: REJECT_PATIENTLY,
+            reject: REJECT_THOROUGH,
             ..self
         }
     }
@@ -140,22 +140,22 @@ mod tests {
         for rule in ORIGINALS.map(RateRule::new) {
             for share in [0.0, 0.1, 0.5, 1.0] {
                 let rate = rule.rate * SHARE_MIN * share;
-                let accepted = acceptance(rule, rate).max(acceptance(rule.patient(), rate));
+                let accepted = acceptance(rule, rate).max(acceptance(rule.thorough(), rate));
                 assert!(accepted <= 0.1, "{rule:?}: {accepted}");
             }
         }
     }
 
     #[test]
-    fn a_case_as_bad_as_the_original_is_accepted_much_more_often() {
+    fn a_case_with_the_original_rate_is_accepted_much_more_often() {
         for rule in ORIGINALS.map(RateRule::new) {
             let (good, useless) = (
                 acceptance(rule, rule.rate),
                 acceptance(rule, rule.rate * SHARE_MIN),
             );
             assert!(good > 0.4 && good > 5.0 * useless, "{rule:?}: {good} {useless}");
-            let patient = acceptance(rule.patient(), rule.rate);
-            assert!(patient > 0.7 && patient > good, "{rule:?}: {patient}");
+            let thorough = acceptance(rule.thorough(), rule.rate);
+            assert!(thorough > 0.7 && thorough > good, "{rule:?}: {thorough}");
         }
     }
 

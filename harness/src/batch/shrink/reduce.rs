@@ -3,7 +3,7 @@
 
 use super::case::Case;
 use super::fault;
-use super::sentence::{duration, lasting};
+use super::sentence::{duration, with_duration};
 use history::text::{counted, listed};
 use nemesis::{PlannedFault, Trigger};
 use std::ops::Range;
@@ -40,7 +40,7 @@ pub const KINDS: [fn(&Case) -> Vec<Reduction>; 4] = [less_time, fewer_nodes, sim
 
 pub fn without_faults(case: &Case, range: Range<usize>) -> Reduction {
     let change = match &case.faults[range.clone()] {
-        [fault] => format!("without {}", lasting(fault)),
+        [fault] => format!("without {}", with_duration(fault)),
         faults => format!(
             "without {} of {}",
             faults.len(),
@@ -73,7 +73,7 @@ pub fn without_repeated_fault(case: &Case) -> Vec<Reduction> {
     let without = |removed: &&PlannedFault| {
         let mut smaller = case.clone();
         smaller.faults.retain(|planned| !is_repetition(removed, planned));
-        Reduction::new(smaller, format!("without {} in any round", lasting(removed)))
+        Reduction::new(smaller, format!("without {} in any round", with_duration(removed)))
     };
     round.iter().map(without).collect()
 }
@@ -139,7 +139,7 @@ pub fn with_early_faults(case: &Case) -> Case {
 fn fewer_nodes(case: &Case) -> Vec<Reduction> {
     let is_hit = |name: &str| {
         let mut faults = case.faults.iter();
-        faults.any(|planned| fault::is_about(&planned.fault, name))
+        faults.any(|planned| fault::targets_node(&planned.fault, name))
     };
     let mut order: Vec<&String> = case.nodes.iter().rev().collect();
     order.sort_by_key(|name| is_hit(name));
@@ -184,7 +184,7 @@ fn simpler_faults(case: &Case) -> Vec<Reduction> {
     let mut reductions = Vec::new();
     for (index, planned) in case.faults.iter().enumerate() {
         for simpler in fault::simpler(planned, &case.nodes) {
-            let change = format!("with {} instead of {}", lasting(&simpler), lasting(planned));
+            let change = format!("with {} instead of {}", with_duration(&simpler), with_duration(planned));
             let mut smaller = case.clone();
             smaller.faults[index] = simpler;
             smaller.faults.sort_by_key(|planned| planned.start_ms);

@@ -23,10 +23,10 @@ use std::time::{Duration, Instant};
 /// The name of the file with the faults of the smallest case so far.
 pub const SCHEDULE: &str = "schedule.json";
 
-/// Interval after which a finished run prints a progress line, if nothing else was printed.
-const SILENCE_MAX: Duration = Duration::from_secs(20);
+/// A finished run prints a progress line if nothing else was printed for this long.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(20);
 
-/// The number of accepted cases whose runs stay on the disk.
+/// Runs are kept on disk for this many accepted cases.
 const ACCEPTED_MAX: usize = 4;
 
 /// The settings shared by all runs.
@@ -197,7 +197,7 @@ impl Runner for Runs<'_> {
                 Some(results) => trials.push(self.classify(folder, results)),
             }
         }
-        if self.last_line.elapsed() > SILENCE_MAX {
+        if self.last_line.elapsed() > PROGRESS_INTERVAL {
             let runs = counted(self.count as usize, "run");
             self.println(&format!("{runs} so far"));
         }

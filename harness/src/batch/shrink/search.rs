@@ -19,9 +19,9 @@ use anyhow::{Result, bail};
 const ORIGINAL_FAILURES: u32 = 3;
 /// The largest number of runs of the original.
 const ORIGINAL_RUNS_MAX: u32 = 10;
-/// The fraction of the budget after which a single failure of the original suffices.
+/// After this fraction of the budget, a single failure of the original suffices.
 const ORIGINAL_SHARE: f64 = 0.2;
-/// The fraction of the budget after which the search ends. The rest is for measuring the failure rate of the
+/// The search ends after this fraction of the budget. The rest is for measuring the failure rate of the
 /// result.
 const SEARCH_SHARE: f64 = 0.8;
 /// The number of runs that measure the rate of the result.
@@ -102,7 +102,7 @@ pub async fn shrink<R: Runner>(originals: Vec<Reduction>, runner: &mut R) -> Res
     search.cut(Hints::up_to_violation).await?;
     search.follow_hints().await?;
     search.reduce().await?;
-    while search.remove_faults_patiently().await? {
+    while search.remove_faults_thoroughly().await? {
         search.reduce().await?;
     }
     search.measure_result(original).await.map(Some)
@@ -277,9 +277,9 @@ impl<R: Runner> Search<'_, R> {
     }
 
     /// Tries again to remove faults, with more runs of each case. Returns whether one was removed.
-    async fn remove_faults_patiently(&mut self) -> Result<bool> {
+    async fn remove_faults_thoroughly(&mut self) -> Result<bool> {
         let (quick, before) = (self.rule, self.accepted.len());
-        self.rule = quick.patient();
+        self.rule = quick.thorough();
         let result = self.remove_faults().await;
         self.rule = quick;
         result.map(|()| self.accepted.len() > before)

@@ -32,7 +32,7 @@ pub fn needs(faults: &[PlannedFault]) -> String {
 }
 
 /// Describes a fault with its duration: `kill n2 for 400 ms`.
-pub fn lasting(planned: &PlannedFault) -> String {
+pub fn with_duration(planned: &PlannedFault) -> String {
     format!("{} for {}", describe(&planned.fault), lasts(planned))
 }
 
@@ -41,11 +41,11 @@ pub fn timed(planned: &PlannedFault) -> String {
     let trigger = planned
         .when
         .as_ref()
-        .map(|trigger| format!(" {}", moment(trigger)));
+        .map(|trigger| format!(" {}", describe_trigger(trigger)));
     format!(
         "at {}: {}{}",
         duration(planned.start_ms),
-        lasting(planned),
+        with_duration(planned),
         trigger.unwrap_or_default()
     )
 }
@@ -85,12 +85,12 @@ fn clause(planned: &PlannedFault) -> String {
                 let again = if flap.is_some() { " on and off" } else { "" };
                 format!("{} cut off{again} for {}", all(side), lasts(planned))
             }
-            _ => lasting(planned),
+            _ => with_duration(planned),
         },
-        _ => lasting(planned),
+        _ => with_duration(planned),
     };
     match &planned.when {
-        Some(trigger) => format!("{event} {}", moment(trigger)),
+        Some(trigger) => format!("{event} {}", describe_trigger(trigger)),
         None => event,
     }
 }
@@ -101,7 +101,7 @@ fn all(nodes: &[String]) -> String {
 }
 
 /// Describes the trigger of a fault: `once n1 has sent to n3`.
-fn moment(trigger: &Trigger) -> String {
+fn describe_trigger(trigger: &Trigger) -> String {
     match trigger {
         Trigger::Operations(number) => format!("after {}", counted(*number as usize, "operation")),
         Trigger::Log { node, line } => {
@@ -128,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn overlapping_faults_happen_while_and_others_then() {
+    fn overlapping_faults_are_joined_by_while_and_others_by_then() {
         let cut = r#"{"start_ms": 200, "end_ms": 2200, "fault": {"kind": "partition", "shape": "one",
             "sides": [["n1"], ["n2", "n3"]], "cut": [["n1", "n2"], ["n2", "n1"], ["n1", "n3"], ["n3", "n1"]]}}"#;
         let kill = |start_ms: u32, nodes: &str| {
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_are_rounded_to_what_people_type() {
+    fn durations_are_rounded() {
         assert_eq!(
             [0, 999, 2_000, 2_449].map(duration),
             ["0 ms", "999 ms", "2 s", "2.4 s"]

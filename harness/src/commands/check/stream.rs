@@ -55,7 +55,7 @@ enum Outcome {
     NeedsFullCheck(String),
 }
 
-/// The number of bytes at the start and the end of a file in which [`is_cut_off`] looks for phases.
+/// [`is_cut_off`] looks for phases in this many bytes at the start and the end of a file.
 const SCAN_BYTES: u64 = 64 << 10;
 
 /// Whether the harness wrote this file and was cut off: it starts with the phase `set-up` but does

@@ -11,7 +11,7 @@ use std::fs;
 use std::path::Path;
 
 /// The command that installs the harness from within its own repository.
-const INSTALL_OWN: &str = "cargo install --locked --path harness";
+const INSTALL_FROM_CLONE: &str = "cargo install --locked --path harness";
 /// The command that installs the harness in other repositories. The user replaces `URL`.
 const INSTALL_FROM_URL: &str = "cargo install --locked --git URL harness";
 
@@ -42,7 +42,7 @@ fn scalar(text: &str) -> String {
 fn install(options: &InitOptions) -> &str {
     match &options.install {
         Some(command) => command,
-        None if is_clone(&options.directory) => INSTALL_OWN,
+        None if is_clone(&options.directory) => INSTALL_FROM_CLONE,
         None => INSTALL_FROM_URL,
     }
 }
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_night_has_a_campaign_of_the_same_test() {
+    fn the_nightly_job_is_a_campaign_of_the_same_test() {
         for (run, expected) in [
             ("test", "campaign --time 1h --unknown pass"),
             (

@@ -325,7 +325,7 @@ pub fn list_files(
     files.iter().map(|(file, _)| entry(file)).collect()
 }
 
-/// The line with the command that compiles the client program; empty if there is none.
+/// The line with the command that compiles the client program; empty if it needs no build.
 fn build_step(options: &InitOptions) -> String {
     let directory = options.directory.display();
     let build = options.lang.and_then(build_command);

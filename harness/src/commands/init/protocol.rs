@@ -69,9 +69,9 @@ const HTTP_HEADER: &str = "\
 # mean that the condition of a conditional update did not hold.
 ";
 
-/// A subscription to the changes of a key, whose response has one JSON document per line.
+/// A subscription to the changes of a key. The response has one JSON document per line.
 const SUBSCRIPTION: &str = r#"
-# The answer does not end. {from} is the first revision of which the client wants to hear, or 0 for changes
+# The response is a stream. {from} is the first revision that the client subscribes to, or 0 for changes
 # from now on. Add `revision = "/revision"` to the answers of updates if they return theirs.
 [workload.watch.watch]
 method = "GET"

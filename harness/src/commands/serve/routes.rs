@@ -118,7 +118,7 @@ async fn run_list(State(state): State<AppState>, RawQuery(query): RawQuery) -> R
         let store = state.store.root().display().to_string();
         let runs = all_runs(&state.store);
         let number = query.number("page");
-        let campaigns = campaigns::beside_runs(&state);
+        let campaigns = campaigns::recent_campaigns(&state);
         let page = runs::page(&store, &campaigns, &runs, &filter, number, &errors)?;
         Ok(html(StatusCode::OK, page))
     })

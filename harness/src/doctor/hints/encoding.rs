@@ -19,7 +19,7 @@ pub fn describe(encoding: Encoding) -> &'static str {
     }
 }
 
-/// Finds the encoding with which a value becomes one of the expected ones.
+/// Finds the encoding that turns a value into one of the expected values.
 pub fn detect(encoded: &Value, expected: &[Value]) -> Option<Encoding> {
     let decode = |encoding: Encoding| match encoded {
         Value::Array(elements) if !elements.is_empty() => elements

@@ -32,7 +32,7 @@ const WEAKER: [(Level, &[&str]); 3] = [
     ),
     // These models require only an order that explains every response.
     (Level::Serializable, &["view-serializable", "1sr"]),
-    // Models of single objects, for which Elle has no rule.
+    // Models of single objects. Elle has no rule for them.
     (
         Level::ReadUncommitted,
         &[

@@ -34,7 +34,7 @@ fn setting(
 }
 
 /// Options that are flags without a value.
-const SWITCHES: [&str; 5] = ["fail-fast", "no-rounds", "no-shrink", "capture", "and-back"];
+const BOOLEAN_FLAGS: [&str; 5] = ["fail-fast", "no-rounds", "no-shrink", "capture", "and-back"];
 
 impl RunConfig {
     /// Every option except the system, its arguments and settings, the nodes and the seed.
@@ -49,7 +49,7 @@ impl RunConfig {
         let (no_shrink, shrink_budget) = (matches!(self.shrink, ShrinkBudget::Nothing), self.shrink_time());
         let (redact, max_ops) = (&self.redact, self.report_max_ops);
         let interval = self.nemesis_interval.to_string();
-        let switch = |is_on: bool| is_on.then(String::new);
+        let boolean_flag = |is_on: bool| is_on.then(String::new);
         // A table with one option per line.
         #[rustfmt::skip]
         let settings = vec![
@@ -92,11 +92,11 @@ impl RunConfig {
             setting("bug", self.bug.clone(), "bug", self.bug.clone()),
             setting("redact", redact.clone(), "redact", redact.clone()),
             setting("report-max-ops", max_ops.map(|max| max.to_string()), "report_max_ops", max_ops),
-            setting("fail-fast", switch(self.fail_fast), "fail_fast", self.fail_fast),
-            setting("no-rounds", switch(self.no_rounds), "no_rounds", self.no_rounds),
-            setting("no-shrink", switch(no_shrink), "no_shrink", no_shrink),
-            setting("capture", switch(self.capture), "capture", self.capture),
-            setting("and-back", switch(self.and_back), "and_back", self.and_back),
+            setting("fail-fast", boolean_flag(self.fail_fast), "fail_fast", self.fail_fast),
+            setting("no-rounds", boolean_flag(self.no_rounds), "no_rounds", self.no_rounds),
+            setting("no-shrink", boolean_flag(no_shrink), "no_shrink", no_shrink),
+            setting("capture", boolean_flag(self.capture), "capture", self.capture),
+            setting("and-back", boolean_flag(self.and_back), "and_back", self.and_back),
             // Options for the time after the verdict are not repeated in a replay.
             setting("leave-db-running", None::<String>, "leave_db_running", self.leave_db_running),
             setting("keep-data", None::<String>, "keep_data", self.keep_data),
@@ -113,7 +113,7 @@ impl RunConfig {
         if self.system != defaults.system || self.is_set("system") {
             words.push(self.system.clone());
         }
-        let mut switches = Vec::new();
+        let mut boolean_flags = Vec::new();
         for (setting, default) in self.settings().into_iter().zip(defaults.settings()) {
             // A later version may have different default faults.
             let is_set = setting.flag == "nemesis" || self.is_set(&setting.flag.replace('-', "_"));
@@ -123,8 +123,8 @@ impl RunConfig {
             else {
                 continue;
             };
-            match SWITCHES.contains(&setting.flag) {
-                true => switches.push(format!("--{}", setting.flag)),
+            match BOOLEAN_FLAGS.contains(&setting.flag) {
+                true => boolean_flags.push(format!("--{}", setting.flag)),
                 false => words.extend([format!("--{}", setting.flag), typed]),
             }
         }
@@ -132,9 +132,9 @@ impl RunConfig {
         words.extend(set);
         let upgrades = self.upgrade_to.iter();
         words.extend(upgrades.flat_map(|version| ["--upgrade-to".to_owned(), version.clone()]));
-        words.extend(self.nodes_typed(nodes).into_iter().flatten());
+        words.extend(self.nodes_flag(nodes).into_iter().flatten());
         words.extend(["--seed".to_owned(), seed.to_string()]);
-        words.extend(switches);
+        words.extend(boolean_flags);
         if !self.node_args.is_empty() {
             words.push("--".to_owned());
             words.extend(self.node_args.iter().cloned());
@@ -143,7 +143,7 @@ impl RunConfig {
     }
 
     /// The flag that selects the same nodes; `None` for the default nodes.
-    fn nodes_typed(&self, nodes: &[String]) -> Option<[String; 2]> {
+    fn nodes_flag(&self, nodes: &[String]) -> Option<[String; 2]> {
         let are_numbered_from = |first: usize| {
             let names = (first..).map(|number| format!("n{number}"));
             nodes.iter().cloned().eq(names.take(nodes.len()))

@@ -21,7 +21,7 @@ pub fn provide(system: &mut System, requested: Option<&str>) -> Result<Option<St
     provide_in(&mut system.node, &system.dir, requested)
 }
 
-/// Like `provide`, for nodes whose descriptor is in the directory `dir`.
+/// Like `provide`, for a descriptor in the directory `dir`.
 pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> Result<Option<String>> {
     let name = node.image_name.clone();
     for other in node.differing_mut() {

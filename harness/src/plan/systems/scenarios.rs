@@ -57,9 +57,9 @@ macro_rules! with_control {
 }
 
 /// All scenarios, by system. The Paxos scenarios are in the order of the questions.
-pub static ALL: LazyLock<Vec<Scenario>> = LazyLock::new(|| [of_paxos(), of_other_systems()].concat());
+pub static ALL: LazyLock<Vec<Scenario>> = LazyLock::new(|| [paxos_scenarios(), other_scenarios()].concat());
 
-fn of_paxos() -> Vec<Scenario> {
+fn paxos_scenarios() -> Vec<Scenario> {
     vec![
         paxos!("q1-missed": "decide-on-minority" "duplicate-answers-counted"),
         paxos!("q1-late": "decide-on-minority"),
@@ -89,7 +89,7 @@ fn of_paxos() -> Vec<Scenario> {
 /// In a cluster of three, the primary and one other node are a majority. The rates are limited to the
 /// throughput of each system and its client program.
 #[rustfmt::skip]
-fn of_other_systems() -> Vec<Scenario> {
+fn other_scenarios() -> Vec<Scenario> {
     [
         with_control!("etcd", "etcd-20418", "node_count=3, rate=300"),
         // Most writes are the last to their key, so that no later write hides a lost one. The control is a
@@ -221,7 +221,7 @@ mod tests {
     }
 
     #[test]
-    fn every_scenario_is_a_valid_schedule_with_a_description_and_a_name_of_its_own() {
+    fn every_scenario_is_a_valid_schedule_with_a_description_and_a_unique_name() {
         for (index, scenario) in ALL.iter().enumerate() {
             let name = scenario.name;
             let count = scenario.options.iter().find(|(id, _)| *id == "node_count");

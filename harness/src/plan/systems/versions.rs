@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Time limit for a program to print its version.
-const VERSION_MAX: Duration = Duration::from_secs(5);
+const VERSION_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A resolved version, with the text that resolves to it again.
 struct Found {
@@ -45,7 +45,7 @@ pub fn provide(system: &mut System, config: &mut RunConfig, has_upgrades: bool) 
     }
     if config.and_back {
         if path.len() == 1 {
-            bail!("--and-back needs a version from which the cluster returns: add --upgrade-to");
+            bail!("--and-back needs an upgrade to roll back: add --upgrade-to");
         }
         path.extend(path.clone().into_iter().rev().skip(1));
     }
@@ -247,7 +247,7 @@ fn output(program: &str, arguments: &[String]) -> Option<String> {
     let mut child = command.spawn().ok()?;
     let begin = Instant::now();
     while child.try_wait().ok()?.is_none() {
-        if begin.elapsed() > VERSION_MAX {
+        if begin.elapsed() > VERSION_TIMEOUT {
             child.kill().ok()?;
         }
         std::thread::sleep(Duration::from_millis(2));
@@ -300,7 +300,7 @@ fn check_steps(system: &System, path: &[String]) -> Result<()> {
                     "{name} cannot change from {from} to {to}: by its descriptor, clusters only begin with {to}"
                 ),
                 allowed => bail!(
-                    "{name} cannot change from {from} to {to}: by its descriptor, only from {}",
+                    "{name} cannot change from {from} to {to}: its descriptor allows this version only after {}",
                     allowed.join(" or ")
                 ),
             }

@@ -6,7 +6,7 @@ use checker::Model;
 use descriptor::{KeyPlace, Operations, System, Values, WATCH_ALL, suggest};
 
 /// Workloads that define no functions, each paired with the workload whose functions it uses.
-const BORROWERS: [(&str, &str); 3] = [
+const DERIVED_WORKLOADS: [(&str, &str); 3] = [
     ("jobs", "lock"),
     ("fenced-jobs", "fenced-lock"),
     ("long-fork", "rw-register"),
@@ -19,8 +19,8 @@ pub fn section(workload: &str) -> String {
         Some((name, variant)) => (name, format!("/{variant}")),
         None => (workload, String::new()),
     };
-    let lender = BORROWERS.iter().find(|(borrower, _)| *borrower == name);
-    lender.map_or_else(|| workload.to_owned(), |(_, lender)| format!("{lender}{variant}"))
+    let base = DERIVED_WORKLOADS.iter().find(|(derived, _)| *derived == name);
+    base.map_or_else(|| workload.to_owned(), |(_, base)| format!("{base}{variant}"))
 }
 
 pub struct Chosen {
@@ -269,8 +269,8 @@ mod tests {
         ] {
             assert_eq!(section(workload), functions_of);
         }
-        for (borrower, lender) in BORROWERS {
-            assert!(Kind::find(borrower).is_some() && Kind::find(lender).is_some());
+        for (derived, base) in DERIVED_WORKLOADS {
+            assert!(Kind::find(derived).is_some() && Kind::find(base).is_some());
         }
     }
 }

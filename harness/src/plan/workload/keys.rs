@@ -17,7 +17,7 @@ const SINGLE_OPS: u64 = 1;
 /// Share of operations that return to an earlier key.
 const REVISITS: f64 = 0.2;
 
-/// The order in which keys are used. They are numbered from 1.
+/// The order of the keys, which are numbered from 1.
 #[derive(Clone, Debug)]
 pub struct Keys {
     burst_rng: ChaCha8Rng,

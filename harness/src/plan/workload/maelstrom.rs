@@ -1,4 +1,4 @@
-//! The Maelstrom workloads for which there is a checker.
+//! The Maelstrom workloads that have a checker.
 //!
 //! Only lin-kv uses many objects. The others use one object for all operations, as in Maelstrom.
 //!

@@ -75,7 +75,7 @@ impl OpenKeys {
         operations.saturating_sub(1) / self.lifetime(slot) + 1
     }
 
-    /// Number of operations after which a slot gets its next key.
+    /// A slot gets its next key after this many operations.
     fn lifetime(&self, slot: u64) -> u64 {
         let writes = (self.writes_max >> (slot * 3 % 8)).max(WRITES_MIN.min(self.writes_max));
         // Out of `count` squared steps, the slot gets this many; see `pick`.

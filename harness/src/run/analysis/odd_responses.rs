@@ -9,13 +9,13 @@ use history::History;
 use results::text::count;
 
 /// In files from other tools, at most one in this many responses to a function may be malformed.
-const ONE_IN: usize = 10;
+const MALFORMED_ONE_IN: usize = 10;
 /// Maximum number of line numbers in a remark.
 const LINES_MAX: usize = 5;
 
 /// Changes the outcomes of operations with malformed responses to unknown. Returns a remark with their lines,
 /// or `None` if there are none or too many.
-pub fn set_aside(history: &mut History, model: Model, settings: &Settings) -> Option<String> {
+pub fn mark_unknown(history: &mut History, model: Model, settings: &Settings) -> Option<String> {
     // If the history has other problems too, the caller reports the original error.
     let odd = settings.malformed_responses(history, model).ok()?;
     let problem = odd.first()?.problem;
@@ -60,7 +60,7 @@ pub fn unchecked(history: &History, model: Model) -> Option<String> {
 pub fn fitting(history: &History) -> Vec<Model> {
     let fits = |model: &Model| {
         let mut history = history.clone();
-        let odd = set_aside(&mut history, *model, &Settings::default());
+        let odd = mark_unknown(&mut history, *model, &Settings::default());
         odd.is_some() && checker::fitting(&history).contains(model)
     };
     Model::ALL.into_iter().filter(fits).collect()
@@ -78,7 +78,7 @@ fn are_few(history: &History, odd: &[MalformedResponse]) -> bool {
         let operation = &history.operations[response.operation as usize];
         counts[usize::from(operation.f)].1 += 1;
     }
-    counts.into_iter().all(|(all, odd)| odd * ONE_IN <= all)
+    counts.into_iter().all(|(all, odd)| odd * MALFORMED_ONE_IN <= all)
 }
 
 /// The line of a response, if the file has one event per line.
@@ -112,25 +112,25 @@ mod tests {
     }
 
     #[test]
-    fn one_odd_response_among_many_is_set_aside_and_named_by_its_line() {
+    fn one_malformed_response_among_many_becomes_unknown_and_is_reported_by_line() {
         let mut few = history(9, "");
         assert_eq!(fitting(&few), [Model::Set]);
         let settings = Settings::default();
-        let remark = set_aside(&mut few, Model::Set, &settings).unwrap();
+        let remark = mark_unknown(&mut few, Model::Set, &settings).unwrap();
         let start =
             "1 response does not fit the model, so its outcome counts as unknown (line 4): a read of a set";
         assert!(remark.starts_with(start), "{remark}");
         assert_eq!(settings.check(&few, Model::Set).unwrap().verdict, Verdict::Valid);
-        assert_eq!(set_aside(&mut few, Model::Set, &settings), None);
+        assert_eq!(mark_unknown(&mut few, Model::Set, &settings), None);
     }
 
     #[test]
-    fn many_odd_responses_are_an_error_unless_a_run_recorded_them() {
+    fn many_malformed_responses_are_an_error_unless_a_run_recorded_them() {
         let header = r#"{"schema":"harness.history/v1","run":"r","system":"s","workload":"set","model":"set","seed":1,"nodes":["n1"],"clients":1,"nemesis":[],"client_timeout_ns":1,"started_at":"t"}"#;
         let settings = Settings::default();
-        assert_eq!(set_aside(&mut history(8, ""), Model::Set, &settings), None);
+        assert_eq!(mark_unknown(&mut history(8, ""), Model::Set, &settings), None);
         assert!(fitting(&history(8, "")).is_empty());
-        let remark = set_aside(&mut history(0, &format!("{header}\n")), Model::Set, &settings);
+        let remark = mark_unknown(&mut history(0, &format!("{header}\n")), Model::Set, &settings);
         assert!(remark.unwrap().contains("(line 5)"));
     }
 }

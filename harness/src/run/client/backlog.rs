@@ -7,7 +7,7 @@ use serde_json::Value;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Mutex;
 
-/// Messages by key. Messages are numbers, each of which is sent once.
+/// Messages by key. Messages are numbers, and each is sent once.
 #[derive(Debug, Default)]
 pub struct Backlog(Mutex<BTreeMap<u64, HashSet<u64>>>);
 

@@ -65,7 +65,7 @@ mod tests {
     use protocols::sql::SqlError;
 
     #[test]
-    fn the_kind_of_an_error_decides_and_not_its_text() {
+    fn errors_are_classified_by_kind_not_by_text() {
         let refused = SqlError::Connect(io::ErrorKind::ConnectionRefused.into());
         assert_eq!(Failure::of_connection(&refused), Failure::NotListening);
         let quoted = SqlError::Lost("connection refused".to_owned());

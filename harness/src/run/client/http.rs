@@ -3,7 +3,7 @@
 //! A connection pool would hide that a node has sent more responses than it got requests. This client has one
 //! connection for each address, and inspects the leftover bytes when a connection ends.
 
-use super::deadline::{answered_by, connected_by, deadlines};
+use super::deadline::{response_by, connected_by, deadlines};
 use super::exchange::{self, Tap};
 use super::usage::{ClientHandle, Usage};
 use super::{Failure, Outcome};
@@ -27,7 +27,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 /// Maximum length of a response body. A longer body leaves the outcome unknown.
 const BODY_BYTES_MAX: usize = 1 << 20;
 /// Time limit for the task of a closed connection to finish.
-const END_MAX: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// At most one connection for each address, which is opened on demand and closed after any error.
 pub(super) struct HttpConnection {
@@ -89,7 +89,7 @@ impl HttpConnection {
                         return Err(unknown(&error.into_error()));
                     };
                     // The connection ended before anything was written.
-                    open.end(usage, END_MAX).await;
+                    open.end(usage, CLOSE_TIMEOUT).await;
                     (open, usage) = self.open(&address, connect_deadline).await?;
                     usage.begin_request();
                     let sent = open.requests.try_send_request(unsent).await;
@@ -98,7 +98,7 @@ impl HttpConnection {
             };
             Ok((read(response, tap).await?, (open, usage)))
         };
-        let (answer, connection) = answered_by(deadline, exchange).await??;
+        let (answer, connection) = response_by(deadline, exchange).await??;
         self.idle.insert(address, connection);
         Ok(answer)
     }
@@ -113,7 +113,7 @@ impl HttpConnection {
         if matches!(timeout_at(deadline, open.requests.ready()).await, Ok(Ok(()))) {
             return Some((open, usage));
         }
-        open.end(usage, END_MAX).await;
+        open.end(usage, CLOSE_TIMEOUT).await;
         None
     }
 }
@@ -124,7 +124,7 @@ impl OpenConnection {
     async fn end(mut self, usage: Usage, wait: Duration) {
         let unasked = match timeout(wait, &mut self.exchange).await {
             Err(_) => Unsolicited::Nothing,
-            Ok(Ok(rest)) if is_answer(&rest) => Unsolicited::Answer,
+            Ok(Ok(rest)) if is_response(&rest) => Unsolicited::Answer,
             Ok(_) => Unsolicited::End,
         };
         usage.end(unasked, wait);
@@ -198,7 +198,7 @@ async fn read(response: Response<Incoming>, tap: &mut Tap) -> Result<(u16, Vec<u
 
 /// Whether the bytes after a response begin another response. They may not: some servers send an empty line,
 /// or a body in a response that must have none, or status 408 to announce that they close an idle connection.
-fn is_answer(rest: &[u8]) -> bool {
+fn is_response(rest: &[u8]) -> bool {
     let rest = rest.trim_ascii_start();
     let is_timeout = rest.get(8..12) == Some(b" 408");
     rest.starts_with(b"HTTP/") && !is_timeout
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_extra_answer_shows_before_the_next_request() {
+    async fn an_extra_response_is_detected_before_the_next_request() {
         // The second request gets the first response again.
         let shifted = vec![answer("1"), answer("1") + &answer("2")];
         let bodies = bodies(3, vec![shifted, vec![answer("3")]]).await;
@@ -279,7 +279,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_connection_that_ends_is_replaced_without_suspicion() {
+    async fn a_closed_connection_is_replaced_without_marking_responses_unreliable() {
         let empty_line = answer("1") + "\r\n";
         let no_content = "HTTP/1.1 204 No Content\r\n\r\n{}".to_owned();
         let timeout = "HTTP/1.1 408 Request Timeout\r\nContent-Length: 0\r\n\r\n";

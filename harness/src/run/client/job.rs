@@ -79,15 +79,15 @@ impl Client {
             EventType::Ok => {}
             EventType::Fail => return acquired,
             EventType::Info | EventType::Invoke => {
-                self.give_back(key, &owner).await;
+                self.release_job_lock(key, &owner).await;
                 let reason = acquired.error.unwrap_or_default();
                 return Outcome::failed(format!("nothing written, acquire has no known outcome: {reason}"));
             }
         }
-        self.switch.hold(self.process);
+        self.fault_control.hold(self.process);
         let result = self.add_one(resources, key, acquired.value.as_ref()).await;
-        self.switch.release();
-        self.give_back(key, &owner).await;
+        self.fault_control.release();
+        self.release_job_lock(key, &owner).await;
         result.map_or_else(Outcome::failed, |()| Outcome::done(None))
     }
 
@@ -98,9 +98,9 @@ impl Client {
             (true, Some(token)) => Some(token),
             (true, None) => return Err(anyhow!("acquire returned no number as its token")),
         };
-        self.switch.running().await;
+        self.fault_control.running().await;
         let number = resources.access(key, token, None)?;
-        self.switch.sleep(resources.work).await;
+        self.fault_control.sleep(resources.work).await;
         resources.access(key, token, Some(number + 1))?;
         self.has_job_written = true;
         Ok(())
@@ -108,7 +108,7 @@ impl Client {
 
     /// Releases the lock of a job. Tries twice, because the first attempt may have failed at a node that was
     /// down.
-    async fn give_back(&mut self, key: u64, owner: &Value) {
+    async fn release_job_lock(&mut self, key: u64, owner: &Value) {
         for _ in 0..2 {
             if self.open().await.is_err() {
                 return;

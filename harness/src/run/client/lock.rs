@@ -35,7 +35,7 @@ impl Client {
 
     /// Holds the lock for `duration`. Time in which a fault pauses the client does not count.
     pub async fn keep_lock(&mut self, duration: Duration) {
-        self.switch.sleep(duration).await;
+        self.fault_control.sleep(duration).await;
     }
 
     /// Releases the lock that this client holds or may hold, so that other clients can acquire it.
@@ -48,7 +48,7 @@ impl Client {
             // A client that was killed in the meantime holds no lock.
             let Some(lock) = &self.held_lock else { return };
             let release = lock.release();
-            self.carry_out(release, opened).await;
+            self.execute_request(release, opened).await;
         }
     }
 
@@ -69,7 +69,7 @@ impl Client {
                 });
             }
             // From now on, the client no longer counts as the holder.
-            "release" => self.switch.release(),
+            "release" => self.fault_control.release(),
             _ => {}
         }
     }
@@ -77,7 +77,7 @@ impl Client {
     /// Updates the held lock after an operation on it.
     pub(super) fn complete_lock(&mut self, f: &str, outcome: &Outcome) {
         match (f, outcome.kind, &mut self.held_lock) {
-            ("acquire", EventType::Ok, _) => self.switch.hold(self.process),
+            ("acquire", EventType::Ok, _) => self.fault_control.hold(self.process),
             ("acquire", EventType::Fail, lock) => *lock = None,
             // Retry the release once, or else the lock would stay held for the rest of the run.
             ("release", EventType::Fail, Some(lock)) if !outcome.is_expired && !lock.was_refused => {

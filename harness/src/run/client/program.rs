@@ -7,7 +7,7 @@
 
 use super::exchange::Tap;
 use super::failure::ProgramError;
-use super::switch::ClientSwitch;
+use super::fault_control::FaultControl;
 use super::{ClientSpec, Failure, Outcome};
 use crate::process;
 use anyhow::{Result, bail};
@@ -60,13 +60,13 @@ impl ClientProgram {
     }
 
     /// Creates a client's connection to a node. The program is not started yet.
-    pub(super) fn connection(self, node: &str, ip: &str, switch: Arc<ClientSwitch>) -> ProgramConnection {
+    pub(super) fn connection(self, node: &str, ip: &str, fault_control: Arc<FaultControl>) -> ProgramConnection {
         ProgramConnection {
             program: self,
             node: node.to_owned(),
             ip: ip.to_owned(),
             running: None,
-            switch,
+            fault_control,
         }
     }
 }
@@ -77,7 +77,7 @@ pub(super) struct ProgramConnection {
     ip: String,
     pub running: Option<Program>,
     /// Delivers client faults to the program. Time limits measured with it exclude pauses.
-    switch: Arc<ClientSwitch>,
+    fault_control: Arc<FaultControl>,
 }
 
 /// The first line to the program.
@@ -128,7 +128,7 @@ impl ProgramConnection {
         }
         // A program that has exited, or has written something unexpected, is replaced.
         if self.running.is_some() {
-            self.switch.program_ended();
+            self.fault_control.program_ended();
         }
         self.close().await;
         let ClientProgram { argv, spec, .. } = &self.program;
@@ -137,7 +137,7 @@ impl ProgramConnection {
             dir: &spec.dir,
             log: &self.log(),
             epoch: spec.recorder.epoch(),
-            name: &format!("client-{}", self.switch.number),
+            name: &format!("client-{}", self.fault_control.number),
         })
         .map_err(|error| {
             let is_missing = error.kind() == std::io::ErrorKind::NotFound;
@@ -148,10 +148,10 @@ impl ProgramConnection {
             };
             failure.with_message(format!("{}: {error}", argv[0]))
         })?;
-        self.switch.attach(&program);
+        self.fault_control.attach(&program);
         if let Err(reason) = self.handshake(&mut program).await {
             let exit = program.end().await;
-            if self.switch.is_stopped() {
+            if self.fault_control.is_stopped() {
                 bail!("a fault stopped it before it was ready");
             }
             let mut message = format!("{reason} ({})", describe_status(exit.status));
@@ -176,7 +176,7 @@ impl ProgramConnection {
             protocol: PROTOCOL,
             node: &self.node,
             ip: &self.ip,
-            client: self.switch.number,
+            client: self.fault_control.number,
             workload: &self.program.spec.workload,
             deadline_ms: u64::try_from(self.program.spec.timeout.as_millis()).unwrap_or(u64::MAX),
         };
@@ -188,7 +188,7 @@ impl ProgramConnection {
         };
         let answer = tokio::select! {
             answer = exchange => Some(answer),
-            () = self.switch.sleep(READY_TIMEOUT) => None,
+            () = self.fault_control.sleep(READY_TIMEOUT) => None,
         };
         let line = match answer {
             Some(Ok(line)) => line,
@@ -218,7 +218,7 @@ impl ProgramConnection {
     }
 
     fn log(&self) -> PathBuf {
-        self.program.spec.dir.join(format!("{}.log", self.switch.number))
+        self.program.spec.dir.join(format!("{}.log", self.fault_control.number))
     }
 
     /// Sends an operation to the running program, once.
@@ -242,10 +242,10 @@ impl ProgramConnection {
         };
         let answer = tokio::select! {
             answer = exchange => Some(answer),
-            () = self.switch.sleep(self.program.spec.timeout + GRACE) => None,
+            () = self.fault_control.sleep(self.program.spec.timeout + GRACE) => None,
         };
         let result = match answer {
-            Some(Ok(line)) => parse_answer(&line, id, argument),
+            Some(Ok(line)) => parse_response(&line, id, argument),
             Some(Err(LineError::End)) => {
                 Err(Failure::ProgramExited.with_message("the client program ended during the operation"))
             }
@@ -255,7 +255,7 @@ impl ProgramConnection {
         match result {
             Ok(outcome) => outcome,
             Err(reason) => {
-                self.switch.detach();
+                self.fault_control.detach();
                 self.close().await;
                 Outcome::unknown(&reason).caused_by(reason.failure)
             }
@@ -267,7 +267,7 @@ impl ProgramConnection {
 ///
 /// # Errors
 /// If the line is not a valid response to this operation.
-fn parse_answer(line: &[u8], id: u64, argument: &Value) -> Result<Outcome, ProgramError> {
+fn parse_response(line: &[u8], id: u64, argument: &Value) -> Result<Outcome, ProgramError> {
     let invalid = |error: &dyn std::error::Error| {
         let (error, line) = (visible(&error.to_string(), EXCERPT_CHARS_MAX), excerpt(line));
         Failure::InvalidResponse
@@ -308,14 +308,14 @@ mod tests {
     use super::*;
 
     fn parse(line: &str, argument: Value) -> String {
-        match parse_answer(line.as_bytes(), 7, &argument) {
+        match parse_response(line.as_bytes(), 7, &argument) {
             Ok(outcome) => format!("{:?} {:?} {:?}", outcome.kind, outcome.value, outcome.error),
             Err(reason) => reason.to_string(),
         }
     }
 
     #[test]
-    fn a_valid_answer_determines_the_outcome() {
+    fn a_valid_response_determines_the_outcome() {
         assert_eq!(
             parse(r#"{"id": 7, "type": "ok", "value": null}"#, Value::Null),
             "Ok Some(Null) None"
@@ -331,11 +331,11 @@ mod tests {
             r#"Fail None Some("expired: too late")"#
         );
         let again = br#"{"id": 7, "type": "ok", "value": 5, "redelivered": true}"#;
-        assert!(parse_answer(again, 7, &Value::Null).is_ok_and(|outcome| outcome.is_redelivery));
+        assert!(parse_response(again, 7, &Value::Null).is_ok_and(|outcome| outcome.is_redelivery));
     }
 
     #[test]
-    fn an_invalid_answer_is_an_error() {
+    fn an_invalid_response_is_an_error() {
         for (line, message) in [
             ("", "invalid answer"),
             ("Traceback (most recent call last):", "invalid answer"),

@@ -67,7 +67,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_may_report_a_refusal_leaves_the_outcome_unknown() {
+    fn a_response_that_may_report_a_refusal_leaves_the_outcome_unknown() {
         let kind = |model, f, argument, result| {
             recorded(Some(model), f, &argument, Outcome::done(Some(result))).kind
         };

@@ -1,6 +1,6 @@
 //! Client connection over RESP, the Redis protocol.
 
-use super::deadline::{answered_by, connected_by, deadlines};
+use super::deadline::{response_by, connected_by, deadlines};
 use super::exchange::{Inspector, Tap};
 use super::usage::{ClientHandle, Usage};
 use super::{Failure, Outcome};
@@ -65,7 +65,7 @@ impl RespConnection {
             open.stream.get_mut().write_all(&command).await?;
             resp::read_reply(&mut open.stream).await
         };
-        let reply = answered_by(deadline, exchange).await;
+        let reply = response_by(deadline, exchange).await;
         tap.add_inspected();
         let reply =
             reply?.map_err(|error| Outcome::unknown(&error).caused_by(Failure::of_connection(&error)))?;
@@ -101,7 +101,7 @@ mod tests {
     use tokio::net::TcpListener;
 
     #[tokio::test]
-    async fn an_extra_reply_is_told_from_the_end_of_the_connection() {
+    async fn an_extra_reply_is_distinguished_from_a_closed_connection() {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         for (extra, is_wrong) in [(&b"+OK\r\n"[..], true), (b"", false)] {

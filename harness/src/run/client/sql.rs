@@ -1,9 +1,9 @@
 //! Client connection to an SQL server.
 
 use super::Outcome;
-use super::deadline::{answered_by, connected_by, deadlines};
+use super::deadline::{response_by, connected_by, deadlines};
 use super::exchange::Tap;
-use super::usage::{ClientHandle, LAST_ANSWER_MAX, Usage};
+use super::usage::{ClientHandle, EXTRA_RESPONSE_WAIT, Usage};
 use descriptor::{Database, RequestVariables, SqlOperation};
 use protocols::sql::{Connection, Request, ServerError, SqlError, StatementResult};
 use protocols::unsolicited::Unsolicited;
@@ -62,18 +62,18 @@ impl SqlConnection {
         for _ in request.begin.iter().chain(&[""]).take(2) {
             usage.begin_request();
         }
-        let answer = match answered_by(deadline, open.execute(&request)).await? {
+        let answer = match response_by(deadline, open.execute(&request)).await? {
             Ok(results) => Ok(results),
             Err(SqlError::Server(error)) => Err(error),
             Err(error) => {
                 if let SqlError::Mismatch(_) = error {
                     self.open = Some((open, usage));
-                    self.close(LAST_ANSWER_MAX).await;
+                    self.close(EXTRA_RESPONSE_WAIT).await;
                 }
                 return Err(Outcome::unknown(error));
             }
         };
-        tap.record(|it| it.received.extend(format_answer(operation, &answer)));
+        tap.record(|it| it.received.extend(format_response(operation, &answer)));
         tap.record(|it| it.rule = operation.matching_rule(&answer));
         if let Ok(results) = &answer {
             tap.record(|it| it.unmet_conditions = operation.unmet_conditions(results));
@@ -95,7 +95,7 @@ pub fn sql_script(request: &Request) -> String {
 
 /// Formats a response like an HTTP response: a line with the number of rows, an empty line, and the document
 /// that the descriptor's JSON pointers refer to. An error is a single line.
-fn format_answer(operation: &SqlOperation, answer: &Result<Vec<StatementResult>, ServerError>) -> Vec<u8> {
+fn format_response(operation: &SqlOperation, answer: &Result<Vec<StatementResult>, ServerError>) -> Vec<u8> {
     let text = match answer {
         Ok(results) => {
             let (count, document) = operation.document(results);

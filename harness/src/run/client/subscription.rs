@@ -86,7 +86,7 @@ impl<T> Drop for Reader<T> {
 type Sender<T> = mpsc::Sender<Result<T, anyhow::Error>>;
 
 /// Sends a message to its [`Reader`]. Returns whether more messages can follow.
-async fn pass_on<T>(messages: &Sender<T>, message: Result<T, anyhow::Error>) -> bool {
+async fn send_to_reader<T>(messages: &Sender<T>, message: Result<T, anyhow::Error>) -> bool {
     let is_last = message.is_err();
     messages.send(message).await.is_ok() && !is_last
 }

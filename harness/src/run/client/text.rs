@@ -3,7 +3,7 @@
 //! Every operation uses a new socket or process, so a late response cannot be mistaken for the response to
 //! the next operation.
 
-use super::deadline::{answered_by, connected_by, deadlines};
+use super::deadline::{response_by, connected_by, deadlines};
 use super::exchange::Tap;
 use super::{ClientSpec, Failure, Outcome};
 use cluster::LinePattern;
@@ -44,21 +44,21 @@ impl TextCall<'_> {
                 match transport {
                     Transport::Tcp => {
                         let stream = connected_by(connect_deadline, TcpStream::connect(&address)).await?;
-                        answered_by(deadline, self.over_tcp(stream, &text, &mut response)).await
+                        response_by(deadline, self.over_tcp(stream, &text, &mut response)).await
                     }
                     Transport::Udp => {
-                        answered_by(deadline, self.over_udp(&address, &text, &mut response)).await
+                        response_by(deadline, self.over_udp(&address, &text, &mut response)).await
                     }
                 }
             }
             TextRequest::Command(argv, input) => {
                 let sent = || format!("{}\n{input}", results::text::command(&argv));
                 tap.record(|it| it.sent = sent().into());
-                answered_by(deadline, self.run(argv, &input, &mut response)).await
+                response_by(deadline, self.run(argv, &input, &mut response)).await
             }
             TextRequest::NodeStdin(text) => {
                 tap.record(|it| it.sent = text.clone().into());
-                answered_by(deadline, self.through_stdin(&text, &mut response)).await
+                response_by(deadline, self.through_stdin(&text, &mut response)).await
             }
         };
         tap.record(|it| it.received.clone_from(&response.text));

@@ -7,7 +7,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-/// Maximum time for which an update is held back, regardless of the fault.
+/// Maximum delay of a held-back update, regardless of the fault.
 const HELD_MAX: Duration = Duration::from_millis(500);
 
 /// Counts updates, and holds them back while a fault requests it.
@@ -126,7 +126,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_update_is_not_held_back_for_ever() {
+    async fn an_update_is_not_held_back_forever() {
         let gate = UpdateGate::default();
         gate.hold(true);
         gate.begin(0).await;

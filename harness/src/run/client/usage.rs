@@ -17,13 +17,13 @@ use std::time::{Duration, Instant};
 
 /// Minimum time to wait for an extra response at the end of a run. If responses are shifted, the real
 /// response to the last request is still in flight.
-pub(super) const LAST_ANSWER_MAX: Duration = Duration::from_millis(100);
+pub(super) const EXTRA_RESPONSE_WAIT: Duration = Duration::from_millis(100);
 
 /// The client data that a connection needs.
 #[derive(Clone, Debug)]
 pub(super) struct ClientHandle {
     pub number: u64,
-    /// Time after which the client gives up on a response.
+    /// Timeout for a response.
     pub timeout: Duration,
     pub recorder: Arc<Recorder>,
 }
@@ -34,7 +34,7 @@ pub(super) struct Usage {
     handle: ClientHandle,
     is_used: bool,
     /// Time of the second request. From then on, responses may belong to earlier requests.
-    doubtful_since: Option<Instant>,
+    unreliable_since: Option<Instant>,
 }
 
 impl Usage {
@@ -42,14 +42,14 @@ impl Usage {
         Usage {
             handle: handle.clone(),
             is_used: false,
-            doubtful_since: None,
+            unreliable_since: None,
         }
     }
 
     /// Records that a request is about to be sent.
     pub fn begin_request(&mut self) {
         if self.is_used {
-            self.doubtful_since.get_or_insert_with(Instant::now);
+            self.unreliable_since.get_or_insert_with(Instant::now);
         }
         self.is_used = true;
     }
@@ -58,10 +58,10 @@ impl Usage {
     pub fn end(mut self, unasked: Unsolicited, waited: Duration) {
         match unasked {
             Unsolicited::Answer => {
-                let since = self.doubtful_since.take().unwrap_or_else(Instant::now);
-                self.handle.recorder.note_extra_answer(self.handle.number, since);
+                let since = self.unreliable_since.take().unwrap_or_else(Instant::now);
+                self.handle.recorder.note_extra_response(self.handle.number, since);
             }
-            Unsolicited::Nothing if waited >= self.handle.timeout => self.doubtful_since = None,
+            Unsolicited::Nothing if waited >= self.handle.timeout => self.unreliable_since = None,
             Unsolicited::Nothing | Unsolicited::End => {}
         }
     }
@@ -69,8 +69,8 @@ impl Usage {
 
 impl Drop for Usage {
     fn drop(&mut self) {
-        if let Some(since) = self.doubtful_since {
-            self.handle.recorder.doubt_answers(self.handle.number, since);
+        if let Some(since) = self.unreliable_since {
+            self.handle.recorder.mark_responses_unreliable(self.handle.number, since);
         }
     }
 }
@@ -121,7 +121,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn only_the_first_answer_of_a_connection_is_certainly_right() {
+    fn only_the_first_response_of_a_connection_is_reliable() {
         let (handle, mut notes) = handle();
         let usage = used(&handle, 1);
         let after_first = Instant::now();
@@ -140,7 +140,7 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn doubts_count_once_any_connection_has_an_extra_answer() {
+    fn unreliable_marks_apply_once_any_connection_has_an_extra_response() {
         let (handle, mut notes) = handle();
         let other = ClientHandle {
             number: 1,
@@ -157,13 +157,13 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn only_silence_for_the_whole_timeout_removes_a_doubt() {
+    fn only_silence_for_the_whole_timeout_makes_responses_reliable() {
         let (handle, mut notes) = handle();
         used(&handle, 1).end(Unsolicited::Answer, Duration::ZERO);
         unknown(&handle, &mut notes);
         for (requests, unasked, waited, doubts) in [
             (2, Unsolicited::Nothing, TIMEOUT, 0),
-            (2, Unsolicited::Nothing, LAST_ANSWER_MAX, 1),
+            (2, Unsolicited::Nothing, EXTRA_RESPONSE_WAIT, 1),
             (2, Unsolicited::End, TIMEOUT, 1),
             (1, Unsolicited::End, Duration::ZERO, 0),
         ] {

@@ -14,7 +14,7 @@ pub const PAUSE: Duration = Duration::from_millis(100);
 
 /// The unserved keys, shared by all clients.
 pub struct Unserved {
-    /// The keys, and the time at which a key was last removed.
+    /// The keys, and the time of the last removal.
     state: Mutex<(BTreeSet<u64>, Instant)>,
     election_time_max: Duration,
 }

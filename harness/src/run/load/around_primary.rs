@@ -14,7 +14,7 @@
 //! update was acknowledged, the fewer nodes may have received it.
 
 use crate::run::client::Client;
-use crate::run::primary_watch::Claims;
+use crate::run::primary_monitor::Claims;
 use history::EventType;
 use std::sync::Arc;
 use tokio::sync::watch;
@@ -22,7 +22,7 @@ use tokio::sync::watch;
 /// Maximum number of latest keys that are read in a row at a node that serves them.
 const READS_MAX: usize = 4;
 /// Number of refused reads before a client that was refused returns to the workload.
-const LOOKS_MAX: usize = 3;
+const RECENT_READS_MAX: usize = 3;
 
 pub type NodeAddress = (String, String);
 
@@ -45,7 +45,7 @@ pub struct Route {
     /// Number of takeovers that the client has tested, or that happened before it started.
     tested: u64,
     /// Number of reads since a workload operation that was not *ok*; `None` if the last operation was *ok*.
-    looks: Option<usize>,
+    recent_reads: Option<usize>,
 }
 
 impl Route {
@@ -60,7 +60,7 @@ impl Route {
             at: home,
             follows: can_move && index >= count / 2,
             tested,
-            looks: None,
+            recent_reads: None,
         }
     }
 
@@ -102,21 +102,21 @@ impl Route {
 
     /// Whether the client reads a recently updated key next, instead of an operation of the
     /// workload.
-    pub fn looks_next(&self) -> bool {
-        self.looks.is_some_and(|looks| looks < LOOKS_MAX)
+    pub fn reads_recent_next(&self) -> bool {
+        self.recent_reads.is_some_and(|recent_reads| recent_reads < RECENT_READS_MAX)
             && self.view.claims.borrow().primary() != Some(self.at)
     }
 
     /// The keys for the next reads of recent updates. The keys after the first are read only if the node
     /// serves the first.
-    pub fn keys_to_look_at(&self, recent: &[u64], older: &[u64]) -> Vec<u64> {
-        self.keys_after(self.looks.unwrap_or(0), recent, older)
+    pub fn recent_keys_to_read(&self, recent: &[u64], older: &[u64]) -> Vec<u64> {
+        self.keys_after(self.recent_reads.unwrap_or(0), recent, older)
     }
 
-    /// The keys that the client reads next, after `looks` refused reads.
-    fn keys_after(&self, looks: usize, recent: &[u64], older: &[u64]) -> Vec<u64> {
+    /// The keys that the client reads next, after `recent_reads` refused reads.
+    fn keys_after(&self, recent_reads: usize, recent: &[u64], older: &[u64]) -> Vec<u64> {
         // The clients of a node, and the reads of a client, begin with keys 0, 1, 0, 2, 0, 1, 0, 3, ...
-        let turn = self.index / self.view.nodes.len() + looks + 1;
+        let turn = self.index / self.view.nodes.len() + recent_reads + 1;
         let recent = keys_from(recent, turn.trailing_zeros() as usize).take(READS_MAX);
         // A different older key for each client and each takeover.
         let older = keys_from(older, self.index + self.tested as usize).take(1);
@@ -124,10 +124,10 @@ impl Route {
     }
 
     /// Records the outcome of an operation, and moves to another node if necessary.
-    pub fn completed(&mut self, outcome: EventType, is_look: bool, client: &mut Client) {
-        self.looks = match (outcome, self.looks) {
+    pub fn completed(&mut self, outcome: EventType, is_recent_read: bool, client: &mut Client) {
+        self.recent_reads = match (outcome, self.recent_reads) {
             (EventType::Ok, _) => None,
-            (_, Some(looks)) if is_look => Some(looks + 1),
+            (_, Some(recent_reads)) if is_recent_read => Some(recent_reads + 1),
             _ => Some(0),
         };
         self.follow(client);
@@ -149,7 +149,7 @@ impl Route {
             Some(primary) => primary,
             // Without a primary, the client tries one node after another. It skips the last primary: if that
             // is paused, the client would block there while another node takes over.
-            None if self.looks.is_some() => {
+            None if self.recent_reads.is_some() => {
                 let count = self.view.nodes.len();
                 let mut others = (1..count).map(|distance| (self.at + distance) % count);
                 others
@@ -213,7 +213,7 @@ mod tests {
         let (claims, view) = cluster();
         let mut route = Route::new(&view, 5, 8, true);
         assert_eq!(route.destination(), 2);
-        route.looks = Some(0);
+        route.recent_reads = Some(0);
         assert_eq!(route.destination(), 0);
         claim(&claims, 0, true);
         claims.send_modify(|claims| {
@@ -248,25 +248,25 @@ mod tests {
     }
 
     #[test]
-    fn a_refused_client_looks_at_recent_keys_unless_it_is_at_the_primary() {
+    fn a_refused_client_reads_recent_keys_unless_it_is_at_the_primary() {
         let (claims, view) = cluster();
         claim(&claims, 1, true);
         let mut route = Route::new(&view, 0, 8, true);
-        assert!(!route.looks_next(), "nothing was refused");
-        route.looks = Some(0);
-        assert!(route.looks_next());
-        assert_eq!(route.keys_to_look_at(&[9, 8], &[3]), [9, 8, 3]);
-        assert_eq!(route.keys_to_look_at(&[], &[]), [0u64; 0]);
+        assert!(!route.reads_recent_next(), "nothing was refused");
+        route.recent_reads = Some(0);
+        assert!(route.reads_recent_next());
+        assert_eq!(route.recent_keys_to_read(&[9, 8], &[3]), [9, 8, 3]);
+        assert_eq!(route.recent_keys_to_read(&[], &[]), [0u64; 0]);
         let mut first_keys = Vec::new();
-        for looks in 0..8 {
-            route.looks = Some(looks);
-            first_keys.push(route.keys_to_look_at(&[9, 8, 7, 6], &[3])[0]);
+        for recent_reads in 0..8 {
+            route.recent_reads = Some(recent_reads);
+            first_keys.push(route.recent_keys_to_read(&[9, 8, 7, 6], &[3])[0]);
         }
         assert_eq!(first_keys, [9, 8, 9, 7, 9, 8, 9, 6], "mostly the latest");
-        route.looks = Some(LOOKS_MAX);
-        assert!(!route.looks_next(), "the workload goes on");
-        route.looks = Some(0);
+        route.recent_reads = Some(RECENT_READS_MAX);
+        assert!(!route.reads_recent_next(), "the workload goes on");
+        route.recent_reads = Some(0);
         claim(&claims, 0, true);
-        assert!(!route.looks_next());
+        assert!(!route.reads_recent_next());
     }
 }

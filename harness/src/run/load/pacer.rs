@@ -25,7 +25,7 @@ pub struct Pacer {
     next: Mutex<NextOperation>,
     /// Mean time between two operations; zero for no limit.
     mean_gap: Duration,
-    /// Number of operations after which a burst is split, so that a low rate stays low.
+    /// A burst is split after this many operations, so that a low rate stays low.
     burst_max: u64,
     pub workload: Arc<dyn Workload>,
     end: Instant,
@@ -157,7 +157,7 @@ impl Pacer {
     }
 
     /// Postpones the next operation, because a client performs another one out of turn.
-    pub fn make_room(&self) {
+    pub fn skip_slot(&self) {
         lock(&self.next).start += self.mean_gap;
     }
 
@@ -217,7 +217,7 @@ mod tests {
     }
 
     #[test]
-    fn keys_are_those_of_the_workload_unless_operations_fail() {
+    fn keys_follow_the_workload_unless_operations_fail() {
         let workload = registers();
         for pacer in [pacer(None), pacer(None).with_returned_keys()] {
             for number in 0..500 {
@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_low_rate_remains_one_however_long_the_bursts_are() {
+    fn a_low_rate_stays_low_with_long_bursts() {
         for ops_per_key in [1, 12, 100_000] {
             let workload = Kind::find("register").unwrap().make(7, ops_per_key, 1, &|_| true);
             let pacer = Pacer::new(7, 2.0, workload, Instant::now() + HOUR, None);

@@ -20,7 +20,7 @@ pub struct Rereads {
 
 #[derive(Default)]
 struct Due {
-    /// Number of upgrades after which `keys` were chosen.
+    /// The number of upgrades at the time when `keys` were chosen.
     upgrades: u64,
     keys: Vec<u64>,
     /// For each node, the position of its next key, and the keys to retry.
@@ -117,7 +117,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_without_an_answer_is_tried_again_a_few_times() {
+    fn a_key_without_a_response_is_retried_a_few_times() {
         let (_upgrades, receiver) = watch::channel(1);
         let (rereads, updates) = (Rereads::new(receiver), RecentUpdates::default());
         updates.add(7);

@@ -12,7 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 /// Time limit for installing the faults at the start of a wave, including restarts.
-const PREPARATION_MAX: Duration = Duration::from_secs(60);
+const PREPARATION_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Faults that are active, or due later in the wave.
 pub struct WaveFaults {
@@ -53,7 +53,7 @@ impl WaveFaults {
         let is_past_request = |step: &FaultStep| *step != FaultStep::Requested;
         let installed =
             steps.wait_for(|steps| ids.iter().all(|id| steps.get(id).is_some_and(is_past_request)));
-        drop(tokio::time::timeout(PREPARATION_MAX, installed).await);
+        drop(tokio::time::timeout(PREPARATION_TIMEOUT, installed).await);
         executions.push(execute(later));
         WaveFaults { stop, executions }
     }

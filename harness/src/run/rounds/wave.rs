@@ -24,9 +24,9 @@ const READ: f64 = 0.3;
 const DELAYED: f64 = 0.4;
 const DELAY_MS: (f64, f64) = (1.0, 25.0);
 
-/// A wave waits this many times as long as a proposal takes without faults, and at least [`PATIENCE_MIN`].
-const PATIENCE_FACTOR: u32 = 3;
-const PATIENCE_MIN: Duration = Duration::from_millis(100);
+/// A wave waits this many times as long as a proposal takes without faults, and at least [`WAVE_TIMEOUT_MIN`].
+const WAVE_TIMEOUT_FACTOR: u32 = 3;
+const WAVE_TIMEOUT_MIN: Duration = Duration::from_millis(100);
 
 /// The pause before a proposal without faults is retried.
 const RETRY_PAUSE: Duration = Duration::from_millis(50);
@@ -74,7 +74,7 @@ impl<'a> Proposers<'a> {
                 }
             }
         }
-        let deadline = Instant::now() + self.patience();
+        let deadline = Instant::now() + self.wave_timeout();
         self.collect(count, deadline, deadline).await;
     }
 
@@ -98,7 +98,7 @@ impl<'a> Proposers<'a> {
             tokio::time::sleep_until(deadline.min(Instant::now() + pause)).await;
             pause *= 2;
         }
-        self.through_all(round, "read", Instant::now() + self.patience())
+        self.through_all(round, "read", Instant::now() + self.wave_timeout())
             .await;
     }
 
@@ -127,7 +127,7 @@ impl<'a> Proposers<'a> {
             .iter()
             .filter(|server| self.begin(round, server, f, Duration::ZERO))
             .count();
-        let first_success = self.collect(count, start + self.patience(), deadline).await?;
+        let first_success = self.collect(count, start + self.wave_timeout(), deadline).await?;
         Some(first_success - start)
     }
 
@@ -187,10 +187,10 @@ impl<'a> Proposers<'a> {
         first_success
     }
 
-    fn patience(&self) -> Duration {
+    fn wave_timeout(&self) -> Duration {
         let timeout = self.plan.config.client_timeout;
         self.latency.map_or(timeout, |latency| {
-            (latency * PATIENCE_FACTOR).max(PATIENCE_MIN).min(timeout)
+            (latency * WAVE_TIMEOUT_FACTOR).max(WAVE_TIMEOUT_MIN).min(timeout)
         })
     }
 }

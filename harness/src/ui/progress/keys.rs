@@ -45,7 +45,7 @@ impl Key {
     }
 }
 
-/// Interval at which the reader checks whether the receiver still exists.
+/// The reader checks at this interval whether the receiver still exists.
 const POLL_MS: u16 = 200;
 
 /// Reads keys until the receiver is dropped. The terminal must deliver single key presses.

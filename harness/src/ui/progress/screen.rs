@@ -10,7 +10,7 @@ use std::time::Duration;
 
 const BAR_WIDTH: usize = 48;
 const LABEL_WIDTH: usize = 8;
-/// Time after which the display names the object that the checker is searching.
+/// After this time, the display names the object that the checker is searching.
 const HARD_OBJECT_MIN: Duration = Duration::from_secs(1);
 
 /// Data of the display at one moment.

@@ -1,4 +1,4 @@
-"""A client program for that server. Arguments: a bug or nothing."""
+"""A client program for server.py. Optional argument: a bug."""
 import json, sys, http.client
 bug = sys.argv[1]
 print("the client is here", file=sys.stderr, flush=True)

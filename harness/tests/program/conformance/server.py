@@ -1,4 +1,4 @@
-"""Registers over HTTP on one node, kept in a file. Arguments: address, a bug or nothing, folder."""
+"""Registers over HTTP on one node, kept in a file. Arguments: address, bug (may be empty), directory."""
 import json, os, signal, sys, time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 ip, bug, folder = sys.argv[1:4]
@@ -44,7 +44,7 @@ class Handler(BaseHTTPRequestHandler):
         self.answer(200 if done or bug == "agrees" else 409)
     def log_message(self, *arguments): pass
 
-# One request after the other: what a stopped server was asked is done before what it is asked afterwards.
+# Serve requests sequentially, so that requests sent to a paused server complete before later ones.
 class Server(HTTPServer):
     request_queue_size = 128
 Server((ip, 8000), Handler).serve_forever()

@@ -97,7 +97,7 @@ fn a_wrong_port_is_reported_with_the_correct_one() {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_wrong_path_and_a_wrong_method_are_reported_with_the_answer() {
+fn a_wrong_path_and_a_wrong_method_are_reported_with_the_response() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     // The server responds to an unknown method with a status that no rule matches.
@@ -267,7 +267,7 @@ fn all_missing_rules_are_listed_at_once() {
     );
 }
 
-/// Three nodes that wait for each other, the second of which exits.
+/// Three nodes that wait for each other. The second exits.
 const ONE_EXITS: &str = r#"name = "one-exits"
 description = "one node exits at the start"
 [node]
@@ -431,8 +431,8 @@ fn a_server_that_loses_data_ignores_sigterm_or_exits_is_reported() {
 fn isolated_nodes_and_clients_that_use_another_node_are_reported() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let loners = doctor(&place, &descriptor(&place, ""), &["--node-count", "2"]);
-    let text = out(&loners);
+    let isolated_nodes = doctor(&place, &descriptor(&place, ""), &["--node-count", "2"]);
+    let text = out(&isolated_nodes);
     let words = "✕ cas-register read through n2: expected 3, was null";
     assert!(
         text.contains(words) && text.contains("hint      this node lacks an update made through another one"),
@@ -457,7 +457,7 @@ const CLIENT: &str = include_str!("client.py");
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn a_wrong_client_program_is_reported_with_its_answer() {
+fn a_wrong_client_program_is_reported_with_its_response() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
     let client = place.write("client.py", CLIENT);

@@ -1,8 +1,8 @@
 //! Delays, disks and clocks on other machines.
 
 use super::lab::Lab;
-use super::tested;
-use crate::place::{err, nothing_is_wrong};
+use super::run_test;
+use crate::place::{err, assert_valid_history};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fs;
@@ -60,11 +60,11 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
         packets(json!([["n1", "n3"], ["n3", "n2"]]), delay(10)),
         packets(json!([["n3", "n2"]]), json!({"does": "duplicate", "percent": 50})),
     ]);
-    let results = tested(
+    let results = run_test(
         &lab,
         &format!("{} --time-limit 5 --rate 100", schedule(&lab, &faults)),
     );
-    nothing_is_wrong(&results, &["propose", "read"]);
+    assert_valid_history(&results, &["propose", "read"]);
     for (id, node, delay_ms) in [(1, "n1", 120.0), (2, "n2", 150.0)] {
         let latencies = latencies(&lab, node, fault(&results, id));
         let are_late = latencies.iter().all(|latency| *latency >= delay_ms);
@@ -77,7 +77,7 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
 
 #[test]
 #[ignore = "needs namespaces, FUSE, faketime, root, sshd, ip, nft, luck"]
-fn disks_fail_and_clocks_are_wrong_for_the_nodes_alone() {
+fn disk_and_clock_faults_affect_only_the_nodes() {
     require(&[NAMESPACES, FUSE, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let faults = json!([
@@ -87,11 +87,11 @@ fn disks_fail_and_clocks_are_wrong_for_the_nodes_alone() {
         {"end_ms": 300, "when": {"directory-change": {"node": "n3", "held": true}}, "patience_ms": 7000,
          "fault": {"kind": "kill", "nodes": ["n3"], "power": true}},
     ]);
-    let results = tested(
+    let results = run_test(
         &lab,
         &format!("{} --time-limit 8 --rate 500", schedule(&lab, &faults)),
     );
-    nothing_is_wrong(&results, &["propose", "read"]);
+    assert_valid_history(&results, &["propose", "read"]);
     let clock = evidence(&results, 1);
     assert!(
         clock.contains("n1: clock +359") || clock.contains("n1: clock +360"),
@@ -104,14 +104,14 @@ fn disks_fail_and_clocks_are_wrong_for_the_nodes_alone() {
 
     // Plain kills cannot reveal this bug, because the kernel keeps the written data.
     let bug = "--bug answer-before-durable --nemesis kill:all,disk:slow --time-limit 15 --recovery-time 1 --fail-fast";
-    let is_found = |seed| tested(&lab, &format!("{bug} --seed {seed}"))["reason"]["kind"] == "violation";
+    let is_found = |seed| run_test(&lab, &format!("{bug} --seed {seed}"))["reason"]["kind"] == "violation";
     assert!((1..=8).any(is_found));
     assert_eq!(lab.left(), Vec::<String>::new());
 }
 
 #[test]
 #[ignore = "needs namespaces, faketime, root, sshd, ip, nft, etcd"]
-fn faults_that_hosts_do_not_have_are_refused_before_the_run() {
+fn faults_unsupported_on_hosts_are_refused_before_the_run() {
     require(&[NAMESPACES, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES, ETCD]);
     let lab = Lab::new(1);
     let waits = json!([{
@@ -129,9 +129,9 @@ fn faults_that_hosts_do_not_have_are_refused_before_the_run() {
             .harness(&format!("test {options} --hosts hosts.toml --yes"))
             .output()
             .unwrap();
-        let told = err(&refused);
-        assert!(told.contains(expected), "{options}: {told}");
-        assert!(!lab.path("store").exists(), "{options}: {told}");
+        let output_text = err(&refused);
+        assert!(output_text.contains(expected), "{options}: {output_text}");
+        assert!(!lab.path("store").exists(), "{options}: {output_text}");
     }
     assert_eq!(lab.left(), Vec::<String>::new());
 }

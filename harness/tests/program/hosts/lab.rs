@@ -265,7 +265,7 @@ impl Lab {
     }
 
     /// Waits until nothing is left on the hosts. Panics after the promised ten seconds.
-    pub fn is_healed(&self) {
+    pub fn wait_until_healed(&self) {
         let since = Instant::now();
         while !self.left().is_empty() {
             assert!(since.elapsed() < Duration::from_secs(10), "{:#?}", self.left());

@@ -1,4 +1,4 @@
-"""A server with every object that a workload can be about, in memory, on one node; and one way each to be wrong.
+"""An in-memory, single-node server with the objects of every workload, and an optional bug for each.
 
     python3 server.py ADDRESS [BUG]
 
@@ -24,7 +24,7 @@ class Empty(Exception):
 
 
 def turn(what, every):
-    """Whether it is the turn of a bug: every so often."""
+    """Whether the bug triggers now. It triggers periodically."""
     COUNT[what] += 1
     return COUNT[what] % every == 0
 
@@ -39,7 +39,7 @@ def put(elements, element):
 
 
 def shown(elements):
-    """What a read tells: all, or what there was before the last change."""
+    """The result of a read: the current state, or the state before the last change."""
     is_stale = turn("reads", 20) and BUG == "stale"
     return elements[:-1] if is_stale and elements else list(elements)
 

@@ -38,7 +38,7 @@ const EXTRA_FOR_FEW_VALUES: (usize, u32) = (20, 5);
 /// The kinds of wrong responses (`None` for a correct history), with their name suffixes.
 const MISTAKES: [(Option<Mistake>, &str); 4] = [
     (None, ""),
-    (Some(Mistake::OldAnswer), "-wrong"),
+    (Some(Mistake::StaleResponse), "-wrong"),
     (Some(Mistake::SecondWinner), "-wrong-cas"),
     (Some(Mistake::SecondEffect), "-wrong-twice"),
 ];

@@ -17,7 +17,7 @@ pub struct Document {
     pub failures: Vec<Failure>,
 }
 
-/// A case whose process crashed or reached the process memory limit.
+/// The process of a case crashed or reached the process memory limit.
 #[derive(Clone, Debug, Serialize)]
 pub struct Failure {
     pub name: String,

@@ -72,7 +72,7 @@ enum Fate {
     /// The call takes effect and gets a response.
     Answered,
     /// The call takes effect, but the response is lost.
-    AnswerLost,
+    ResponseLost,
     /// The call takes effect after the client gave up.
     Late,
     /// The call never takes effect.
@@ -99,12 +99,12 @@ pub struct Events {
     late: Vec<Call>,
     /// Number of events so far.
     emitted: u64,
-    wrong: WrongAnswer,
+    wrong: WrongResponse,
 }
 
 /// Progress towards the wrong response.
 #[derive(Debug)]
-enum WrongAnswer {
+enum WrongResponse {
     /// No wrong response is planned, or it was already generated.
     None,
     /// A wrong response is planned for later.
@@ -125,8 +125,8 @@ impl Events {
             late: Vec::with_capacity(plan.processes),
             emitted: 0,
             wrong: match plan.wrong {
-                Some(_) => WrongAnswer::Waiting,
-                None => WrongAnswer::None,
+                Some(_) => WrongResponse::Waiting,
+                None => WrongResponse::None,
             },
         }
     }
@@ -137,10 +137,10 @@ impl Events {
         let (numerator, denominator) = match self.plan.wrong {
             // Otherwise, other writes would usually replace the client's value first.
             Some(Mistake::SecondWinner | Mistake::SecondEffect) => (15, 16),
-            Some(Mistake::OldAnswer) | None => (1, 4),
+            Some(Mistake::StaleResponse) | None => (1, 4),
         };
         match self.wrong {
-            WrongAnswer::Step { client, .. } if self.random.random_ratio(numerator, denominator) => client,
+            WrongResponse::Step { client, .. } if self.random.random_ratio(numerator, denominator) => client,
             _ => self.random.random_range(0..self.plan.processes),
         }
     }
@@ -158,8 +158,8 @@ impl Events {
     /// Chooses the next call of an idle client.
     fn next_call(&mut self, client: usize) -> PendingCall {
         let late_event = self.plan.events * LATE_PERCENT / 100;
-        if matches!(self.wrong, WrongAnswer::Waiting) && self.emitted >= late_event {
-            self.wrong = WrongAnswer::Step {
+        if matches!(self.wrong, WrongResponse::Waiting) && self.emitted >= late_event {
+            self.wrong = WrongResponse::Step {
                 client,
                 step: 0,
                 last: Value::Null,
@@ -171,7 +171,7 @@ impl Events {
         let fate = match self.random.random_range(0..100) < self.plan.unknown_percent {
             false => Fate::Answered,
             true => match self.random.random_range(0..3) {
-                0 => Fate::AnswerLost,
+                0 => Fate::ResponseLost,
                 1 => Fate::Late,
                 _ => Fate::Lost,
             },
@@ -186,7 +186,7 @@ impl Events {
     /// The next step towards the wrong response, if this client was chosen to get it.
     fn next_wrong_step(&mut self, client: usize) -> Option<PendingCall> {
         let mistake = self.plan.wrong?;
-        let WrongAnswer::Step {
+        let WrongResponse::Step {
             client: chosen,
             step,
             last,
@@ -209,10 +209,10 @@ impl Events {
             }
             WrongStep::Unanswered(call) => {
                 *step += 1;
-                (call, Fate::AnswerLost, None)
+                (call, Fate::ResponseLost, None)
             }
             WrongStep::Answer(call, answer) => {
-                self.wrong = WrongAnswer::None;
+                self.wrong = WrongResponse::None;
                 (call, Fate::Answered, Some(Some(answer)))
             }
             WrongStep::Restart => return None,
@@ -248,7 +248,7 @@ impl Events {
             return event;
         }
         let answer = answer.flatten();
-        if let WrongAnswer::Step {
+        if let WrongResponse::Step {
             client: chosen, last, ..
         } = &mut self.wrong
             && *chosen == client
@@ -285,7 +285,7 @@ impl Iterator for Events {
                 }
                 None => continue,
                 Some(mut pending) => {
-                    let takes_effect = matches!(pending.fate, Fate::Answered | Fate::AnswerLost);
+                    let takes_effect = matches!(pending.fate, Fate::Answered | Fate::ResponseLost);
                     if takes_effect && pending.answer.is_none() {
                         pending.answer = Some(self.objects.apply(&pending.call));
                         self.pending[client] = Some(pending);

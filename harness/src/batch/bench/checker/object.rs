@@ -178,7 +178,7 @@ impl Objects {
     /// previous step.
     pub fn wrong_step(&mut self, mistake: Mistake, step: u32, last: &Value) -> WrongStep {
         match mistake {
-            Mistake::OldAnswer => self.old_answer(step, last),
+            Mistake::StaleResponse => self.stale_response(step, last),
             Mistake::SecondWinner => self.second_winner(step, last),
             Mistake::SecondEffect => self.second_effect(step, last),
         }
@@ -190,7 +190,7 @@ impl Objects {
     /// - a register has a value that one client wrote once, and overwrote before it read;
     /// - a queue returns an element for the second time;
     /// - a set lacks an element that was added and never removed.
-    fn old_answer(&mut self, step: u32, last: &Value) -> WrongStep {
+    fn stale_response(&mut self, step: u32, last: &Value) -> WrongStep {
         let reserved = if self.few_values { RESERVED } else { 0 };
         match (self.kind, step) {
             (Kind::Decree, 0) => WrongStep::Prepare(call("propose", json!(self.new_value()))),
@@ -259,7 +259,7 @@ fn call(f: &'static str, argument: Value) -> Call {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mistake {
     /// A stale response, which matches only an earlier state.
-    OldAnswer,
+    StaleResponse,
     /// Two compare-and-sets replace the same value. Only for registers with few values.
     SecondWinner,
     /// A write of unknown outcome takes effect twice. Only for registers with few values.
@@ -270,7 +270,7 @@ pub enum Mistake {
 pub enum WrongStep {
     /// A call with a correct response.
     Prepare(Call),
-    /// A call that takes effect, but whose response is lost.
+    /// The call takes effect, but its response is lost.
     Unanswered(Call),
     Answer(Call, Value),
     /// The previous step did not return the required result; start again at step 0.

@@ -89,7 +89,7 @@ fn the_parts_of_a_campaign_are_disjoint_and_complete_and_each_tests_all_combinat
 }
 
 #[test]
-fn a_campaign_continues_with_the_runs_that_it_lacks() {
+fn a_campaign_resumes_with_its_unfinished_runs() {
     let mut campaign = campaign();
     for index in [0, 1, 3, 4] {
         let run = run(&campaign, index, Outcome::Valid, &[]);

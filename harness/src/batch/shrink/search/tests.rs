@@ -16,7 +16,7 @@ struct Bug<F> {
     jobs: u32,
     runs: u32,
     runs_max: u32,
-    /// The time at which failing runs fail; `None` if they give no hints.
+    /// The time of the failure in failing runs; `None` if they give no hints.
     fails_at_ms: Option<u64>,
     hints: Hints,
 }
@@ -189,7 +189,7 @@ async fn the_smallest_case_so_far_remains_when_the_budget_ends() {
 }
 
 #[tokio::test]
-async fn a_failure_that_does_not_come_back_is_not_shrunk() {
+async fn an_unreproducible_failure_is_not_shrunk() {
     let mut bug = Bug::new(1, |_: &Case| 0.0);
     assert_eq!(bug.shrink().await, None);
     assert_eq!(bug.runs, ORIGINAL_RUNS_MAX);
@@ -212,7 +212,7 @@ async fn a_case_that_cannot_be_run_is_rejected_but_an_original_is_an_error() {
 }
 
 #[tokio::test]
-async fn what_comes_after_the_violation_goes_first() {
+async fn the_time_after_the_violation_is_removed_first() {
     let mut bug = Bug::new(1, |case: &Case| certain(kills_during_partition(case)));
     bug.fails_at_ms = Some(450);
     bug.runs_max = 10;
@@ -221,7 +221,7 @@ async fn what_comes_after_the_violation_goes_first() {
 }
 
 #[tokio::test]
-async fn time_without_faults_goes_at_once() {
+async fn time_without_faults_is_removed_immediately() {
     let faults = r#"
         {"start_ms": 200, "end_ms": 300, "fault": {"kind": "pause", "nodes": ["n4"]}},
         {"start_ms": 8000, "end_ms": 8500, "fault": {"kind": "partition", "shape": "one",

@@ -11,7 +11,7 @@ pub fn operations(nodes: &Conversion, workload: Option<&str>) -> Option<Operatio
     // An image named "paxos" is not this project's Paxos.
     let system = BUILT_IN
         .iter()
-        .filter(|system| !OUR_OWN.contains(&system.name))
+        .filter(|system| !PROJECT_SYSTEMS.contains(&system.name))
         .find(is_in_image)?;
     let keys: toml::Table = system.descriptor.parse().ok()?;
     let tables = tables(system.descriptor);
@@ -56,8 +56,8 @@ pub fn operations(nodes: &Conversion, workload: Option<&str>) -> Option<Operatio
     })
 }
 
-/// The systems whose servers are part of this project.
-const OUR_OWN: [&str; 4] = ["paxos", "minidb", "openraft", "omnipaxos"];
+/// The systems that this project implements itself.
+const PROJECT_SYSTEMS: [&str; 4] = ["paxos", "minidb", "openraft", "omnipaxos"];
 
 /// Splits a descriptor into its tables, each without the trailing comments that belong to the next table.
 fn tables(descriptor: &str) -> Vec<String> {

@@ -93,7 +93,7 @@ fn example(guess: Option<&Guess>, workload: &str, nodes: &Conversion) -> Result<
         .map(|guess| database(guess, nodes));
     let database = database.map_or(String::new(), |database| format!("{database}\n"));
     let text =
-        format!("What is left to write: the operations of the clients.\n{hint}\n\n{database}{functions}");
+        format!("Still to be written: the operations of the clients.\n{hint}\n\n{database}{functions}");
     let comment = |line: &str| format!("# {line}").trim_end().to_owned() + "\n";
     Ok(Operations {
         sections: ClientSections {

@@ -12,11 +12,11 @@ use results::browse::runs;
 use results::text::visible;
 
 /// Number of campaigns above the list of runs.
-const BESIDE_RUNS_MAX: usize = 3;
+const RECENT_CAMPAIGNS_MAX: usize = 3;
 
 /// The newest campaigns, for the list of runs.
-pub fn beside_runs(state: &AppState) -> Vec<Campaign> {
-    page::newest(state.store.root(), None, BESIDE_RUNS_MAX)
+pub fn recent_campaigns(state: &AppState) -> Vec<Campaign> {
+    page::newest(state.store.root(), None, RECENT_CAMPAIGNS_MAX)
 }
 
 pub async fn show_list(State(state): State<AppState>) -> Response {

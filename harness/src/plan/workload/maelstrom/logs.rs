@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 const OPEN_LOGS: u64 = 4;
-/// Number of operations after which a new log replaces the oldest open one.
+/// A new log replaces the oldest open log after this many operations.
 const OPS_PER_LOG: u64 = 64;
 /// Number of logs in an assignment: the open logs and the most recently closed ones.
 const ASSIGNED_LOGS: u64 = 12;

@@ -1,6 +1,6 @@
 //! Events over a connection that a dedicated task reads: RESP replies and PostgreSQL notifications.
 
-use super::{Ended, Reader, pass_on};
+use super::{Ended, Reader, send_to_reader};
 use descriptor::{Received, ReceivedEvent, SubscriptionRecipe};
 use protocols::resp;
 use protocols::sql::{Listener, SqlError};
@@ -14,7 +14,7 @@ use tokio::time::timeout;
 pub struct ConnectionStream(Reader<Received>);
 
 impl ConnectionStream {
-    /// Sends a RESP command, whose replies are the messages.
+    /// Sends a RESP command. Its replies are the messages.
     pub async fn open_resp(
         recipe: Arc<SubscriptionRecipe>,
         address: String,
@@ -34,14 +34,14 @@ impl ConnectionStream {
                     Ok(reply) => recipe.interpret_reply(&reply).map_err(Into::into),
                     Err(error) => Err(error.into()),
                 };
-                if !pass_on(&messages, message).await {
+                if !send_to_reader(&messages, message).await {
                     break;
                 }
             }
         })))
     }
 
-    /// Executes SQL statements, whose rows and notifications are the messages.
+    /// Executes SQL statements. Their rows and notifications are the messages.
     pub async fn open_sql(
         recipe: Arc<SubscriptionRecipe>,
         url: &str,
@@ -58,7 +58,7 @@ impl ConnectionStream {
                 let message = recipe
                     .interpret_document(&Value::from(result.rows))
                     .map_err(Into::into);
-                if !pass_on(&messages, message).await {
+                if !send_to_reader(&messages, message).await {
                     return;
                 }
             }
@@ -67,7 +67,7 @@ impl ConnectionStream {
                     Ok(text) => recipe.interpret(text.as_bytes()).map_err(Into::into),
                     Err(error) => Err(error.into()),
                 };
-                if !pass_on(&messages, message).await {
+                if !send_to_reader(&messages, message).await {
                     break;
                 }
             }

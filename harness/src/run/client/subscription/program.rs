@@ -1,9 +1,9 @@
 //! Events from a client program, one per line. Each subscription runs a separate program, which is killed at
 //! the end, so that programs need not read and write at the same time.
 
-use super::{Ended, Reader, pass_on};
+use super::{Ended, Reader, send_to_reader};
 use crate::run::client::program::{ClientProgram, excerpt};
-use crate::run::client::switch::ClientSwitch;
+use crate::run::client::fault_control::FaultControl;
 use cluster::process::Program;
 use descriptor::ReceivedEvent;
 use history::WatchEventKind;
@@ -14,8 +14,8 @@ use std::sync::Arc;
 
 /// Starts the program of client `number`.
 pub async fn start(program: &ClientProgram, number: u64, node: &str, ip: &str) -> Result<Program, Ended> {
-    let switch = ClientSwitch::new(number, Arc::clone(&program.spec.recorder));
-    let mut connection = program.clone().connection(node, ip, switch);
+    let fault_control = FaultControl::new(number, Arc::clone(&program.spec.recorder));
+    let mut connection = program.clone().connection(node, ip, fault_control);
     let opened = connection.open().await;
     // Nothing was sent to the node.
     opened.map_err(|error| Ended::refused(visible(&format!("{error:#}"), 300)))?;
@@ -26,7 +26,7 @@ pub async fn start(program: &ClientProgram, number: u64, node: &str, ip: &str) -
 pub struct ProgramStream {
     lines: Reader<Vec<u8>>,
     /// The events of the current message, until its last event arrives.
-    together: Vec<ReceivedEvent>,
+    pending_events: Vec<ReceivedEvent>,
 }
 
 /// A line of the program: an event, or the end of the subscription.
@@ -69,13 +69,13 @@ impl ProgramStream {
         let lines = Reader::spawn(|lines| async move {
             loop {
                 let line = program.read_line().await.map_err(Into::into);
-                if !pass_on(&lines, line).await {
+                if !send_to_reader(&lines, line).await {
                     break;
                 }
             }
         });
-        let together = Vec::new();
-        Ok(ProgramStream { lines, together })
+        let pending_events = Vec::new();
+        Ok(ProgramStream { lines, pending_events })
     }
 
     pub async fn next(&mut self) -> Result<Vec<ReceivedEvent>, Ended> {
@@ -86,9 +86,9 @@ impl ProgramStream {
                 None => return Err(Ended::broken("the client program ended")),
             };
             let (event, has_more) = parse(&line)?;
-            self.together.push(event);
+            self.pending_events.push(event);
             if !has_more {
-                return Ok(std::mem::take(&mut self.together));
+                return Ok(std::mem::take(&mut self.pending_events));
             }
         }
     }

@@ -57,7 +57,7 @@ fn the_checker_finds_the_planned_verdict() {
 }
 
 #[test]
-fn only_a_late_answer_is_wrong() {
+fn only_a_response_near_the_end_is_wrong() {
     let cases = all(2000, 1);
     for case in cases
         .iter()

@@ -54,7 +54,7 @@ fn test(answers: &str, otherwise: &str) -> (Option<i32>, Value) {
                    --ops-per-key 1000 --progress none";
     let mut arguments = vec!["test", "-w", "lin-kv", "--bin", &node];
     arguments.extend(options.split_whitespace());
-    place.tested(&arguments)
+    place.run_test(&arguments)
 }
 
 #[test]
@@ -73,7 +73,7 @@ fn a_node_that_dies_halfway_is_not_valid() {
 
 #[test]
 #[ignore = "needs Python"]
-fn final_reads_without_an_answer_are_repeated() {
+fn final_reads_without_a_response_are_retried() {
     require(&[PYTHON]);
     for otherwise in [IS_SILENT, REFUSES] {
         let (_, results) = test("request % 7", otherwise);

@@ -1,6 +1,6 @@
 //! How a node handles its clients, including slow ones, and how it shuts down.
 
-use crate::nodes::{Cluster, Connection, STOP_MAX, proposal};
+use crate::nodes::{Cluster, Connection, STOP_TIMEOUT, proposal};
 use nix::sys::signal::Signal;
 use std::collections::BTreeMap;
 use std::io::Read;
@@ -8,7 +8,7 @@ use std::process::Output;
 use std::time::{Duration, Instant};
 
 #[test]
-fn sigterm_ends_a_node_well_and_in_time_although_connections_are_open_and_idle() {
+fn sigterm_stops_a_node_cleanly_despite_idle_connections() {
     let cluster = Cluster::of(1, &[]);
     let mut nodes = cluster.start_all();
     let mut idle: Vec<Connection> = (0..50).map(|_| cluster.connect(0).unwrap()).collect();
@@ -20,7 +20,7 @@ fn sigterm_ends_a_node_well_and_in_time_although_connections_are_open_and_idle()
 }
 
 #[test]
-fn sigterm_tells_whoever_waits_for_a_majority_what_is_certain() {
+fn sigterm_fails_pending_proposals_that_sent_no_accept() {
     let cluster = Cluster::of(3, &[]);
     let mut node = cluster.start(0);
     let mut waiting: Vec<Connection> = (0..20).map(|_| cluster.connect(0).unwrap()).collect();
@@ -35,14 +35,14 @@ fn sigterm_tells_whoever_waits_for_a_majority_what_is_certain() {
     }
     node.signal(Signal::SIGTERM);
     for connection in &mut waiting {
-        let answer = connection.answer().unwrap();
-        assert_eq!(answer.outcome(), "failed", "no accept was sent: {answer:?}");
+        let response = connection.response().unwrap();
+        assert_eq!(response.outcome(), "failed", "no accept was sent: {response:?}");
     }
-    assert_eq!(node.wait(STOP_MAX).code(), Some(0), "{}", node.stderr());
+    assert_eq!(node.wait(STOP_TIMEOUT).code(), Some(0), "{}", node.stderr());
 }
 
 #[test]
-fn clients_that_stall_hold_up_nobody() {
+fn stalled_clients_do_not_block_others() {
     let cluster = Cluster::of(3, &[]);
     let mut nodes = cluster.start_all();
     let half = [
@@ -66,7 +66,7 @@ fn clients_that_stall_hold_up_nobody() {
     // The requests above completed while the stalled clients were still connected.
     let last = stalled.last_mut().unwrap();
     last.write(&whole[whole.len() - 2..]).unwrap();
-    assert_eq!(last.answer().unwrap().value(), Some(17));
+    assert_eq!(last.response().unwrap().value(), Some(17));
     drop(stalled);
     nodes.iter_mut().for_each(crate::nodes::Node::assert_up);
 }
@@ -89,9 +89,9 @@ fn a_client_that_stalls_is_cut_off_and_its_request_has_failed() {
             while began.elapsed() < Duration::from_secs(7) && connection.write(" ").is_ok() {
                 std::thread::sleep(Duration::from_millis(100));
             }
-            let answer = connection.answer().unwrap();
-            assert_eq!((answer.status, answer.outcome().as_str()), (408, "failed"));
-            let rest = connection.answer();
+            let response = connection.response().unwrap();
+            assert_eq!((response.status, response.outcome().as_str()), (408, "failed"));
+            let rest = connection.response();
             assert!(rest.is_err(), "and the connection is closed: {rest:?}");
         });
         // A header that trickles in.
@@ -162,7 +162,7 @@ fn a_node_with_few_file_descriptors_keeps_some_for_its_log_and_its_peers() {
 }
 
 #[test]
-fn what_is_too_large_or_makes_no_sense_has_failed() {
+fn oversized_and_malformed_requests_fail() {
     let cluster = Cluster::of(1, &[]);
     let _nodes = cluster.start_all();
     let requests = [
@@ -182,36 +182,36 @@ fn what_is_too_large_or_makes_no_sense_has_failed() {
         // The node may close the connection before it has read the whole request.
         let _ = connection.write(&request);
         let shown = &request[..request.len().min(120)];
-        let answer = connection
-            .answer()
+        let response = connection
+            .response()
             .unwrap_or_else(|error| panic!("{error}: {shown}"));
-        assert!((400..500).contains(&answer.status), "{answer:?}: {shown}");
-        assert_eq!(answer.outcome(), "failed", "{shown}");
+        assert!((400..500).contains(&response.status), "{response:?}: {shown}");
+        assert_eq!(response.outcome(), "failed", "{shown}");
     }
     assert_eq!(cluster.read(0, "1").value(), None, "and nothing was changed");
 }
 
-fn said(output: &Output) -> String {
+fn stderr_text(output: &Output) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
 #[test]
-fn an_unknown_bug_is_refused_with_the_nearest_and_a_known_one_is_said_at_start() {
+fn an_unknown_bug_gets_a_suggestion_and_a_planted_bug_is_logged_at_start() {
     let cluster = Cluster::of(1, &[]);
     let mut command = cluster.command(0);
     let output = command.args(["--bug", "decide-on-minorty"]).output().unwrap();
     assert_eq!(output.status.code(), Some(254));
     assert!(
-        said(&output).contains("did you mean `decide-on-minority`?"),
+        stderr_text(&output).contains("did you mean `decide-on-minority`?"),
         "{}",
-        said(&output)
+        stderr_text(&output)
     );
     let output = cluster.command(0).args(["--bug", "nonsense"]).output().unwrap();
     assert_eq!(output.status.code(), Some(254));
     assert!(
-        said(&output).contains("unknown bug `nonsense`"),
+        stderr_text(&output).contains("unknown bug `nonsense`"),
         "{}",
-        said(&output)
+        stderr_text(&output)
     );
     assert!(!cluster.data(0).exists(), "nothing was begun");
     let cluster = Cluster::of(1, &["--bug", "read-local-state"]);
@@ -280,7 +280,7 @@ fn samples(text: &str) -> BTreeMap<String, f64> {
 }
 
 #[test]
-fn metrics_are_what_prometheus_reads_and_its_counters_grow() {
+fn metrics_are_in_prometheus_format_and_counters_grow() {
     let cluster = Cluster::of(1, &[]);
     let _nodes = cluster.start_all();
     let before = samples(&cluster.get(0, "/metrics").body);

@@ -11,7 +11,7 @@ use std::path::PathBuf;
 use std::process::{Child, ChildStderr, Stdio};
 use std::time::Duration;
 
-/// A run whose nodes keep running, and its output about them.
+/// A run that left its nodes running, and its output about them.
 struct DetachedRun {
     child: Child,
     /// A file instead of a pipe, which long results would fill while the test still waits for stderr.

@@ -1,7 +1,7 @@
 //! Responses that violate a protocol or are ambiguous: each leaves one outcome unknown, and the run still
 //! reaches a verdict.
 
-use crate::place::{Place, nothing_is_wrong};
+use crate::place::{Place, assert_valid_history};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, require};
 
@@ -120,7 +120,7 @@ fn test(odd: &str, server: &str, functions: &str) -> (Option<i32>, Value) {
     let options = "--node-count 1 --nemesis none --rate 300 --op-limit 600 --client-timeout 2s --recovery-time 1 \
                    --seed 5 --progress none";
     let arguments = ["test", &system].into_iter().chain(options.split(' '));
-    place.tested(&arguments.collect::<Vec<_>>())
+    place.run_test(&arguments.collect::<Vec<_>>())
 }
 
 fn over_http(odd: &str, workload: &str, update: &str) -> (Option<i32>, Value) {
@@ -137,7 +137,7 @@ fn has_error(results: &Value, words: &str) -> bool {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn one_odd_answer_does_not_hide_lost_elements() {
+fn one_malformed_response_does_not_hide_lost_elements() {
     require(&[NAMESPACES, PYTHON]);
     let (code, results) = over_http("busy", "set", "add");
     assert_eq!(code, Some(1), "{results}");
@@ -149,7 +149,7 @@ fn one_odd_answer_does_not_hide_lost_elements() {
 }
 
 /// Tests a server that sends extra responses, which the results must mention.
-fn expect_with_extra_answers(odd: &str, is_invalid: bool) {
+fn expect_with_extra_responses(odd: &str, is_invalid: bool) {
     let (code, results) = over_http(odd, "register", "write");
     assert_eq!(code == Some(1), is_invalid, "{results}");
     let remarks = results["remarks"].to_string();
@@ -158,28 +158,28 @@ fn expect_with_extra_answers(odd: &str, is_invalid: bool) {
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn answers_behind_an_extra_one_are_no_violation() {
+fn responses_after_an_extra_response_are_no_violation() {
     require(&[NAMESPACES, PYTHON]);
-    expect_with_extra_answers("twice", false);
+    expect_with_extra_responses("twice", false);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn answers_on_a_connection_that_broke_before_its_extra_one_are_no_violation() {
+fn shifted_responses_on_a_broken_connection_are_no_violation() {
     require(&[NAMESPACES, PYTHON]);
-    expect_with_extra_answers("broken", false);
+    expect_with_extra_responses("broken", false);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn an_extra_answer_does_not_hide_a_violation_on_other_connections() {
+fn an_extra_response_does_not_hide_a_violation_on_other_connections() {
     require(&[NAMESPACES, PYTHON]);
-    expect_with_extra_answers("stale", true);
+    expect_with_extra_responses("stale", true);
 }
 
 #[test]
 #[ignore = "needs namespaces, Python"]
-fn an_answer_with_two_values_has_none() {
+fn a_response_with_a_duplicate_key_has_no_value() {
     require(&[NAMESPACES, PYTHON]);
     let (code, results) = over_http("keys", "register", "write");
     assert_eq!(code, Some(2), "{results}");
@@ -192,7 +192,7 @@ fn an_answer_with_two_values_has_none() {
 fn a_commit_that_was_rolled_back_has_no_effect() {
     require(&[NAMESPACES, PYTHON]);
     let (_, results) = test("", POSTGRES, OVER_POSTGRES);
-    nothing_is_wrong(&results, &["read", "write"]);
+    assert_valid_history(&results, &["read", "write"]);
     assert!(
         results["ops"]["by_f"]["write"]["fail"].as_u64() > Some(0),
         "{results}"

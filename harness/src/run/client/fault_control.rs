@@ -17,7 +17,7 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 /// The fault state of one client, shared between the client and the nemesis.
-pub struct ClientSwitch {
+pub struct FaultControl {
     /// The number of the client, from 0.
     pub number: u64,
     recorder: Arc<Recorder>,
@@ -54,9 +54,9 @@ impl State {
     }
 }
 
-impl ClientSwitch {
-    pub fn new(number: u64, recorder: Arc<Recorder>) -> Arc<ClientSwitch> {
-        Arc::new(ClientSwitch {
+impl FaultControl {
+    pub fn new(number: u64, recorder: Arc<Recorder>) -> Arc<FaultControl> {
+        Arc::new(FaultControl {
             number,
             recorder,
             state: watch::Sender::default(),
@@ -112,12 +112,12 @@ impl ClientSwitch {
             }
             state.program = Some(handle.clone());
         });
-        let switch = Arc::clone(self);
+        let fault_control = Arc::clone(self);
         tokio::spawn(async move {
             handle.ended().await;
-            switch.state.send_modify(|state| {
+            fault_control.state.send_modify(|state| {
                 if state.programs == number {
-                    switch.end_program(state);
+                    fault_control.end_program(state);
                 }
             });
         });
@@ -207,15 +207,15 @@ impl ClientSwitch {
 }
 
 /// The fault controls of all clients that work during the main phase.
-pub struct ClientSwitches {
-    clients: Vec<Arc<ClientSwitch>>,
+pub struct FaultControls {
+    clients: Vec<Arc<FaultControl>>,
     pub update_gate: UpdateGate,
 }
 
-impl ClientSwitches {
-    pub fn new(clients: &[Client]) -> ClientSwitches {
-        ClientSwitches {
-            clients: clients.iter().map(|client| Arc::clone(&client.switch)).collect(),
+impl FaultControls {
+    pub fn new(clients: &[Client]) -> FaultControls {
+        FaultControls {
+            clients: clients.iter().map(|client| Arc::clone(&client.fault_control)).collect(),
             update_gate: UpdateGate::default(),
         }
     }
@@ -225,14 +225,14 @@ impl ClientSwitches {
         self.clients.iter().for_each(|client| client.end_faults());
     }
 
-    fn with(&self, number: u64, change: fn(&ClientSwitch)) {
+    fn with(&self, number: u64, change: fn(&FaultControl)) {
         if let Some(client) = self.clients.iter().find(|client| client.number == number) {
             change(client);
         }
     }
 }
 
-impl ClientControl for ClientSwitches {
+impl ClientControl for FaultControls {
     fn choose(&self, clients: &ClientSet, fault: u32) -> Vec<ChosenClient> {
         let (mut running, mut stopped) = (Vec::new(), Vec::new());
         for client in &self.clients {
@@ -258,15 +258,15 @@ impl ClientControl for ClientSwitches {
     }
 
     fn pause(&self, client: u64) {
-        self.with(client, ClientSwitch::pause);
+        self.with(client, FaultControl::pause);
     }
 
     fn kill(&self, client: u64) {
-        self.with(client, ClientSwitch::kill);
+        self.with(client, FaultControl::kill);
     }
 
     fn resume(&self, client: u64) {
-        self.with(client, ClientSwitch::resume);
+        self.with(client, FaultControl::resume);
     }
 
     fn hold_updates(&self, is_held: bool) {

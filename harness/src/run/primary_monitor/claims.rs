@@ -13,7 +13,7 @@ pub struct Claims {
     /// The nodes that currently claim the role, in the order in which their claims began.
     nodes: Vec<usize>,
     /// The nodes whose last response was a claim. Currently silent nodes may repeat that claim.
-    convinced: BTreeSet<usize>,
+    last_claimed: BTreeSet<usize>,
     /// The node that took over last.
     holder: Option<usize>,
     /// The last two nodes that began to claim the role, in chronological order.
@@ -56,9 +56,9 @@ impl Claims {
     pub fn update(&mut self, node: usize, answer: Option<bool>) -> bool {
         let before = (self.nodes.len(), self.holder);
         let is_new = match answer {
-            Some(true) => self.convinced.insert(node),
+            Some(true) => self.last_claimed.insert(node),
             Some(false) => {
-                self.convinced.remove(&node);
+                self.last_claimed.remove(&node);
                 false
             }
             None => false,
@@ -70,7 +70,7 @@ impl Claims {
         }
         if is_new {
             self.holder = Some(node);
-        } else if !self.holder.is_some_and(|holder| self.convinced.contains(&holder)) {
+        } else if !self.holder.is_some_and(|holder| self.last_claimed.contains(&holder)) {
             // The holder has given up the role. It passes to the latest node that still claims it.
             self.holder = self.nodes.last().copied().or(self.holder);
         }
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn a_new_primary_counts_although_the_old_one_never_hears_of_it() {
+    fn a_new_primary_counts_although_the_old_one_keeps_its_claim() {
         assert_eq!(holders(&[(0, YES), (2, YES)]), [0, 2]);
         // A partition also separates the clients from the new primary.
         assert_eq!(holders(&[(0, YES), (2, YES), (2, None), (0, YES)]), [0, 2]);

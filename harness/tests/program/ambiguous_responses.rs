@@ -1,7 +1,7 @@
 //! Responses that leave the outcome of an operation unknown, for the client programs and descriptors of
 //! `harness init`: redirects and gateway errors.
 
-use crate::place::{GO_CACHE, HARNESS, Place, err, nothing_is_wrong, out};
+use crate::place::{GO_CACHE, HARNESS, Place, err, assert_valid_history, out};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -32,9 +32,9 @@ server.serve_forever()
 "#;
 
 /// A process that is killed at the end of its test.
-struct Ended(Child);
+struct KillOnDrop(Child);
 
-impl Drop for Ended {
+impl Drop for KillOnDrop {
     fn drop(&mut self) {
         // The process may have exited already.
         let _ = self.0.kill();
@@ -120,7 +120,7 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
         let ip = format!("127.83.1.{}", number + 1);
         let mut child = Command::new("python3");
         let child = child.arg(&server).arg(&ip).stdout(Stdio::piped()).spawn();
-        let mut child = Ended(child.unwrap());
+        let mut child = KillOnDrop(child.unwrap());
         assert_eq!(first_line(&mut child.0), "ready\n");
         assert_eq!(
             answers(program, &folder, &ip, &operations),
@@ -167,7 +167,7 @@ ThreadingHTTPServer((sys.argv[1], 7000), Handler).serve_forever()
         .unwrap();
     assert!(output.status.success(), "{}", err(&output));
     let descriptor = folder.join("system.toml").display().to_string();
-    let (_, results) = place.tested(&[
+    let (_, results) = place.run_test(&[
         "test",
         &descriptor,
         "--node-count",
@@ -179,7 +179,7 @@ ThreadingHTTPServer((sys.argv[1], 7000), Handler).serve_forever()
         "--op-limit",
         "300",
     ]);
-    nothing_is_wrong(&results, &["read", "write"]);
+    assert_valid_history(&results, &["read", "write"]);
     assert!(
         results["ops"]["by_f"]["write"]["info"].as_u64() > Some(0),
         "{results}"

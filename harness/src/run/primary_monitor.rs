@@ -49,7 +49,7 @@ pub fn start(
     observer.record(&Claims::default());
     let task = tokio::spawn(async move {
         let nodes = 0..observer.cluster.nodes().len();
-        join_all(nodes.map(|index| observer.ask_repeatedly(index))).await;
+        join_all(nodes.map(|index| observer.poll_node(index))).await;
     });
     (task, claims)
 }
@@ -88,7 +88,7 @@ struct Observer {
 }
 
 impl Observer {
-    async fn ask_repeatedly(&self, index: usize) {
+    async fn poll_node(&self, index: usize) {
         let node = &self.cluster.nodes()[index];
         loop {
             let answer = self.cluster.ask_if_primary(node).await;
@@ -123,13 +123,13 @@ impl Observer {
         }
         match self.starts_programs {
             true => PAUSE_BETWEEN_PROGRAMS,
-            false if self.may_be_moving() => PAUSE_DURING_FAILOVER,
+            false if self.may_be_failing_over() => PAUSE_DURING_FAILOVER,
             false => PAUSE,
         }
     }
 
     /// Whether another node may take over at any moment.
-    fn may_be_moving(&self) -> bool {
+    fn may_be_failing_over(&self) -> bool {
         let primary = match self.claims.borrow().nodes() {
             [primary] => *primary,
             _ => return true,

@@ -37,7 +37,7 @@ pub struct Session {
     pub pause: Duration,
 }
 
-pub struct Habits {
+pub struct SubscriberPlan {
     rng: ChaCha8Rng,
     nodes: usize,
     node: usize,
@@ -47,10 +47,10 @@ pub struct Habits {
     position: Option<(Option<u64>, u64)>,
 }
 
-impl Habits {
+impl SubscriberPlan {
     /// The plan of the subscriber with this index, for this number of nodes.
-    pub fn new(seed: u64, index: usize, nodes: usize) -> Habits {
-        Habits {
+    pub fn new(seed: u64, index: usize, nodes: usize) -> SubscriberPlan {
+        SubscriberPlan {
             rng: stream(seed, STREAM + index as u64),
             nodes,
             node: index % nodes,
@@ -142,9 +142,9 @@ mod tests {
 
     #[test]
     fn subscribers_begin_in_the_past_now_and_in_the_future() {
-        let mut habits = Habits::new(5, 1, 3);
+        let mut subscriber_plan = SubscriberPlan::new(5, 1, 3);
         let sessions: Vec<Session> = (0..400)
-            .filter_map(|_| habits.next_session(&revisions(), true, true))
+            .filter_map(|_| subscriber_plan.next_session(&revisions(), true, true))
             .collect();
         let count = |is: fn(&Session) -> bool| sessions.iter().filter(|session| is(session)).count();
         for count in [
@@ -162,11 +162,11 @@ mod tests {
     }
 
     #[test]
-    fn a_subscriber_often_goes_on_after_the_last_event() {
-        let mut habits = Habits::new(5, 0, 3);
+    fn a_subscriber_often_resumes_after_the_last_event() {
+        let mut subscriber_plan = SubscriberPlan::new(5, 0, 3);
         let goes_on = (0..100).filter(|_| {
-            habits.has_seen(Some(3), 41);
-            let session = habits.next_session(&revisions(), true, true).unwrap();
+            subscriber_plan.has_seen(Some(3), 41);
+            let session = subscriber_plan.next_session(&revisions(), true, true).unwrap();
             (session.key, session.from) == (Some(3), 42)
         });
         assert!(goes_on.count() > 30);
@@ -174,8 +174,8 @@ mod tests {
 
     #[test]
     fn nobody_subscribes_before_the_first_change() {
-        let mut habits = Habits::new(5, 0, 3);
-        assert_eq!(habits.next_session(&Revisions::default(), true, true), None);
-        assert_eq!(habits.next_session(&revisions(), false, false), None);
+        let mut subscriber_plan = SubscriberPlan::new(5, 0, 3);
+        assert_eq!(subscriber_plan.next_session(&Revisions::default(), true, true), None);
+        assert_eq!(subscriber_plan.next_session(&revisions(), false, false), None);
     }
 }

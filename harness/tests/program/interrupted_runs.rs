@@ -122,7 +122,7 @@ fn on_a_small_disk(place: &Place, size: &str, script: &str) -> Output {
 
 #[test]
 #[ignore = "needs namespaces"]
-fn a_full_disk_ends_a_run_with_a_verdict_on_its_beginning() {
+fn a_full_disk_ends_a_run_with_a_verdict_on_the_recorded_prefix() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let script = r#""$2" test -q --time-limit 20 --nemesis none --store "$1/store"; code=$?
