@@ -1,6 +1,6 @@
 # From source:
 #   podman build -t harness .
-# With a program that was built already, from the folder that holds it:
+# With a program that was built already, from the directory that holds it:
 #   podman build -t harness --target packaged -f Dockerfile target/release
 
 FROM docker.io/library/rust:1.95-slim AS build

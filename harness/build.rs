@@ -67,10 +67,10 @@ fn commit() -> Option<String> {
     Some(described)
 }
 
-fn git(folder: &Path, arguments: &[&str]) -> Option<String> {
+fn git(directory: &Path, arguments: &[&str]) -> Option<String> {
     let output = Command::new("git")
         .arg("-C")
-        .arg(folder)
+        .arg(directory)
         .args(arguments)
         .output()
         .ok()?;

@@ -227,8 +227,8 @@ fn main() {
             ..five
         },
     ]);
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     let options = Options {
         limits: Limits {
             time: Some(Duration::from_secs(60)),

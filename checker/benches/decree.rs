@@ -152,8 +152,8 @@ fn main() {
         .ok()
         .and_then(|text| text.parse().ok())
         .unwrap_or(1_000_000);
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     generate(&path, operations);
     let size = std::fs::metadata(&path).unwrap().len();
     println!("{operations} operations, {:.0} MB", size as f64 / 1e6);

@@ -49,8 +49,8 @@ fn history() -> String {
 }
 
 fn watches(criterion: &mut Criterion) {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("history.jsonl");
     std::fs::write(&file, history()).unwrap();
     let mut group = criterion.benchmark_group("a million events");
     group.sample_size(10);

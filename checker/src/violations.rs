@@ -138,7 +138,12 @@ fn assess<'c, 'h>(
         (operation.start_ns >= end_ns?).then(|| history.client(operation))
     };
     let objects = contradictions.len();
-    let steps = |index: usize| Some(refinement_steps(by_key.get(contradictions[index].key).len(), objects));
+    let steps = |index: usize| {
+        Some(refinement_steps(
+            by_key.get(contradictions[index].key).len(),
+            objects,
+        ))
+    };
     let assess = |index: usize, budget: &Budget| {
         let found = contradictions[index].clone();
         if !budget.is_late()

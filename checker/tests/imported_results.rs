@@ -110,7 +110,7 @@ fn other_fields_are_refused_with_their_option() {
         register | cas [6,7] -> [6,7],"applied":false | | --map applied=value --map cas.result=applied
         register | write 4 -> 4,"status":"timeout" | | --map status=none
         register | write 4 -> 4,"error":"timeout" | | --map error=none
-        register | write 4 -> 4,"key":"x" | | on another key
+        register | write 4 -> 4,"key":"x" | | on a different key
         register | write ["x",4]; read ["x",null] -> ["x",4]; read ["y",0] -> ["y",null] | | --independent yes
         queue | dequeue null -> 4,"redelivered":"yes" | | --map redelivered=none
         semaphore | permits 2; acquire {"count":2} | | --map acquire.argument=none

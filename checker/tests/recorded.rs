@@ -8,7 +8,7 @@ use checker::{Model, Verdict, check, fitting};
 use history::read_file;
 use std::path::PathBuf;
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     std::env::var_os("HARNESS_HISTORIES").map_or_else(
         || PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/history/tests/histories")),
         PathBuf::from,
@@ -17,8 +17,8 @@ fn folder() -> PathBuf {
 
 #[test]
 fn every_recorded_history_gets_its_known_verdict() {
-    let folder = folder();
-    let table = std::fs::read_to_string(folder.join("verdicts.tsv")).unwrap();
+    let directory = directory();
+    let table = std::fs::read_to_string(directory.join("verdicts.tsv")).unwrap();
     let mut checked = 0;
     let mut wrong = Vec::new();
     for line in table.lines().skip(1).filter(|line| !line.is_empty()) {
@@ -26,7 +26,7 @@ fn every_recorded_history_gets_its_known_verdict() {
             panic!("verdicts.tsv: {line:?} is not file, model, verdict");
         };
         let model = Model::from_name(model).unwrap_or_else(|| panic!("{file}: unknown model `{model}`"));
-        let history = read_file(&folder.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
+        let history = read_file(&directory.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
         let analysis = check(&history, model).unwrap_or_else(|error| panic!("{file}: {error}"));
         let expected = match verdict {
             "valid" => Verdict::Valid,

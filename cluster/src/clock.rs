@@ -27,7 +27,7 @@ use crate::error::{Context, Error, Missing};
 use crate::threads::{lock, run_blocking};
 use compatibility::Programs;
 use control::Control;
-use descriptor::{CommandLine, SharedFolder};
+use descriptor::{CommandLine, SharedDirectory};
 use history::fault::ClockEffect;
 use setting::Setting;
 use std::collections::BTreeMap;
@@ -140,12 +140,12 @@ impl Clock {
     }
 
     /// The directories to mount into a container node so that it can use this clock.
-    pub(crate) fn folders(&self) -> [SharedFolder; 2] {
+    pub(crate) fn directories(&self) -> [SharedDirectory; 2] {
         let (library, _) = self.library.moved_to(LIBRARY_IN_IMAGE);
         let control = Path::new(&self.control.file).parent().unwrap_or(Path::new("/"));
         [
-            SharedFolder::read_only(library, LIBRARY_IN_IMAGE),
-            SharedFolder::read_only(control, CONTROL_IN_IMAGE),
+            SharedDirectory::read_only(library, LIBRARY_IN_IMAGE),
+            SharedDirectory::read_only(control, CONTROL_IN_IMAGE),
         ]
     }
 

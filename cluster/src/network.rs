@@ -25,11 +25,11 @@ mod backend;
 mod capture;
 mod corruption;
 mod counters;
-pub(crate) mod userspace_path;
 mod distribution;
 mod effect;
-mod headers;
 mod endpoint;
+mod headers;
+pub(crate) mod userspace_path;
 
 mod link_rule;
 mod localhost;
@@ -56,7 +56,7 @@ pub use capture::{Capture, CaptureSummary, PacketNote};
 pub(crate) use counters::{Counters, RuleStats};
 pub use counters::{LinkCounters, RuleCounters, RuleLinkCounters, Strays, Traffic};
 pub use link_rule::{Effect, Latency, LinkRule};
-pub use messages::{Asking, NoResponse};
+pub use messages::{MaelstromClient, NoResponse};
 pub use names::{CLIENT, NODES_MAX};
 pub(crate) use queue::Link as LinkIds;
 pub use rules::RuleId;
@@ -171,9 +171,9 @@ impl Network {
 
     /// Creates a client that sends Maelstrom requests to nodes. `number` starts at 1 and must be unique.
     /// `None` unless the backend is [`Backend::Messages`].
-    pub fn asking(&self, number: u64) -> Option<Asking> {
+    pub fn maelstrom_client(&self, number: u64) -> Option<MaelstromClient> {
         self.messages()
-            .map(|messages| Asking::new(Arc::clone(messages), number))
+            .map(|messages| MaelstromClient::new(Arc::clone(messages), number))
     }
 
     /// Number of messages that nodes and Maelstrom's services have sent each other. `None` unless
@@ -442,8 +442,12 @@ impl Network {
     }
 
     fn known_endpoint(&self, name: &str) -> EndpointId {
-        self.host(name)
-            .unwrap_or_else(|| panic!("unknown endpoint {name:?}; the endpoints are {}", self.names.join(", ")))
+        self.host(name).unwrap_or_else(|| {
+            panic!(
+                "unknown endpoint {name:?}; the endpoints are {}",
+                self.names.join(", ")
+            )
+        })
     }
 }
 

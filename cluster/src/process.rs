@@ -21,7 +21,7 @@ mod tree;
 
 pub(crate) use pause::ProcessCount;
 pub use program::{LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle, ProgramSpec};
-pub(crate) use tree::{ProcessScope, ProcessId, ProcessTree};
+pub(crate) use tree::{ProcessId, ProcessScope, ProcessTree};
 
 use crate::error::Error;
 use crate::kernel;

@@ -16,6 +16,7 @@ mod dashes;
 mod doctor;
 mod export;
 mod global;
+mod help;
 mod input;
 mod layers;
 mod maelstrom;
@@ -33,7 +34,7 @@ mod values;
 pub use bench::{BenchFormat, BenchOptions, BenchSystem, DieWithParentOptions};
 pub use bench_checker::{BenchCommand, CheckerBenchFormat, CheckerBenchOptions, MeasuredCheckOptions};
 pub use campaign::{CampaignFormat, CampaignOptions};
-pub use check::CheckOptions;
+pub use check::{CheckOptions, ModelArgs};
 pub use config_schema::schema as config_schema;
 pub use dashes::with_hyphens;
 pub use doctor::DoctorOptions;
@@ -62,20 +63,20 @@ use std::ffi::OsString;
 use std::path::PathBuf;
 use std::process::ExitCode;
 
-/// Test the linearizability of distributed systems under faults
+/// Test whether a distributed system keeps its promises under faults
 #[derive(Debug, Parser)]
 #[command(name = "harness", version, max_term_width = 100, after_help = AFTER_HELP, args_override_self = true)]
 pub struct Cli {
-    /// Options of every command.
+    /// Options that every command accepts.
     #[command(flatten)]
     pub global: GlobalOptions,
-    /// The command and its own options.
+    /// The command and its options.
     #[command(subcommand)]
     pub command: Command,
 }
 
 const AFTER_HELP: &str = "\
-Exit codes: 0 valid, 1 violation found (and nothing else), 2 unknown, 254 invalid arguments,
+Exit codes: 0 valid, 1 violation found, 2 unknown, 254 invalid arguments,
 255 error without a verdict, 130 and 143 stopped.
 
 Every flag can also be set in the environment (--time-limit: HARNESS_TIME_LIMIT) or in harness.toml
@@ -88,26 +89,26 @@ Example:  harness test --nemesis partition";
 pub enum Command {
     /// Run a system under faults, check its history and write a report
     Test(Box<TestCommand>),
-    /// Check a stored run or a history file again
+    /// Check a history file, or check a stored run again
     #[command(visible_alias = "analyze")]
     Check(Box<CheckOptions>),
     /// Repeat a stored run and count how often its violation recurs
     Replay(ReplayOptions),
-    /// Find the smallest faults and load with which a stored run still fails
+    /// Reduce the faults and load of a failing run to a minimal case
     Shrink(ShrinkRunOptions),
-    /// Write the report of a stored run again
+    /// Regenerate the report of a stored run
     Report(ReportOptions),
     /// List stored runs, systems, workloads, faults, checks, bugs or scenarios
     List(ListOptions),
     /// Print the summary of a stored run
     Show(RunOptions),
-    /// Browse stored runs and the run in progress
+    /// Serve a web page with the stored runs and the run in progress
     Serve(ServeOptions),
-    /// Delete old runs, except those with a violation, or only the nodes' disks
+    /// Delete old runs, node data or container images
     Gc(GcOptions),
-    /// Fetch container images, without Docker, for --image and descriptors
+    /// Download container images, without Docker
     Pull {
-        /// Name as `docker pull` takes it, or archive of `docker save`
+        /// Image name as for `docker pull`, or an archive from `docker save`
         #[arg(required = true, value_name = "IMAGE")]
         images: Vec<String>,
     },
@@ -117,15 +118,15 @@ pub enum Command {
     Scorecard(Box<ScorecardOptions>),
     /// Measure the speed of the built-in Paxos, etcd or the checker
     Bench(Box<BenchOptions>),
-    /// Check which faults this machine supports, or how a system is plugged in
+    /// Check a descriptor, or list the faults that this machine supports
     Doctor(DoctorOptions),
-    /// Undo everything that runs with --hosts have left on machines, and end those that still run there
+    /// Remove leftover faults and processes from remote hosts
     Heal {
-        /// Machines: a file (see `harness docs hosts`), or names for ssh, separated by commas
+        /// Hosts file (see `harness docs hosts`), or comma-separated ssh destinations
         #[arg(long, value_name = "FILE|LIST", required = true)]
         hosts: String,
     },
-    /// Convert a stored run or a history file to the format of another tool
+    /// Write a bug report, or convert a history for another tool
     Export(ExportOptions),
     /// Create a descriptor and a client program, or a CI job
     Init(InitOptions),
@@ -146,7 +147,7 @@ pub enum Command {
         /// Name of the shell
         shell: clap_complete::Shell,
     },
-    /// Print the manual page, or write those of all commands
+    /// Print the man page, or write the man pages of all commands
     Man {
         /// Write harness.1 and one page per command to this directory
         #[arg(long, value_name = "DIR")]
@@ -161,10 +162,10 @@ pub enum Command {
     /// Serve a run on another machine (started by `harness test --hosts`)
     #[command(hide = true)]
     Agent {
-        /// Folder for everything that belongs to runs
+        /// Directory for the files of all runs
         #[arg(long)]
-        folder: PathBuf,
-        /// Let the node have a disk that fails and a wrong clock
+        directory: PathBuf,
+        /// Enable disk and clock faults for the node
         #[arg(long)]
         devices: bool,
     },
@@ -233,7 +234,7 @@ pub fn parse() -> Result<Parsed, ParseError> {
 /// Parses a command line that starts with the program name, with the environment and
 /// `harness.toml`.
 pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
-    let base = Cli::command();
+    let base = help::command();
     let args = maelstrom::without_bare_flag(with_hyphens(args));
     let layered =
         layers::resolve(&base, &args).map_err(|error| ParseError(with_alternative(&base, error)))?;
@@ -263,8 +264,7 @@ pub fn parse_from(args: Vec<OsString>) -> Result<Parsed, ParseError> {
     Ok(Parsed::Command(Box::new(cli)))
 }
 
-/// Parses the arguments of a command that the harness has written itself, without the environment and
-/// `harness.toml`.
+/// Parses arguments that the harness generated, ignoring the environment and `harness.toml`.
 pub fn options_of<T: Args>(arguments: &[String]) -> T {
     let command = T::augment_args(clap::Command::new("harness").no_binary_name(true));
     let matches = command.try_get_matches_from(arguments);
@@ -272,7 +272,7 @@ pub fn options_of<T: Args>(arguments: &[String]) -> T {
     options.expect("the harness writes valid arguments")
 }
 
-/// The first line of an error of clap, without its prefix.
+/// The first line of a clap error, without its prefix.
 pub fn first_line(error: &clap::Error) -> String {
     let text = error.to_string();
     let first = text.lines().next().unwrap_or_default();
@@ -287,7 +287,7 @@ fn defaults(command: &Command) -> Vec<(&'static str, String)> {
     }
 }
 
-/// Commands that other tools have, and what to use instead.
+/// Commands of other tools, each with its replacement.
 const UNSUPPORTED_COMMANDS: [(&str, &str); 2] = [("soak", CAMPAIGN), ("test-all", CAMPAIGN)];
 
 const CAMPAIGN: &str = "use harness campaign, which runs many tests over systems, workloads and faults";
@@ -323,7 +323,7 @@ mod tests {
         Cli::command().debug_assert();
     }
 
-    /// The flags in what the results advise are those of `harness test`.
+    /// Every flag that a remedy recommends is a flag of `harness test`.
     #[test]
     fn the_remedies_of_unknown_runs_exist() {
         let cli = Cli::command();

@@ -69,7 +69,7 @@ pub fn run(cli: Cli) -> ExitCode {
             Command::Scorecard(options) => scorecard::scorecard(&options),
             Command::Bench(options) => bench::bench(&options),
             Command::Heal { hosts } => heal::heal(&hosts),
-            Command::Agent { folder, devices } => Ok(exit::of_service(agent::run(&folder, devices))),
+            Command::Agent { directory, devices } => Ok(exit::of_service(agent::run(&directory, devices))),
             Command::Export(options) => export::export(&options),
             Command::Init(options) => init::init(&options),
             Command::Schema { format } => Ok(schema::schema(format)),

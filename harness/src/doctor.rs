@@ -286,7 +286,10 @@ async fn check_primary(testbed: &Testbed, report: &mut Report) {
             let evidence = Evidence::default()
                 .text("received", &reasons.join("\n"))
                 .hints(vec![hint.to_owned()]);
-            return report.fail("one of the nodes is the primary: no node claims the role", &evidence);
+            return report.fail(
+                "one of the nodes is the primary: no node claims the role",
+                &evidence,
+            );
         }
         tokio::time::sleep(PAUSE).await;
     }

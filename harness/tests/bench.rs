@@ -42,7 +42,10 @@ fn processes_of(place: &Path) -> Vec<String> {
 fn eventually(what: &str, mut condition: impl FnMut() -> bool) {
     let began = Instant::now();
     while !condition() {
-        assert!(began.elapsed() < Duration::from_secs(30), "timed out waiting for: {what}");
+        assert!(
+            began.elapsed() < Duration::from_secs(30),
+            "timed out waiting for: {what}"
+        );
         std::thread::sleep(Duration::from_millis(20));
     }
 }

@@ -12,9 +12,9 @@ const FILES: &str = concat!(
     "/../cluster/descriptor/tests/compose/files"
 );
 
-fn init(folder: &Path, arguments: &[&str]) -> Output {
+fn init(directory: &Path, arguments: &[&str]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_harness"));
-    command.arg("init").args(arguments).current_dir(folder);
+    command.arg("init").args(arguments).current_dir(directory);
     command.output().unwrap()
 }
 
@@ -24,7 +24,7 @@ fn text(bytes: &[u8]) -> String {
 
 #[test]
 fn operations_are_written_in_the_requested_language() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let file = |name: &str| format!("{FILES}/{name}.yml");
     for (name, language, words) in [
         ("redis-cluster", "resp", "[workload.register.read]\nport = 6379"),
@@ -42,22 +42,22 @@ fn operations_are_written_in_the_requested_language() {
         ("own", "http", "url = \"http://{ip}:7000/register/{key}/read\""),
     ] {
         let output = init(
-            folder.path(),
+            directory.path(),
             &["--compose", &file(name), "--lang", language, name],
         );
         assert_eq!(output.status.code(), Some(0), "{name}: {}", text(&output.stderr));
-        let descriptor = fs::read_to_string(folder.path().join(name).join("system.toml")).unwrap();
+        let descriptor = fs::read_to_string(directory.path().join(name).join("system.toml")).unwrap();
         let system = System::parse(&descriptor, name).unwrap();
         assert!(system.operations("register").unwrap().is_some(), "{descriptor}");
         assert!(descriptor.contains(words), "{descriptor}");
         assert_eq!(
-            folder.path().join(name).join("client.py").exists(),
+            directory.path().join(name).join("client.py").exists(),
             language == "python"
         );
         assert!(text(&output.stdout).contains(&format!("harness doctor ./{name}/system.toml")));
     }
     // Existing files are not overwritten.
-    let again = init(folder.path(), &["--compose", &file("etcd"), "etcd"]);
+    let again = init(directory.path(), &["--compose", &file("etcd"), "etcd"]);
     assert_eq!(again.status.code(), Some(255));
     assert!(
         text(&again.stderr).contains("system.toml exists already"),
@@ -68,8 +68,8 @@ fn operations_are_written_in_the_requested_language() {
 
 #[test]
 fn an_image_of_a_built_in_system_gets_its_operations() {
-    let folder = tempfile::tempdir().unwrap();
-    let zookeeper = folder.path().join("zookeeper.yml");
+    let directory = tempfile::tempdir().unwrap();
+    let zookeeper = directory.path().join("zookeeper.yml");
     fs::write(&zookeeper, "services:\n  zoo:\n    image: zookeeper:3.9\n").unwrap();
     for (name, words) in [
         ("etcd", "http://{ip}:2379/v3/kv/put"),
@@ -86,23 +86,23 @@ fn an_image_of_a_built_in_system_gets_its_operations() {
         } else {
             format!("{FILES}/{name}.yml")
         };
-        let output = init(folder.path(), &["--compose", &file, name]);
+        let output = init(directory.path(), &["--compose", &file, name]);
         assert_eq!(output.status.code(), Some(0), "{name}: {}", text(&output.stderr));
-        let descriptor = fs::read_to_string(folder.path().join(name).join("system.toml")).unwrap();
+        let descriptor = fs::read_to_string(directory.path().join(name).join("system.toml")).unwrap();
         let system = System::parse(&descriptor, name).unwrap();
         assert!(
             system.operations("register").unwrap().is_some() && descriptor.contains(words),
             "{descriptor}"
         );
     }
-    assert!(folder.path().join("zookeeper/zookeeper/client.py").exists());
+    assert!(directory.path().join("zookeeper/zookeeper/client.py").exists());
 }
 
 #[test]
 fn a_refused_file_exits_with_255() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let file = format!("{FILES}/refused/certificates.yml");
-    let output = init(folder.path(), &["--compose", &file, "--print"]);
+    let output = init(directory.path(), &["--compose", &file, "--print"]);
     let error = text(&output.stderr);
     assert_eq!(
         (output.status.code(), text(&output.stdout).as_str()),

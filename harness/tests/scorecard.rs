@@ -106,16 +106,16 @@ fn a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
     for directory in kept {
         assert!(Path::new(directory).join("report.html").is_file(), "{directory}");
     }
-    let folder = store.join("scorecards").join(found["id"].as_str().unwrap());
-    let stored: Value = serde_json::from_slice(&fs::read(folder.join("scorecard.json")).unwrap()).unwrap();
+    let directory = store.join("scorecards").join(found["id"].as_str().unwrap());
+    let stored: Value = serde_json::from_slice(&fs::read(directory.join("scorecard.json")).unwrap()).unwrap();
     assert_eq!(stored, found);
     assert!(
-        fs::read_to_string(folder.join("scorecard.md"))
+        fs::read_to_string(directory.join("scorecard.md"))
             .unwrap()
             .contains("| `refusals-counted` | 2/2")
     );
     assert_eq!(
-        fs::read_dir(&folder).unwrap().count(),
+        fs::read_dir(&directory).unwrap().count(),
         4,
         "two bugs and two documents"
     );

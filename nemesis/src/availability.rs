@@ -99,7 +99,7 @@ impl Selection {
         Err(Unsupported::new(fault, capabilities, reason, &remedy))
     }
 
-    /// The unavailable faults, grouped by reason: `kill and terminate (nothing would start the service again)`.
+    /// The unavailable faults, grouped by reason: `kill and terminate (there is no command to restart the service)`.
     pub fn describe_unavailable(&self) -> String {
         let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
         for (fault, reason) in &self.unavailable {

@@ -207,7 +207,10 @@ impl Task {
     /// Waits until the trigger fires or times out (`patience_ms`). Returns the evidence. If the fault will
     /// not happen, records the reason and returns `None`.
     async fn wait_for(&mut self, trigger: &Trigger) -> Option<String> {
-        let trigger_timeout = self.planned.patience_ms.map_or(TRIGGER_TIMEOUT, Duration::from_millis);
+        let trigger_timeout = self
+            .planned
+            .patience_ms
+            .map_or(TRIGGER_TIMEOUT, Duration::from_millis);
         let group = self.group.clone();
         let outcome = tokio::select! {
             biased;

@@ -33,8 +33,8 @@ fn generate(request: &str) -> (Schedule, Vec<String>) {
 
 #[test]
 fn a_seed_gives_the_same_schedule_in_every_version() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules");
-    for (name, text) in test_support::snapshot_cases(&folder) {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/schedules");
+    for (name, text) in test_support::snapshot_cases(&directory) {
         let request = text.lines().next().unwrap_or_default();
         let (schedule, nodes) = generate(request);
         let faults: Vec<String> = schedule
@@ -43,7 +43,7 @@ fn a_seed_gives_the_same_schedule_in_every_version() {
             .map(|fault| serde_json::to_string(fault).unwrap())
             .collect();
         let now = format!("{request}\n{}\n", faults.join("\n"));
-        insta::with_settings!({ snapshot_path => &folder, prepend_module_to_snapshot => false, omit_expression => true }, {
+        insta::with_settings!({ snapshot_path => &directory, prepend_module_to_snapshot => false, omit_expression => true }, {
             insta::assert_snapshot!(name.as_str(), now);
         });
         let stored = format!(

@@ -113,7 +113,16 @@ fn errors(results: &Results, lines: &mut Vec<String>) {
     for (index, row) in results.errors.iter().take(LINES_MAX).enumerate() {
         let label = if index == 0 { "errors" } else { "" };
         let error = visible(&row.error, CHARS_MAX);
-        lines.push(format!(" {label:8} {} × {error}", count(row.count)));
+        let has_twin = results
+            .errors
+            .iter()
+            .any(|other| other.error == row.error && other.kind != row.kind);
+        let outcome = if has_twin && row.kind == "info" {
+            " (outcome unknown)"
+        } else {
+            ""
+        };
+        lines.push(format!(" {label:8} {} × {error}{outcome}", count(row.count)));
     }
 }
 
@@ -166,14 +175,14 @@ fn violation(results: &Results, lines: &mut Vec<String>) {
         lines.extend([format!("   {}", line(&violation.sentence)), String::new()]);
     }
     lines.extend(violation.hidden().map(|hidden| format!("   {hidden}")));
-    for member in violation.shown() {
+    for member in violation.shown_with_failed_sources() {
         let node = member.node.as_ref();
         let time = match violation.has_times() {
             true => format!("   {}", when(member, violation)),
             false => String::new(),
         };
         lines.push(format!(
-            "   {}  client {}{}{time}   {}",
+            "   {:1}  client {}{}{time}   {}",
             member.label,
             member.client,
             node.map_or(String::new(), |node| format!(" → {}", visible(node, 20))),
@@ -365,7 +374,10 @@ pub fn call(member: &CoreRow, violation: &ViolationRow) -> String {
         _ if !member.answer_counts => "(any result)".to_owned(),
         "ok" if member.output.is_null() => visible(&violation.nothing, 20),
         "ok" => value(&member.output),
-        "fail" => "failed".to_owned(),
+        "fail" => match &member.error {
+            Some(error) => format!("failed: {}", visible(error, 140)),
+            None => "failed".to_owned(),
+        },
         _ => "?".to_owned(),
     };
     format!("{invocation} → {result}")

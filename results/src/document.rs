@@ -27,6 +27,7 @@ mod errors;
 mod logs;
 mod primary;
 mod short_partitions;
+mod sources;
 mod spans;
 mod stream;
 mod time_limit;

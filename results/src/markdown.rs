@@ -6,8 +6,10 @@
 //!
 //! Read next: [`mod@crate::annotation`] for the message beside a commit.
 
-use crate::block::{call, claim, is_headline, numbers, crash_details, when};
-use crate::document::{ChangeRow, CoreRow, Outcome, Results, STREAM_TITLES, ViolationRow, shown_changes};
+use crate::block::{call, claim, crash_details, is_headline, numbers, when};
+use crate::document::{
+    ChangeRow, CoreRow, Outcome, Results, STREAM_TITLES, StreamRow, ViolationRow, shown_changes,
+};
 use crate::text::{command, count, counted, line, verdicts, visible};
 
 /// Maximum length of a summary, in characters. GitHub limits comments to 65,536.
@@ -122,21 +124,10 @@ fn counterexample(results: &Results, violation: &ViolationRow, sections: &mut Ve
             cell(&call(member, violation))
         )
     };
-    let rows = violation.shown().iter().map(row);
+    let rows = violation.shown_with_failed_sources().into_iter().map(row);
     sections.push(table("| | client | node | when | operation |", rows));
     sections.extend(violation.hidden());
-    if let Some(stream) = &violation.stream {
-        let titles = STREAM_TITLES.join(" | ");
-        let mut table = vec![format!("| {titles} |"), "| --: | --- | --- | --- |".to_owned()];
-        table.extend(stream.changes.iter().map(|row| {
-            let cells = row.cells().map(|text| match row.is_problem {
-                true => format!("**{}**", cell(&text)),
-                false => cell(&text),
-            });
-            format!("| {} |", cells.join(" | "))
-        }));
-        sections.push(table.join("\n"));
-    }
+    sections.extend(violation.stream.as_ref().map(stream_table));
     sections.push(reasons(violation, ROWS_MAX));
     if violation.edges.len() > ROWS_MAX {
         let more = count(violation.edges.len() - ROWS_MAX);
@@ -260,6 +251,25 @@ pub fn code_block(language: &str, text: &str) -> String {
 
 fn longest_backtick_run(text: &str) -> usize {
     text.split(|c| c != '`').map(str::len).max().unwrap_or(0)
+}
+
+/// Writes [`prose`] in a table cell.
+pub(crate) fn prose_cell(text: &str) -> String {
+    prose(text).replace('|', r"\|")
+}
+
+/// The changes that a subscription covers, and when their events arrived. The problem is in bold.
+pub(crate) fn stream_table(stream: &StreamRow) -> String {
+    let titles = STREAM_TITLES.join(" | ");
+    let mut table = vec![format!("| {titles} |"), "| --: | --- | --- | --- |".to_owned()];
+    table.extend(stream.changes.iter().map(|row| {
+        let cells = row.cells().map(|text| match row.is_problem {
+            true => format!("**{}**", cell(&text)),
+            false => cell(&text),
+        });
+        format!("| {} |", cells.join(" | "))
+    }));
+    table.join("\n")
 }
 
 #[cfg(test)]

@@ -38,7 +38,7 @@ pub enum Storage {
 /// A probe that found no primary.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ProbeFailure {
-    /// The response or the error, such as `no answer within 500 ms`.
+    /// The response or the error, such as `no response within 500 ms`.
     pub reason: String,
     /// Whether the probe timed out.
     pub timed_out: bool,

@@ -222,8 +222,8 @@ mod tests {
 
     #[test]
     fn a_truncated_line_is_skipped() {
-        let folder = tempfile::tempdir().unwrap();
-        let run = RunDir::at(folder.path());
+        let directory = tempfile::tempdir().unwrap();
+        let run = RunDir::at(directory.path());
         assert_eq!(run.replays(), []);
         let one = replay(Outcome::Invalid, "decree.two-decisions");
         run.add_replay(&one).unwrap();

@@ -116,29 +116,29 @@ fn json_line(value: &impl Serialize) -> String {
 }
 
 /// The entries of a directory. Empty if the directory cannot be read.
-fn entries(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    let entries = fs::read_dir(directory).into_iter().flatten().flatten();
     entries.map(|entry| entry.path())
 }
 
 /// The subdirectories of a directory. Symbolic links are skipped, because they are aliases of runs or could
 /// point outside a run.
-fn folders(folder: &Path) -> impl Iterator<Item = PathBuf> + use<> {
-    entries(folder).filter(|path| is_folder(path))
+fn directories(directory: &Path) -> impl Iterator<Item = PathBuf> + use<> {
+    entries(directory).filter(|path| is_directory(path))
 }
 
 /// Whether `path` is a directory, and not a symbolic link to one.
-fn is_folder(path: &Path) -> bool {
+fn is_directory(path: &Path) -> bool {
     fs::symlink_metadata(path).is_ok_and(|metadata| metadata.is_dir())
 }
 
 /// All non-directory entries below a directory, recursively, without following links.
-fn walk(folder: &Path) -> Vec<(PathBuf, fs::Metadata)> {
-    let (mut files, mut folders) = (Vec::new(), vec![folder.to_owned()]);
-    while let Some(folder) = folders.pop() {
-        for path in entries(&folder) {
+fn walk(directory: &Path) -> Vec<(PathBuf, fs::Metadata)> {
+    let (mut files, mut directories) = (Vec::new(), vec![directory.to_owned()]);
+    while let Some(directory) = directories.pop() {
+        for path in entries(&directory) {
             match fs::symlink_metadata(&path) {
-                Ok(metadata) if metadata.is_dir() => folders.push(path),
+                Ok(metadata) if metadata.is_dir() => directories.push(path),
                 Ok(metadata) => files.push((path, metadata)),
                 // The file was deleted in the meantime, or cannot be accessed.
                 Err(_) => {}
@@ -149,8 +149,8 @@ fn walk(folder: &Path) -> Vec<(PathBuf, fs::Metadata)> {
 }
 
 /// Size of a directory in bytes, not counting link targets.
-fn size(folder: &Path) -> u64 {
-    walk(folder).iter().map(|(_, metadata)| metadata.len()).sum()
+fn size(directory: &Path) -> u64 {
+    walk(directory).iter().map(|(_, metadata)| metadata.len()).sum()
 }
 
 fn io_error(action: &'static str, path: &Path) -> impl FnOnce(io::Error) -> StoreError {
@@ -173,14 +173,14 @@ impl Store {
             let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
             if name.is_empty() || !name.chars().all(is_plain) {
                 let name = crate::text::visible(name, 60);
-                let problem = format!("invalid folder name `{name}`; use only letters, digits, - and _");
+                let problem = format!("invalid directory name `{name}`; use only letters, digits, - and _");
                 return Err(StoreError::Name(problem));
             }
         }
         self.delete_abandoned();
-        let folder = self.root.join(group);
-        fs::create_dir_all(&folder).map_err(io_error("create", &folder))?;
-        let path = folder.join(&info.id);
+        let directory = self.root.join(group);
+        fs::create_dir_all(&directory).map_err(io_error("create", &directory))?;
+        let path = directory.join(&info.id);
         fs::create_dir(&path).map_err(io_error("create", &path))?;
         let run = RunDir { path };
         run.write_info(info)?;
@@ -190,9 +190,9 @@ impl Store {
 
     /// Moves a run from another store into this store.
     pub fn adopt(&self, run: &RunDir) -> Result<RunDir, StoreError> {
-        let folder = self.root.join(index::group(&run.path));
-        fs::create_dir_all(&folder).map_err(io_error("create", &folder))?;
-        let path = folder.join(id_of(&run.path));
+        let directory = self.root.join(index::group(&run.path));
+        fs::create_dir_all(&directory).map_err(io_error("create", &directory))?;
+        let path = directory.join(id_of(&run.path));
         fs::rename(&run.path, &path).map_err(io_error("move a run to", &path))?;
         Ok(RunDir { path })
     }
@@ -225,9 +225,9 @@ impl Store {
 
     /// The directories of all runs that have a history or results, newest first.
     fn runs(&self) -> Vec<PathBuf> {
-        let mut runs: Vec<PathBuf> = folders(&self.root)
+        let mut runs: Vec<PathBuf> = directories(&self.root)
             .filter(|group| !scratch::is_scratch(group))
-            .flat_map(|group| folders(&group))
+            .flat_map(|group| directories(&group))
             .filter(|path| path.join("history.jsonl").exists() || path.join("results.json").exists())
             .collect();
         // Identifiers have a resolution of one second, so break ties by the modification time of

@@ -82,6 +82,10 @@ mod tests {
         let value = rule_message("info").unwrap();
         assert_eq!(value, "no operation through n3 succeeded after 5.0 s");
         assert_eq!(rule_message("ok"), None);
-        assert_eq!(rule_message("fail"), None, "it may have lost the role of the primary");
+        assert_eq!(
+            rule_message("fail"),
+            None,
+            "it may have lost the role of the primary"
+        );
     }
 }

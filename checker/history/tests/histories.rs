@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 fn corpus() -> PathBuf {
     match std::env::var_os("HARNESS_HISTORIES") {
-        Some(folder) => folder.into(),
+        Some(directory) => directory.into(),
         None => Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/histories"),
     }
 }
@@ -41,12 +41,12 @@ fn count(text: &str, kind: &str) -> usize {
 
 #[test]
 fn every_file_of_the_corpus_is_read_completely() {
-    let folder = corpus();
-    let table = std::fs::read_to_string(folder.join("verdicts.tsv")).unwrap();
+    let directory = corpus();
+    let table = std::fs::read_to_string(directory.join("verdicts.tsv")).unwrap();
     let (mut files, mut operations) = (0, 0);
     for row in table.lines().skip(1) {
         let file = row.split('\t').next().unwrap();
-        let path = folder.join(file);
+        let path = directory.join(file);
         let text = std::fs::read_to_string(&path).unwrap();
         let history = read_file(&path).unwrap_or_else(|error| panic!("{file}: {error}"));
         let with_outcome = |outcome| {
@@ -69,7 +69,7 @@ fn every_file_of_the_corpus_is_read_completely() {
     }
     println!(
         "{files} files with {operations} operations in {}",
-        folder.display()
+        directory.display()
     );
     assert!(files >= 12 && operations > 0);
 }

@@ -108,8 +108,8 @@ fn lines_that_would_be_misread_are_refused() {
 
 #[test]
 fn other_names_can_be_mapped() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("calls.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("calls.jsonl");
     let renamed = |line: &str| {
         line.replace("\"watch\"", "\"subscribe\"")
             .replace("\"event\"", "\"notification\"")
@@ -136,8 +136,8 @@ fn other_names_can_be_mapped() {
 
 #[test]
 fn coercion_applies_to_subscription_events() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("calls.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("calls.jsonl");
     let text = LINES
         .join("\n")
         .replace("\"value\":9,\"previous\"", "\"value\":\"9\",\"previous\"");
@@ -207,8 +207,8 @@ fn a_long_file_is_read_like_a_short_one() {
     writer
         .event(&mut event(50_000, 1, EventType::Ok, "watch", Value::Null))
         .unwrap();
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("history.jsonl");
     std::fs::write(&file, writer.get_ref()).unwrap();
     let whole = read_bytes(writer.get_ref()).unwrap();
     let history = history::read_file(&file).unwrap();

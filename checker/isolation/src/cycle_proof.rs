@@ -213,7 +213,8 @@ impl<'t, 'h> CycleProof<'t, 'h> {
         if self.has_rw_edges() {
             let (reader, writer) = (writer, reader);
             // Only an empty register proves that the read missed the write; any other value may be newer.
-            let can_show_missed_write = |read: &&RecordStep<'h>| data == DataType::Lists || read.values.is_empty();
+            let can_show_missed_write =
+                |read: &&RecordStep<'h>| data == DataType::Lists || read.values.is_empty();
             for read in reader.reads().filter(is_clear).filter(can_show_missed_write) {
                 let is_missed = |write: &&RecordStep<'h>| {
                     write.key == read.key && !read.values.contains(&write.values[0])

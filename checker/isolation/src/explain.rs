@@ -29,7 +29,8 @@ pub(crate) fn anomaly(
     Anomaly {
         name,
         level,
-        sentence: simple_explanation(transactions, level, &records, name, cycle).unwrap_or_else(|| words.cycle(cycle)),
+        sentence: simple_explanation(transactions, level, &records, name, cycle)
+            .unwrap_or_else(|| words.cycle(cycle)),
         transactions: numbers,
         edges: cycle.iter().map(|link| words.edge(link)).collect(),
         others: 0,
@@ -88,8 +89,7 @@ fn simple_explanation(
     }
 }
 
-const LOST_LATER: &str =
-    "{key} lost {from}'s write: {to} began later, but read the state before that write.";
+const LOST_LATER: &str = "{key} lost {from}'s write: {to} began later, but read the state before that write.";
 const LOST_IN_RACE: &str =
     "{from} and {to} both changed {key} after reading the same state of it, so one update was lost.";
 const CAME_BACK: &str =

@@ -198,7 +198,9 @@ impl<'h> Reader<'h> {
             let first = self.transactions.writes.len();
             for step in self.raw_steps(operation)? {
                 let step = step.map_err(|problem| malformed(history, operation, problem))?;
-                let key = self.key(step.key).ok_or_else(|| not_scalar_error(history, operation))?;
+                let key = self
+                    .key(step.key)
+                    .ok_or_else(|| not_scalar_error(history, operation))?;
                 if step.action == Action::Read {
                     continue;
                 }
@@ -267,7 +269,9 @@ impl<'h> Reader<'h> {
                     self.transactions.steps.push(Step::Write(write));
                     write += 1;
                 } else if operation.outcome == Outcome::Ok {
-                    let key = self.key(step.key).ok_or_else(|| not_scalar_error(history, operation))?;
+                    let key = self
+                        .key(step.key)
+                        .ok_or_else(|| not_scalar_error(history, operation))?;
                     let seen = match self.transactions.data {
                         DataType::Lists => self.list(number, key, step.value),
                         DataType::Registers => self.register(key, step.value),

@@ -25,22 +25,24 @@ fn is_requested() -> bool {
 
 fn write(violation: &Violation) -> io::Result<Box<Path>> {
     let program = env::current_exe()?;
-    let outside = || io::Error::other(format!("{} is not in a target folder", program.display()));
-    let folder = target_folder(&program).ok_or_else(outside)?.join("linearizable");
-    let path = folder.join(file_name(&program, thread::current().name()));
-    fs::create_dir_all(&folder)?;
+    let outside = || io::Error::other(format!("{} is not in a target directory", program.display()));
+    let directory = target_directory(&program)
+        .ok_or_else(outside)?
+        .join("linearizable");
+    let path = directory.join(file_name(&program, thread::current().name()));
+    fs::create_dir_all(&directory)?;
     fs::write(&path, violation.svg())?;
     Ok(path.into())
 }
 
 /// Cargo's target directory, given a test program in it: `target/debug/deps/queue-0123456789abcdef`.
-fn target_folder(program: &Path) -> Option<&Path> {
-    let is_tagged = |folder: &&Path| folder.join("CACHEDIR.TAG").is_file();
+fn target_directory(program: &Path) -> Option<&Path> {
+    let is_tagged = |directory: &&Path| directory.join("CACHEDIR.TAG").is_file();
     // Cargo does not tag a directory that already existed.
     let above_deps = || {
         program
             .parent()
-            .filter(|folder| folder.ends_with("deps"))?
+            .filter(|directory| directory.ends_with("deps"))?
             .ancestors()
             .nth(2)
     };
@@ -96,8 +98,8 @@ mod tests {
     #[test]
     fn each_test_has_a_separate_file() {
         let program = Path::new("/project/target/debug/deps/my_queue-0123456789abcdef");
-        assert_eq!(target_folder(program), Some(Path::new("/project/target")));
-        assert_eq!(target_folder(Path::new("/project/my_queue")), None);
+        assert_eq!(target_directory(program), Some(Path::new("/project/target")));
+        assert_eq!(target_directory(Path::new("/project/my_queue")), None);
         let name = file_name(program, Some("tests::case_1::<../a b>"));
         assert_eq!(name, "my_queue.tests.case_1.-..-a-b-.svg");
     }

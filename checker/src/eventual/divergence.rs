@@ -37,7 +37,12 @@ pub(super) fn add(history: &History, analysis: &mut Analysis) {
     let updates = || updates().filter(|update| update.outcome != Outcome::Fail);
     if let Some(settled_ns) = settled_ns(history, updates(), CATCH_UP_NS) {
         let last_ns = updates().map(end_ns).max().unwrap_or(0);
-        add_since(settled_ns, settled_ns.max(last_ns + RESOLVED_NS), history, analysis);
+        add_since(
+            settled_ns,
+            settled_ns.max(last_ns + RESOLVED_NS),
+            history,
+            analysis,
+        );
     }
 }
 
@@ -89,7 +94,9 @@ fn end_ns(update: &Operation) -> u64 {
 /// Two final reads of a counter with different results.
 fn different_sums(history: &History, finals: &[u32], resolved_ns: u64) -> Option<Anomaly> {
     let operation = |read: &u32| &history.operations[*read as usize];
-    let mut finals = finals.iter().filter(|read| operation(read).start_ns >= resolved_ns);
+    let mut finals = finals
+        .iter()
+        .filter(|read| operation(read).start_ns >= resolved_ns);
     let first = finals.next()?;
     let other = finals.find(|read| operation(read).output != operation(first).output)?;
     let [one, two] = [first, other].map(|read| {

@@ -37,8 +37,8 @@ fn sentences(case: &str) -> String {
 
 #[test]
 fn every_violation_is_explained_as_in_its_file() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/sentences/violations");
-    for (name, text) in test_support::snapshot_cases(&folder) {
+    let directory = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/sentences/violations");
+    for (name, text) in test_support::snapshot_cases(&directory) {
         let found = text.split_inclusive("---\n").filter_map(|part| {
             // Skip the sentences of the previous case.
             let case = match part.split_once("\n\n") {
@@ -49,7 +49,7 @@ fn every_violation_is_explained_as_in_its_file() {
             Some(format!("{case}{}", sentences(history)))
         });
         let found = found.collect::<Vec<String>>().join("\n");
-        insta::with_settings!({ snapshot_path => &folder, prepend_module_to_snapshot => false, omit_expression => true }, {
+        insta::with_settings!({ snapshot_path => &directory, prepend_module_to_snapshot => false, omit_expression => true }, {
             insta::assert_snapshot!(name, found);
         });
     }

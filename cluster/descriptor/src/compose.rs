@@ -210,9 +210,9 @@ fn image_name(role: &Role) -> &str {
 }
 
 fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
-    let folder = path.parent().unwrap_or(Path::new(""));
+    let directory = path.parent().unwrap_or(Path::new(""));
     let mut file = file::parse(&read_text(path, BYTES_MAX)?)?;
-    let variables = Variables::from_directory(folder)?;
+    let variables = Variables::from_directory(directory)?;
     variables.fill(&mut file, remarks)?;
     for (key, value) in file.entries() {
         unsupported::check_top_level(key, value, remarks)?;
@@ -232,7 +232,7 @@ fn read_services(path: &Path, remarks: &mut Remarks) -> Result<Vec<Service>> {
     }
     let reader = Reader {
         file: &file,
-        folder,
+        directory,
         variables: &variables,
     };
     let mut services: Vec<Service> = services

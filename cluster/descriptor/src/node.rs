@@ -138,8 +138,8 @@ impl NodeRecipe {
     /// `{harness}` or a reserved path.
     pub fn run_in(&mut self, mut image: Image) -> Result<(), Invalid> {
         image.add_volumes(&self.volumes);
-        if let Some(folder) = &self.working_dir {
-            image.working_dir = folder.to_string().into();
+        if let Some(directory) = &self.working_dir {
+            image.working_dir = directory.to_string().into();
         }
         if self.image_name.is_none() {
             // The descriptor was written for an installed program, so its command needs no entrypoint.

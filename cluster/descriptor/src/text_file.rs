@@ -22,8 +22,8 @@ pub fn read_text(path: &Path, bytes_max: u64) -> io::Result<String> {
 mod tests {
     #[test]
     fn oversized_and_non_utf8_files_are_rejected() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("file");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("file");
         let read = |bytes: &[u8]| {
             std::fs::write(&file, bytes).unwrap();
             super::read_text(&file, 4).map_err(|error| error.to_string())

@@ -232,7 +232,11 @@ impl Disk {
     /// # Errors
     /// If the fault is not installed.
     pub fn heal(&self, id: DiskFaultId) -> Result<DiskFaultCounters, Error> {
-        let (effect, counters) = self.persistent.faults.heal(id).ok_or_else(|| self.unknown_fault())?;
+        let (effect, counters) = self
+            .persistent
+            .faults
+            .heal(id)
+            .ok_or_else(|| self.unknown_fault())?;
         // A failed sync drops data that the cache still holds.
         if changes_reads(effect) || matches!(effect, DiskEffect::SyncError { .. }) {
             self.invalidate_cache();

@@ -28,12 +28,12 @@ pub struct Archive {
 
 enum Place {
     /// A directory that contains the files under their original names.
-    Folder(PathBuf),
+    Directory(PathBuf),
     /// Temporary copies of the files, by name. A tar stream can hold its files in any order, so they are
     /// extracted first.
     Copies {
         files: HashMap<PathBuf, PathBuf>,
-        _folder: TempDir,
+        _directory: TempDir,
     },
 }
 
@@ -64,7 +64,7 @@ impl Archive {
         progress: &dyn Progress,
     ) -> Result<Archive, Problem> {
         if path.is_dir() {
-            let place = Place::Folder(path.to_owned());
+            let place = Place::Directory(path.to_owned());
             return Ok(Archive { place });
         }
         let file = File::open(path).map_err(|error| match error.kind() {
@@ -120,7 +120,7 @@ impl Archive {
         }
         let place = Place::Copies {
             files,
-            _folder: temporary,
+            _directory: temporary,
         };
         Ok(Archive { place })
     }
@@ -242,8 +242,8 @@ impl Archive {
     fn path(&self, name: &str) -> Option<PathBuf> {
         let name = clean(Path::new(name)).ok()?;
         match &self.place {
-            Place::Folder(folder) => {
-                Some(folder.join(name)).filter(|path| fs::metadata(path).is_ok_and(|file| file.is_file()))
+            Place::Directory(directory) => {
+                Some(directory.join(name)).filter(|path| fs::metadata(path).is_ok_and(|file| file.is_file()))
             }
             Place::Copies { files, .. } => files.get(&name).cloned(),
         }

@@ -129,12 +129,12 @@ impl Config {
     fn texts(&self) -> impl Iterator<Item = &String> {
         let health = self.health.iter().flat_map(|health| &health.test);
         let env = self.env.iter().flat_map(|(name, value)| [name, value]);
-        let folders = self.volumes.iter().map(|volume| &volume.path);
+        let directories = self.volumes.iter().map(|volume| &volume.path);
         let single = [&self.user, &self.working_dir]
             .into_iter()
             .chain(&self.stop_signal);
         let commands = self.entrypoint.iter().chain(&self.command);
-        commands.chain(health).chain(env).chain(folders).chain(single)
+        commands.chain(health).chain(env).chain(directories).chain(single)
     }
 }
 
@@ -160,7 +160,7 @@ impl RawConfig {
             user: self.user.unwrap_or_default(),
             working_dir: self
                 .working_dir
-                .filter(|folder| !folder.is_empty())
+                .filter(|directory| !directory.is_empty())
                 .unwrap_or_else(|| "/".to_owned()),
             volumes: self.volumes.unwrap_or_default().into_keys().map(volume).collect(),
             stop_signal: self.stop_signal.filter(|signal| !signal.is_empty()),

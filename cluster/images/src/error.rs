@@ -39,8 +39,8 @@ pub enum Problem {
     NotAnImage { reason: String },
     #[error("the image is damaged, or this is not an image: {reason}")]
     Damaged { reason: String },
-    #[error("the disk of {} is full{}; free some space, for example with `harness gc --images`", .folder.display(), size(.needed))]
-    DiskFull { folder: PathBuf, needed: Option<u64> },
+    #[error("the disk of {} is full{}; free some space, for example with `harness gc --images`", .directory.display(), size(.needed))]
+    DiskFull { directory: PathBuf, needed: Option<u64> },
     #[error("{0}")]
     Other(String),
 }
@@ -85,7 +85,7 @@ impl Problem {
             let source = source.into();
             match source.kind() {
                 io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => Problem::DiskFull {
-                    folder: path.to_owned(),
+                    directory: path.to_owned(),
                     needed: None,
                 },
                 _ => Problem::Other(format!("cannot use {}: {source}", path.display())),
@@ -96,8 +96,8 @@ impl Problem {
     /// Adds the number of bytes that the step needs, if the disk is full.
     pub(crate) fn needing(self, bytes: u64) -> Problem {
         match self {
-            Problem::DiskFull { folder, .. } => Problem::DiskFull {
-                folder,
+            Problem::DiskFull { directory, .. } => Problem::DiskFull {
+                directory,
                 needed: Some(bytes),
             },
             other => other,

@@ -34,13 +34,13 @@ pub struct ImagePath {
 
 impl Source {
     /// Parses a source, and makes a relative path absolute by resolving it against the given directory.
-    pub fn in_folder(text: &str, folder: &Path) -> Result<Source, ImageError> {
+    pub fn in_directory(text: &str, directory: &Path) -> Result<Source, ImageError> {
         let typed = text.rsplit_once("@sha256:").map_or(text, |(typed, _)| typed);
-        if typed.starts_with('~') || !is_path(typed, folder) {
+        if typed.starts_with('~') || !is_path(typed, directory) {
             return text.parse();
         }
-        let path =
-            std::path::absolute(folder.join(text)).map_err(|error| Problem::at(folder)(error).of(text))?;
+        let path = std::path::absolute(directory.join(text))
+            .map_err(|error| Problem::at(directory)(error).of(text))?;
         path.display().to_string().parse()
     }
 
@@ -90,12 +90,12 @@ impl FromStr for Source {
     }
 }
 
-fn is_path(text: &str, folder: &Path) -> bool {
+fn is_path(text: &str, directory: &Path) -> bool {
     ["./", "../", "/", "~"]
         .iter()
         .any(|start| text.starts_with(start))
         || matches!(text, "." | "..")
-        || [".tar", ".tar.gz", ".tgz"].iter().any(|end| text.ends_with(end)) && folder.join(text).is_file()
+        || [".tar", ".tar.gz", ".tgz"].iter().any(|end| text.ends_with(end)) && directory.join(text).is_file()
 }
 
 impl fmt::Display for Source {
@@ -127,10 +127,10 @@ mod tests {
 
     #[test]
     fn relative_paths_resolve_against_the_given_directory() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("redis.tar"), "").unwrap();
-        let read = |text| Source::in_folder(text, folder.path()).unwrap().to_string();
-        let archive = folder.path().join("redis.tar").display().to_string();
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("redis.tar"), "").unwrap();
+        let read = |text| Source::in_directory(text, directory.path()).unwrap().to_string();
+        let archive = directory.path().join("redis.tar").display().to_string();
         assert_eq!(
             (read("./redis.tar"), read("redis.tar")),
             (archive.clone(), archive)

@@ -32,7 +32,7 @@ use crate::{Image, ImageError, Source};
 /// The cache of a user's images. Any number of processes may use it at once.
 #[derive(Debug, Clone)]
 pub struct Store {
-    folder: PathBuf,
+    directory: PathBuf,
     options: Options,
 }
 
@@ -63,9 +63,9 @@ impl Default for Options {
 
 impl Store {
     /// The store in this directory, which is created on demand.
-    pub fn at(folder: &Path) -> Store {
+    pub fn at(directory: &Path) -> Store {
         Store {
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
             options: Options::default(),
         }
     }
@@ -73,10 +73,10 @@ impl Store {
     /// The store in `$XDG_CACHE_HOME/harness/images`, by default `~/.cache/harness/images`.
     pub fn of_user() -> Result<Store, ImageError> {
         let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-        let cache = cache.filter(|folder| folder.is_absolute());
+        let cache = cache.filter(|directory| directory.is_absolute());
         let cache = cache.or_else(|| Some(std::env::home_dir()?.join(".cache")));
         let cache = cache.ok_or_else(|| {
-            Problem::other("no home folder is known; set HOME or XDG_CACHE_HOME").of("the image cache")
+            Problem::other("no home directory is known; set HOME or XDG_CACHE_HOME").of("the image cache")
         })?;
         Ok(Store::at(&cache.join("harness/images")))
     }
@@ -108,12 +108,12 @@ impl Store {
 
     /// Opens a complete image and marks it as used.
     fn open(&self, id: &Digest, source: &Source, pinned: String) -> Result<Option<Image>, Problem> {
-        let folder = self.image_folder(id);
-        let file = folder.join("image.json");
+        let directory = self.image_directory(id);
+        let file = directory.join("image.json");
         if !file.exists() {
             return Ok(None);
         }
-        let lock_file = folder.with_extension("lock");
+        let lock_file = directory.with_extension("lock");
         let lock = lock::shared(&lock_file).map_err(Problem::at(&lock_file))?;
         // A concurrent `remove` may have deleted the image in the meantime.
         let Some(record): Option<ImageRecord> = records::read(&file)? else {
@@ -125,39 +125,41 @@ impl Store {
             name: source.to_string(),
             id: id.to_string(),
             pinned,
-            root: folder.join("root"),
+            root: directory.join("root"),
             platform: record.platform,
             config: record.config,
             _in_use: Arc::new(lock),
         }))
     }
 
-    fn image_folder(&self, id: &Digest) -> PathBuf {
-        self.folder.join("images").join(id.hex())
+    fn image_directory(&self, id: &Digest) -> PathBuf {
+        self.directory.join("images").join(id.hex())
     }
 
     fn name_file(&self, key: &str) -> PathBuf {
-        self.folder.join("names").join(Digest::of(key.as_bytes()).hex())
+        self.directory
+            .join("names")
+            .join(Digest::of(key.as_bytes()).hex())
     }
 
     /// Creates the directories and deletes the leftovers of killed processes. Returns a lock that the caller
     /// must hold until the fetch ends.
     fn begin_fetch(&self) -> Result<File, Problem> {
-        let unfinished = self.folder.join("unfinished");
-        let lock_file = self.folder.join("fetches.lock");
+        let unfinished = self.directory.join("unfinished");
+        let lock_file = self.directory.join("fetches.lock");
         let begin = || {
-            fs::create_dir_all(&self.folder)?;
+            fs::create_dir_all(&self.directory)?;
             if let Some(_alone) = lock::try_exclusive(&lock_file)?
                 && unfinished.exists()
             {
                 fs::remove_dir_all(&unfinished)?;
             }
             let lock = lock::shared(&lock_file)?;
-            for folder in ["images", "names", "blobs", "unfinished"] {
-                fs::create_dir_all(self.folder.join(folder))?;
+            for directory in ["images", "names", "blobs", "unfinished"] {
+                fs::create_dir_all(self.directory.join(directory))?;
             }
             Ok(lock)
         };
-        begin().map_err(|error: std::io::Error| Problem::at(&self.folder)(error))
+        begin().map_err(|error: std::io::Error| Problem::at(&self.directory)(error))
     }
 }

@@ -3,13 +3,13 @@
 //! ```
 //! use images::testing::{Layer, TestImage};
 //!
-//! let folder = tempfile::tempdir()?;
-//! let layer = Layer::new().folder("data", 0o750, 999).file("bin/run", 0o755, "#!/bin/sh\n");
+//! let directory = tempfile::tempdir()?;
+//! let layer = Layer::new().directory("data", 0o750, 999).file("bin/run", 0o755, "#!/bin/sh\n");
 //! let image = TestImage::new(serde_json::json!({ "Cmd": ["/bin/run"] })).layer(layer);
-//! image.save(&folder.path().join("test.tar"))?;
+//! image.save(&directory.path().join("test.tar"))?;
 //!
-//! let source: images::Source = folder.path().join("test.tar").display().to_string().parse()?;
-//! let image = images::Store::at(&folder.path().join("store")).fetch(&source, None, &())?;
+//! let source: images::Source = directory.path().join("test.tar").display().to_string().parse()?;
+//! let image = images::Store::at(&directory.path().join("store")).fetch(&source, None, &())?;
 //! assert_eq!(image.config.command, ["/bin/run"]);
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
@@ -49,7 +49,7 @@ impl Layer {
     }
 
     /// Adds a directory. `owner` is both its user ID and its group ID.
-    pub fn folder(self, path: &str, mode: u32, owner: u32) -> Layer {
+    pub fn directory(self, path: &str, mode: u32, owner: u32) -> Layer {
         self.add(EntryType::Directory, path, "", (mode, owner), "")
     }
 
@@ -96,7 +96,9 @@ impl Layer {
 
     /// The layer as an uncompressed archive.
     pub fn content(self) -> Vec<u8> {
-        self.archive.into_inner().expect("writing to a buffer cannot fail")
+        self.archive
+            .into_inner()
+            .expect("writing to a buffer cannot fail")
     }
 }
 
@@ -178,8 +180,8 @@ impl TestImage {
     }
 
     /// Writes the image as a directory in OCI layout.
-    pub fn save_oci(&self, folder: &Path) -> io::Result<()> {
-        let blobs = folder.join("blobs/sha256");
+    pub fn save_oci(&self, directory: &Path) -> io::Result<()> {
+        let blobs = directory.join("blobs/sha256");
         fs::create_dir_all(&blobs)?;
         let add = |content: &[u8]| {
             let digest = Digest::of(content);
@@ -190,8 +192,8 @@ impl TestImage {
         self.layers.iter().try_for_each(|layer| add(layer).map(drop))?;
         add(&self.config_file())?;
         let index = json!({ "schemaVersion": 2, "manifests": [add(&manifest)?] });
-        fs::write(folder.join("oci-layout"), r#"{"imageLayoutVersion":"1.0.0"}"#)?;
-        fs::write(folder.join("index.json"), index.to_string())
+        fs::write(directory.join("oci-layout"), r#"{"imageLayoutVersion":"1.0.0"}"#)?;
+        fs::write(directory.join("index.json"), index.to_string())
     }
 
     /// The manifest for a registry that serves these layers, which may be compressed.

@@ -63,7 +63,7 @@ impl Default for Limits {
 
 /// Unpacks layers in sequence.
 pub struct Unpacker<'a> {
-    folder: &'a Path,
+    directory: &'a Path,
     tree: Tree,
     limits: Limits,
     progress: &'a dyn Progress,
@@ -74,13 +74,13 @@ pub struct Unpacker<'a> {
 impl<'a> Unpacker<'a> {
     /// The target directory must exist and be empty.
     pub fn new(
-        folder: &'a Path,
+        directory: &'a Path,
         limits: Limits,
         progress: &'a dyn Progress,
     ) -> Result<Unpacker<'a>, Problem> {
         Ok(Unpacker {
-            folder,
-            tree: Tree::new(folder).map_err(Problem::at(folder))?,
+            directory,
+            tree: Tree::new(directory).map_err(Problem::at(directory))?,
             limits,
             progress,
             unpacked: Limits { bytes: 0, files: 0 },
@@ -124,7 +124,7 @@ impl<'a> Unpacker<'a> {
             (EntryType::Directory, _) => {
                 let id = |id: io::Result<u64>| id.ok().and_then(|id| u32::try_from(id).ok()).unwrap_or(0);
                 let owner = (id(entry.header().uid()), id(entry.header().gid()));
-                self.tree.folder(&path, mode, owner)
+                self.tree.directory(&path, mode, owner)
             }
             (EntryType::Symlink, Some(target)) => self.tree.symlink(&path, &target),
             (EntryType::Link, Some(target)) => self.tree.hard_link(&path, &clean(&target)?),
@@ -140,25 +140,25 @@ impl<'a> Unpacker<'a> {
     }
 
     fn whiteout(&mut self, path: &Path, hidden: &[u8]) -> io::Result<()> {
-        let folder = path.parent().unwrap_or(Path::new(""));
+        let directory = path.parent().unwrap_or(Path::new(""));
         match hidden {
-            b".wh..opq" => self.tree.hide_content(folder),
+            b".wh..opq" => self.tree.hide_content(directory),
             // Metadata of the file system that wrote the layer.
             name if name.starts_with(b".wh.") => Ok(()),
             b"" | b"." | b".." => Ok(()),
-            name => self.tree.hide(&folder.join(OsStr::from_bytes(name))),
+            name => self.tree.hide(&directory.join(OsStr::from_bytes(name))),
         }
     }
 
     fn content(&mut self, entry: &mut Entry<impl Read>, mut file: File, mode: u32) -> Result<(), Problem> {
-        copy(entry, &mut file, self.folder)?;
+        copy(entry, &mut file, self.directory)?;
         // Keep the mtime, because Python compares it with the timestamp in a module's `.pyc` file.
         let modified = entry.header().mtime().unwrap_or(0);
         let modified = SystemTime::UNIX_EPOCH.checked_add(Duration::from_secs(modified));
         // Drop the setuid and setgid bits, and keep the file readable by its owner.
         let done = file.set_permissions(Permissions::from_mode(mode & 0o777 | 0o400));
         let done = done.and_then(|()| file.set_modified(modified.unwrap_or(SystemTime::UNIX_EPOCH)));
-        done.map_err(Problem::at(self.folder))
+        done.map_err(Problem::at(self.directory))
     }
 
     /// Fills in the owners of the volumes, and creates the volume directories that no layer contains.
@@ -192,7 +192,7 @@ impl<'a> Unpacker<'a> {
         };
         match is_of_layer {
             true => Problem::damaged(format!("its file `{}`: {error}", path.display())),
-            false => Problem::at(self.folder)(error),
+            false => Problem::at(self.directory)(error),
         }
     }
 }

@@ -181,14 +181,14 @@ impl Connection {
 
     /// Polls for unsolicited data since the last response, waiting up to `wait`. The connection can be reused
     /// only after [`Unsolicited::Nothing`], which also means that no transaction is open.
-    pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
-        let unasked = match &mut self.protocol {
-            Protocol::Postgres(connection) => connection.unasked(wait).await,
-            Protocol::MySql(connection) => connection.unasked(wait).await,
+    pub async fn unsolicited(&mut self, wait: Duration) -> Unsolicited {
+        let unsolicited = match &mut self.protocol {
+            Protocol::Postgres(connection) => connection.unsolicited(wait).await,
+            Protocol::MySql(connection) => connection.unsolicited(wait).await,
         };
-        match unasked {
+        match unsolicited {
             Unsolicited::Nothing if self.rollback_failed => Unsolicited::End,
-            unasked => unasked,
+            unsolicited => unsolicited,
         }
     }
 

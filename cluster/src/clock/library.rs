@@ -94,12 +94,12 @@ impl Library {
     }
 
     /// Returns the library's directory on this machine, and the library's path in an image where that
-    /// directory is mounted at `folder`.
-    pub fn moved_to(&self, folder: &str) -> (PathBuf, String) {
+    /// directory is mounted at `directory`.
+    pub fn moved_to(&self, directory: &str) -> (PathBuf, String) {
         let file = Path::new(&self.file);
         let name = file.file_name().unwrap_or_default().to_string_lossy();
         let own = file.parent().unwrap_or(Path::new("/")).to_owned();
-        (own, format!("{folder}/{name}"))
+        (own, format!("{directory}/{name}"))
     }
 
     /// The library's path and known problems, for a report.

@@ -98,7 +98,9 @@ impl Shared {
             }
             PrimaryProbe::Sql(url, question) => match sql::ask(url, question).await {
                 Ok(true) => Ok(()),
-                Ok(false) => Err(NotPrimary::Denied("the query result is false or empty".to_owned())),
+                Ok(false) => Err(NotPrimary::Denied(
+                    "the query result is false or empty".to_owned(),
+                )),
                 Err(error) => Err(NotPrimary::Silent(short(error))),
             },
             PrimaryProbe::Program(argv) => {

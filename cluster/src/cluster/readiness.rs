@@ -2,7 +2,7 @@
 
 use super::node::Node;
 use super::{ClusterSpec, ReadinessError};
-use crate::network::{Asking, EndpointId};
+use crate::network::{EndpointId, MaelstromClient};
 use crate::process::{Exit, describe_status};
 use descriptor::{Readiness, ReadyProbe};
 use history::text::visible;
@@ -60,7 +60,11 @@ pub fn http_client() -> reqwest::Result<reqwest::Client> {
 
 /// Sends Maelstrom's `init` message to a node, then `topology` if the workload needs it. Each message is sent
 /// once, and the node must respond.
-pub async fn initialize(operator: &Asking, node: EndpointId, spec: &ClusterSpec) -> Result<(), ReadinessError> {
+pub async fn initialize(
+    operator: &MaelstromClient,
+    node: EndpointId,
+    spec: &ClusterSpec,
+) -> Result<(), ReadinessError> {
     let system = &spec.system;
     let init = maelstrom::init(&spec.nodes[node], &spec.nodes);
     let topology = system

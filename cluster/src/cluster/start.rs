@@ -142,7 +142,7 @@ impl Shared {
         let ready = &node.recipe(&self.spec).ready;
 
         let waiting = async {
-            match (self.network.asking(OPERATOR), ready_line) {
+            match (self.network.maelstrom_client(OPERATOR), ready_line) {
                 (Some(operator), _) => readiness::initialize(&operator, index, &self.spec).await,
                 (None, Some(line)) => {
                     let printed = tokio::time::timeout(ready.timeout, line.matched()).await;

@@ -21,8 +21,8 @@ use super::protocol::{
 use crate::error::{Context, Error, failure};
 use crate::files::clear_dir;
 use crate::log::{LogStream, Watches};
-use crate::process::reaper::{self, Reaper, TemporaryFolder};
-use crate::process::{self, Exit, ProcessScope, Process, ProcessId, ProcessSpec};
+use crate::process::reaper::{self, Reaper, TemporaryDirectory};
+use crate::process::{self, Exit, Process, ProcessId, ProcessScope, ProcessSpec};
 use crate::threads::lock;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
@@ -52,14 +52,14 @@ pub const NODE: &str = "node";
 const LEASE_RENEWAL_INTERVAL: Duration = Duration::from_secs(1);
 
 struct Agent {
-    folder: PathBuf,
+    directory: PathBuf,
     parent: PathBuf,
     epoch: Instant,
     output: SyncSender<Message>,
     runtime: tokio::runtime::Handle,
     record: Mutex<Record>,
     host: OnceLock<Membership>,
-    temporary: OnceLock<TemporaryFolder>,
+    temporary: OnceLock<TemporaryDirectory>,
     firewall: Mutex<Option<Firewall>>,
     devices: Devices,
     processes: Mutex<HashMap<ProcessNumber, Managed>>,
@@ -83,12 +83,12 @@ enum Managed {
 /// # Errors
 /// If the agent cannot start. No fault has been injected then.
 pub fn run(parent: &Path, has_devices: bool) -> Result<(), Error> {
-    let folder = undo::create_folder(parent).context(parent.display())?;
-    let left = folder.clone();
+    let directory = undo::create_directory(parent).context(parent.display())?;
+    let left = directory.clone();
     reaper::start_with(move || drop(undo::undo(&left))).context("cannot start the agent")?;
     let reaper = reaper::get().expect("it was started");
     // Start the reaper first, because it must see the directory without the disk mounted.
-    let devices = Devices::new(folder.join(NODE), has_devices);
+    let devices = Devices::new(directory.join(NODE), has_devices);
     let machine = machine().context("cannot identify this machine")?;
     let record = Record {
         machine: machine.clone(),
@@ -99,7 +99,7 @@ pub fn run(parent: &Path, has_devices: bool) -> Result<(), Error> {
         paused: Vec::new(),
         killed: None,
     };
-    record.save(&folder).context(folder.display())?;
+    record.save(&directory).context(directory.display())?;
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()
@@ -109,12 +109,12 @@ pub fn run(parent: &Path, has_devices: bool) -> Result<(), Error> {
     let greeting = Greeting {
         version: VERSION.to_owned(),
         machine,
-        folder: folder.display().to_string(),
+        directory: directory.display().to_string(),
         program: program.display().to_string(),
     };
     let output = write_messages(&greeting);
     let agent = Arc::new(Agent {
-        folder,
+        directory,
         parent: parent.to_owned(),
         epoch: Instant::now(),
         output,
@@ -208,7 +208,7 @@ impl Agent {
         // Drop the firewall first, so that its lease is not renewed.
         lock(&self.firewall).take();
         self.devices.unmount();
-        undo::undo(&self.folder)
+        undo::undo(&self.directory)
     }
 
     fn serve(self: &Arc<Self>) {
@@ -327,7 +327,7 @@ impl Agent {
                 return Ok(Answer::Healed(self.undo()));
             }
             Call::Heal => {
-                let healed = undo::undo_all(&self.parent, &lock(&self.record).machine, &self.folder);
+                let healed = undo::undo_all(&self.parent, &lock(&self.record).machine, &self.directory);
                 return Ok(Answer::Healed(healed));
             }
         }
@@ -356,7 +356,9 @@ impl Agent {
     fn record_effect(&self, change: impl FnOnce(&mut Record)) -> Result<(), Error> {
         let mut record = lock(&self.record);
         change(&mut record);
-        record.save(&self.folder).context("cannot save the undo record")
+        record
+            .save(&self.directory)
+            .context("cannot save the undo record")
     }
 
     fn join(&self, host: Membership) -> Result<(), Error> {
@@ -423,15 +425,15 @@ impl Agent {
             .components()
             .all(|part| matches!(part, Component::Normal(_)))
         {
-            return Err(failure!("{path:?} is not in the run's folder"));
+            return Err(failure!("{path:?} is not in the run's directory"));
         }
-        let path = self.folder.join(relative);
+        let path = self.directory.join(relative);
         let content = BASE64_STANDARD.decode(content).context("invalid content")?;
         let written = || -> io::Result<()> {
             if self.devices.covers(&path) {
                 return self.devices.write(&path, &content, is_more);
             }
-            fs::create_dir_all(path.parent().expect("it is in the folder"))?;
+            fs::create_dir_all(path.parent().expect("it is in the directory"))?;
             let mut file = File::options()
                 .create(true)
                 .write(true)
@@ -455,11 +457,11 @@ impl Agent {
         let host = self.host()?;
         let reaper = reaper::get().expect("it was started first");
         if self.temporary.get().is_none() {
-            let folder = reaper.temporary_folder(&host.node)?;
+            let directory = reaper.temporary_directory(&host.node)?;
             // Cannot fail, because calls that start processes are handled sequentially.
-            let _ = self.temporary.set(folder);
+            let _ = self.temporary.set(directory);
         }
-        let (dir, output) = (self.folder.join(NODE), self.output.clone());
+        let (dir, output) = (self.directory.join(NODE), self.output.clone());
         let data = self.devices.data();
         if !self.devices.covers(&data) {
             fs::create_dir_all(data)?;
@@ -485,7 +487,7 @@ impl Agent {
             has_stdin: false,
         };
         let scope = ProcessScope::Mark(reaper.mark(&host.node).into());
-        let temporary = self.temporary.get().map(|folder| folder.0.as_path());
+        let temporary = self.temporary.get().map(|directory| directory.0.as_path());
         let agent = Arc::clone(self);
         let on_exit = Box::new(move |exit: &Exit| agent.ended(number, exit));
         // Held until the process is registered, so that its exit is handled after its start.

@@ -7,7 +7,7 @@
 use super::offset::HostClock;
 use super::process::ProcessSink;
 use super::protocol::{
-    self, Answer, Call, Greeting, Message, ProcessNumber, Request, HEARTBEAT_INTERVAL, SILENCE_MAX,
+    self, Answer, Call, Greeting, HEARTBEAT_INTERVAL, Message, ProcessNumber, Request, SILENCE_MAX,
 };
 use super::transport::Agent;
 use crate::error::{Error, failure};

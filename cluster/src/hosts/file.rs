@@ -33,7 +33,7 @@ pub struct HostList {
     /// Path of the harness executable on the hosts. If `None`, the running executable is copied there.
     pub program: Option<String>,
     /// Directory on the hosts for the executable and the nodes' data.
-    pub folder: Option<String>,
+    pub directory: Option<String>,
     /// The hosts. Never empty.
     pub hosts: Vec<HostSpec>,
 }
@@ -56,7 +56,9 @@ pub struct HostSpec {
 struct File {
     transport: Option<String>,
     program: Option<String>,
-    folder: Option<String>,
+    /// `folder` is the deprecated name of this key.
+    #[serde(alias = "folder")]
+    directory: Option<String>,
     attach: Option<Attach>,
     #[serde(default)]
     host: Vec<Entry>,
@@ -119,7 +121,7 @@ impl HostList {
         HostList {
             transport: transport.split_whitespace().map(str::to_owned).collect(),
             program: file.program,
-            folder: file.folder,
+            directory: file.directory,
             hosts: hosts.collect::<Result<_, Error>>()?,
         }
         .checked()
@@ -142,7 +144,7 @@ impl HostList {
                 "transport must be a command with {HOST}, such as {SSH:?}"
             ));
         }
-        for (key, path) in [("program", &self.program), ("folder", &self.folder)] {
+        for (key, path) in [("program", &self.program), ("directory", &self.directory)] {
             if path
                 .as_ref()
                 .is_some_and(|path| !path.starts_with('/') || path.contains('\0'))
@@ -314,7 +316,10 @@ mod tests {
     fn an_invalid_file_is_refused_with_a_helpful_error() {
         for (text, expected) in [
             ("", "there is no host"),
-            ("[[host]]\nname = \"-oProxyCommand=x\"", "is not a valid host name"),
+            (
+                "[[host]]\nname = \"-oProxyCommand=x\"",
+                "is not a valid host name",
+            ),
             ("[[host]]\nname = \"a b\"", "is not a valid host name"),
             ("[[host]]\nname = \"a\"\n[[host]]\nname = \"a\"", "listed twice"),
             (
@@ -328,7 +333,10 @@ mod tests {
             ("transport = \"ssh\"\n[[host]]\nname = \"a\"", "with {host}"),
             ("transport = \"{host}\"\n[[host]]\nname = \"a\"", "with {host}"),
             ("program = \"harness\"\n[[host]]\nname = \"a\"", "absolute path"),
-            ("[[host]]\nname = \"a\"\nattach = { port = 22 }", "is the SSH port"),
+            (
+                "[[host]]\nname = \"a\"\nattach = { port = 22 }",
+                "is the SSH port",
+            ),
             (
                 "[[host]]\nname = \"a\"\nattach = { }",
                 "one of unit, pid_file and port",

@@ -207,7 +207,7 @@ pub struct Greeting {
     /// The machine's boot ID and network namespace. Unique for each host.
     pub machine: String,
     /// Absolute path of the run's directory on the host.
-    pub folder: String,
+    pub directory: String,
     /// Absolute path of the agent's executable.
     pub program: String,
 }

@@ -76,7 +76,8 @@ pub fn start_agent(
                 .recv_timeout(Duration::from_secs(1))
                 .unwrap_or_default();
             let last_line = last_line.lines().rev().find(|line| !line.trim().is_empty());
-            let last_line = last_line.map_or(String::new(), |line| format!(": {}", visible(line.trim(), 300)));
+            let last_line =
+                last_line.map_or(String::new(), |line| format!(": {}", visible(line.trim(), 300)));
             Err(failure!("{reason}{last_line}; try `{} true`", words.join(" ")))
         }
     }
@@ -138,8 +139,8 @@ fn handshake(
 /// because another host that shares the directory may be running it.
 fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> String {
     let devices = if has_devices { " --devices" } else { "" };
-    let folder = match &list.folder {
-        Some(folder) => shell_quote(folder),
+    let directory = match &list.directory {
+        Some(directory) => shell_quote(directory),
         None => "\"/var/tmp/harness-$(id -u)\"".to_owned(),
     };
     let find = match &list.program {
@@ -162,11 +163,11 @@ fn script(list: &HostList, digest: &str, bytes: u64, has_devices: bool) -> Strin
         "harness() {{\n\
          fail() {{ echo \"{MARK}error $1\"; exit 1; }}\n\
          umask 077\n\
-         d={folder}\n\
-         mkdir -p \"$d\" && [ -O \"$d\" ] && ! [ -L \"$d\" ] || fail \"the folder $d cannot be used; name another one with the key folder\"\n\
+         d={directory}\n\
+         mkdir -p \"$d\" && [ -O \"$d\" ] && ! [ -L \"$d\" ] || fail \"the directory $d cannot be used; name another one with the key directory\"\n\
          {find}\n\
          echo '{MARK}ready'\n\
-         exec \"$p\" agent --folder \"$d\"{devices}\n\
+         exec \"$p\" agent --directory \"$d\"{devices}\n\
          }}; harness\n"
     )
 }

@@ -68,18 +68,18 @@ impl Container {
     /// The root file system of a new container.
     fn root(&self, recipe: &NodeRecipe, variables: &NodeVariables<'_>) -> Root {
         let image = image(recipe);
-        let mut folders = image.volumes(self.data());
+        let mut directories = image.volumes(self.data());
         if !self.paths.descriptor.is_empty() {
-            folders.push(Image::descriptor_folder(&self.paths.descriptor));
+            directories.push(Image::descriptor_directory(&self.paths.descriptor));
         }
-        folders.extend(self.devices.clock.iter().flat_map(Clock::folders));
+        directories.extend(self.devices.clock.iter().flat_map(Clock::directories));
         let mut files = host_files(&variables.node.name, variables.hosts, &recipe.aliases);
         let own = recipe.files(variables).into_iter();
         files.extend(own.filter(|(path, _)| image.in_volume(path, self.data()).is_none()));
         Root {
             image: image.root.clone(),
             changes: lock(&self.files).next_changes(),
-            folders,
+            directories,
             files,
             working_dir: image.working_dir.clone(),
             host_name: variables.node.name.clone(),

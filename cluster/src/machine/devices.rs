@@ -3,7 +3,7 @@
 use super::MachineSpec;
 use crate::clock::{Clock, ClockReading, Library};
 use crate::error::Error;
-use crate::process::{ProcessScope, OnExit, Process, ProcessSpec};
+use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::Namespaces;
 use descriptor::CommandLine;
 use disk::{Breakpoint, Disk, DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress};

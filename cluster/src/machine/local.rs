@@ -11,8 +11,8 @@ use crate::error::{Context, Error, Missing, failure};
 use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
 use crate::probe::{self, Capability};
-use crate::process::reaper::{self, TemporaryFolder};
-use crate::process::{self, ProcessScope, OnExit, Process, ProcessSpec};
+use crate::process::reaper::{self, TemporaryDirectory};
+use crate::process::{self, OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::{self, Files, Namespaces, Needs, SandboxError};
 use descriptor::{CommandLine, NodeRecipe, NodeVariables};
 use nix::unistd::geteuid;
@@ -54,7 +54,7 @@ impl Local {
             network: sandboxed.network,
             needs: Needs {
                 texts,
-                folder: PathBuf::from(&paths.descriptor),
+                directory: PathBuf::from(&paths.descriptor),
                 has_user: spec.recipe.user.is_some(),
             },
             paths,
@@ -144,7 +144,7 @@ impl Machine for Local {
 pub struct Unsandboxed {
     paths: Paths,
     scope: ProcessScope,
-    temporary: TemporaryFolder,
+    temporary: TemporaryDirectory,
 }
 
 impl Unsandboxed {
@@ -161,7 +161,7 @@ impl Unsandboxed {
             paths: spec.local_paths()?,
             scope: ProcessScope::Mark(reaper.mark(spec.node).into()),
             temporary: reaper
-                .temporary_folder(spec.node)
+                .temporary_directory(spec.node)
                 .map_err(Error::directory(spec.dir))?,
         })
     }

@@ -38,11 +38,12 @@ pub struct Remote {
 impl Remote {
     pub fn new(spec: &MachineSpec<'_>, host: &Arc<Connection>, has_clock: bool) -> Remote {
         let greeting = host.greeting();
-        let descriptor = (!spec.system.dir.is_empty()).then(|| format!("{}/{DESCRIPTOR}", greeting.folder));
+        let descriptor =
+            (!spec.system.dir.is_empty()).then(|| format!("{}/{DESCRIPTOR}", greeting.directory));
         Remote {
             host: Arc::clone(host),
             paths: Paths {
-                data: format!("{}/{NODE}/data", greeting.folder),
+                data: format!("{}/{NODE}/data", greeting.directory),
                 harness: greeting.program.clone(),
                 descriptor: descriptor.unwrap_or_default(),
             },
@@ -92,7 +93,7 @@ impl Machine for Remote {
         let node = self.host.node();
         for (path, content) in files.iter().filter(|_| self.starts_programs()) {
             let below = path
-                .strip_prefix(&self.host.greeting().folder)
+                .strip_prefix(&self.host.greeting().directory)
                 .ok()
                 .and_then(Path::to_str);
             let below = below.ok_or_else(|| failure!("{node}: {} is not in {{data}}", path.display()))?;
@@ -102,7 +103,9 @@ impl Machine for Remote {
     }
 
     fn clear_data(&self, _: &NodeRecipe) -> Result<(), Error> {
-        self.host.call_expecting_done(Call::ClearData).context(self.host.node())
+        self.host
+            .call_expecting_done(Call::ClearData)
+            .context(self.host.node())
     }
 
     fn install(

@@ -216,7 +216,12 @@ impl Writer {
         }
         let now = since_1970(SystemTime::now());
         for (endpoint, count) in self.left_out.iter().enumerate() {
-            pcapng::add_left_out(&mut self.buffer, endpoint as u32, now, count.load(Ordering::Relaxed));
+            pcapng::add_left_out(
+                &mut self.buffer,
+                endpoint as u32,
+                now,
+                count.load(Ordering::Relaxed),
+            );
         }
         self.flush()?;
         Ok(packets)

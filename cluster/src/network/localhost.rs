@@ -48,7 +48,8 @@ impl PortOwners {
     }
 
     fn owner(&self, port: u16) -> Option<EndpointId> {
-        let ephemeral = || Some(usize::from(port.checked_sub(*EPHEMERAL.start())?) / self.ports_per_endpoint());
+        let ephemeral =
+            || Some(usize::from(port.checked_sub(*EPHEMERAL.start())?) / self.ports_per_endpoint());
         self.listed
             .get(&port)
             .copied()

@@ -20,7 +20,7 @@ mod transport;
 
 pub use transport::{INFO, MessageTransport};
 
-pub use client::{Asking, NoResponse};
+pub use client::{MaelstromClient, NoResponse};
 
 use super::EndpointId;
 use super::counters::Counters;

@@ -80,8 +80,9 @@ mod tests {
 
     #[test]
     fn every_endpoint_has_a_unique_address() {
-        let all: std::collections::BTreeSet<_> =
-            (0..=NODES_MAX).map(|endpoint| address(endpoint, NODES_MAX)).collect();
+        let all: std::collections::BTreeSet<_> = (0..=NODES_MAX)
+            .map(|endpoint| address(endpoint, NODES_MAX))
+            .collect();
         assert_eq!(all.len(), NODES_MAX + 1);
         assert_eq!(address(0, 5), Ipv4Addr::new(10, 0, 0, 1));
         assert_eq!(address(5, 5), Ipv4Addr::new(10, 0, 0, 254));

@@ -129,7 +129,12 @@ impl Rules {
 
     fn find_endpoint(&self, name: &str) -> Result<EndpointId, Error> {
         let endpoint = self.names.iter().position(|known| known == name);
-        endpoint.ok_or_else(|| failure!("unknown endpoint {name:?}; the endpoints are {}", self.names.join(", ")))
+        endpoint.ok_or_else(|| {
+            failure!(
+                "unknown endpoint {name:?}; the endpoints are {}",
+                self.names.join(", ")
+            )
+        })
     }
 }
 

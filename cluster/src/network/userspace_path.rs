@@ -105,7 +105,9 @@ impl UserspacePath {
     pub fn heal(&mut self, number: u64) -> Option<RuleLinkCounters> {
         let id = self.installed.remove(&number)?;
         let Forwarder {
-            pipeline, reinject_socket, ..
+            pipeline,
+            reinject_socket,
+            ..
         } = &mut *lock(&self.forwarder);
         pipeline.heal(id.number(), Instant::now(), reinject_socket);
         Some(self.counters_of(&id))
@@ -127,7 +129,9 @@ fn forward_packets(mut copies: Copies, forwarder: &Weak<Mutex<Forwarder>>) {
     let mut sleep = SLEEP_MAX;
     loop {
         let packets = copies.receive(sleep);
-        let Some(forwarder) = forwarder.upgrade() else { return };
+        let Some(forwarder) = forwarder.upgrade() else {
+            return;
+        };
         let mut forwarder = lock(&forwarder);
         packets.for_each(|packet| forwarder.enter(packet));
         sleep = forwarder.pass_due().min(SLEEP_MAX);
@@ -144,7 +148,8 @@ impl Forwarder {
     }
 
     fn link_of(&self, packet: &[u8]) -> Option<Link> {
-        let endpoint = |address| -> Option<EndpointId> { self.addresses.iter().position(|known| *known == address) };
+        let endpoint =
+            |address| -> Option<EndpointId> { self.addresses.iter().position(|known| *known == address) };
         let (source, destination) = addresses(packet)?;
         Some(Link::new(endpoint(source)?, endpoint(destination)?))
     }

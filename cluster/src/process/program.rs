@@ -138,8 +138,7 @@ impl Program {
             Some(reaper) => ProcessScope::Mark(reaper.mark(spec.name).into()),
             None => ProcessScope::Session,
         };
-        let (mut child, leader, supervised) =
-            supervised::start(|| Ok(spawn(command, &scope, spec.dir)?.0))?;
+        let (mut child, leader, supervised) = supervised::start(|| Ok(spawn(command, &scope, spec.dir)?.0))?;
         let tree = ProcessTree { scope, leader };
         reaper::get().inspect(|reaper| reaper.session_started(leader));
         // An error from here on does not leak the child: dropping it kills it.

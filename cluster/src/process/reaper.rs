@@ -153,19 +153,19 @@ impl Reaper {
     }
 
     /// Creates an empty, world-writable temporary directory for a node.
-    pub fn temporary_folder(&self, node: &str) -> io::Result<TemporaryFolder> {
+    pub fn temporary_directory(&self, node: &str) -> io::Result<TemporaryDirectory> {
         match fs::create_dir(&self.temporary_root) {
             Err(error) if error.kind() != io::ErrorKind::AlreadyExists => return Err(error),
             _ => {}
         }
         // Another cluster in this process may have a node of the same name.
-        static FOLDERS: AtomicU64 = AtomicU64::new(1);
-        let number = FOLDERS.fetch_add(1, Ordering::Relaxed);
-        let folder = self.temporary_root.join(format!("{number}-{node}"));
-        fs::create_dir(&folder)?;
-        let folder = TemporaryFolder(folder);
-        fs::set_permissions(&folder.0, fs::Permissions::from_mode(0o1777))?;
-        Ok(folder)
+        static DIRECTORIES: AtomicU64 = AtomicU64::new(1);
+        let number = DIRECTORIES.fetch_add(1, Ordering::Relaxed);
+        let directory = self.temporary_root.join(format!("{number}-{node}"));
+        fs::create_dir(&directory)?;
+        let directory = TemporaryDirectory(directory);
+        fs::set_permissions(&directory.0, fs::Permissions::from_mode(0o1777))?;
+        Ok(directory)
     }
 
     /// Reports a started process that leads a session.
@@ -192,9 +192,9 @@ impl Reaper {
 /// A temporary directory that is removed on drop. Files that a process is still writing at that moment are
 /// left to the reaper.
 #[derive(Debug)]
-pub(crate) struct TemporaryFolder(pub PathBuf);
+pub(crate) struct TemporaryDirectory(pub PathBuf);
 
-impl Drop for TemporaryFolder {
+impl Drop for TemporaryDirectory {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
         // Fails while other nodes still have directories in it.

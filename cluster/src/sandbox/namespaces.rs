@@ -167,7 +167,7 @@ impl Namespaces {
             // mount.
             let disks = match files {
                 Files::Machine(_) => Vec::new(),
-                Files::Image(root) => root.copy_folders()?,
+                Files::Image(root) => root.copy_directories()?,
             };
             unshare(CloneFlags::CLONE_FS)?;
             setns(&self.mounts, CloneFlags::CLONE_NEWNS)?;
@@ -176,7 +176,7 @@ impl Namespaces {
                 Files::Image(_) => root::unmount_shared_memory()?,
             }
             for (path, disk) in disks {
-                root::replace_folder(&path, &disk)?;
+                root::replace_directory(&path, &disk)?;
             }
             VolatileMemory::fresh(&own, files)
         })?;

@@ -42,7 +42,7 @@ pub struct Needs {
     /// Paths, and texts that contain paths: the run's directory, commands, values of environment variables.
     pub texts: Vec<String>,
     /// The descriptor's directory. If that is `/tmp` itself, all files directly in it are needed.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
     /// Whether the node's programs run as another user, who must then own the service directories.
     pub has_user: bool,
 }
@@ -62,8 +62,8 @@ pub fn mount_private(needs: &Needs) -> io::Result<OwnedFd> {
     fs::create_dir(&aside)?;
     mount_private_at(&shared, SHARED_MEMORY, &aside, needs)?;
     fs::remove_dir(&aside)?;
-    for folder in service_folders(needs) {
-        let Ok(found) = fs::metadata(&folder) else {
+    for directory in service_directories(needs) {
+        let Ok(found) = fs::metadata(&directory) else {
             continue;
         };
         let mode = found.mode() & 0o7777;
@@ -71,7 +71,7 @@ pub fn mount_private(needs: &Needs) -> io::Result<OwnedFd> {
             true => (geteuid().as_raw(), getegid().as_raw()),
             false => (found.uid(), found.gid()),
         };
-        mount_memory(&folder, &format!("mode={mode:o},uid={user},gid={group}"))?;
+        mount_memory(&directory, &format!("mode={mode:o},uid={user},gid={group}"))?;
     }
     let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC;
     Ok(open(&shared, flags, Mode::empty())?)
@@ -84,9 +84,9 @@ pub fn mount_private(needs: &Needs) -> io::Result<OwnedFd> {
 pub fn unmount_private() -> io::Result<()> {
     let temporary = fs::canonicalize(TEMPORARY)?;
     let shared = fs::canonicalize(SHARED_MEMORY)?;
-    for folder in service_folders(&Needs::default()) {
+    for directory in service_directories(&Needs::default()) {
         // Fails for directories that were needed and therefore not hidden.
-        let _ = umount2(&folder, MntFlags::MNT_DETACH);
+        let _ = umount2(&directory, MntFlags::MNT_DETACH);
     }
     umount2(&shared, MntFlags::MNT_DETACH)?;
     Ok(umount2(&temporary, MntFlags::MNT_DETACH)?)
@@ -165,7 +165,7 @@ fn bind(from: &Path, to: &Path) -> io::Result<()> {
 /// Returns the needed entries of a directory. `name` is its usual name in texts.
 fn needed_entries(path: &Path, name: &str, needs: &Needs) -> BTreeSet<OsString> {
     let mut entries = BTreeSet::new();
-    if fs::canonicalize(&needs.folder).is_ok_and(|folder| folder == path) {
+    if fs::canonicalize(&needs.directory).is_ok_and(|directory| directory == path) {
         let files = fs::read_dir(path).into_iter().flatten().flatten();
         let files = files.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_file()));
         entries.extend(files.map(|entry| entry.file_name()));
@@ -230,12 +230,12 @@ fn mentioned_entries(path: &Path, name: &str, text: &str) -> Vec<String> {
 
 /// The directories in `/run` that are owned by a service user. Root's directories stay shared. An
 /// unprivileged user sees all other owners as the overflow uid, but cannot use those directories anyway.
-fn service_folders(needs: &Needs) -> Vec<PathBuf> {
+fn service_directories(needs: &Needs) -> Vec<PathBuf> {
     let overflow = fs::read_to_string("/proc/sys/kernel/overflowuid").unwrap_or_default();
     let overflow_uid = overflow.trim().parse().unwrap_or(65_534);
     let is_needed = |path: &Path| {
         let is_inside = |text: &String| Path::new(text).starts_with(path);
-        needs.texts.iter().any(is_inside) || needs.folder.starts_with(path)
+        needs.texts.iter().any(is_inside) || needs.directory.starts_with(path)
     };
     let entries = fs::read_dir(SERVICES).into_iter().flatten().flatten();
     entries
@@ -296,12 +296,12 @@ mod tests {
 
     /// Names the entries that these texts need in a sample directory; `{}` in a text stands for
     /// that directory.
-    fn needed_by(texts: &[&str], folder: &str) -> Vec<String> {
+    fn needed_by(texts: &[&str], directory: &str) -> Vec<String> {
         let dir = tempfile::tempdir().unwrap();
         let path = fs::canonicalize(dir.path()).unwrap();
         let name = path.to_str().unwrap();
-        for folder in ["build", "my files", "other", "run"] {
-            fs::create_dir(path.join(folder)).unwrap();
+        for directory in ["build", "my files", "other", "run"] {
+            fs::create_dir(path.join(directory)).unwrap();
         }
         for file in ["node.py", "helper.py"] {
             fs::write(path.join(file), "").unwrap();
@@ -309,7 +309,7 @@ mod tests {
         symlink("build", path.join("current")).unwrap();
         let needs = Needs {
             texts: texts.iter().map(|text| text.replace("{}", name)).collect(),
-            folder: folder.replace("{}", name).into(),
+            directory: directory.replace("{}", name).into(),
             has_user: false,
         };
         let entries = needed_entries(&path, name, &needs);

@@ -7,7 +7,7 @@
 use super::NONE;
 use super::private::{SHARED_MEMORY, mount_memory};
 use crate::kernel;
-use descriptor::SharedFolder;
+use descriptor::SharedDirectory;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open, openat, openat2};
 use nix::mount::{MntFlags, MsFlags, mount, umount2};
@@ -39,7 +39,7 @@ pub struct Root {
     /// Directory for the node's changes to the image.
     pub changes: PathBuf,
     /// Directories of the machine that are mounted into the container.
-    pub folders: Vec<SharedFolder>,
+    pub directories: Vec<SharedDirectory>,
     /// Additional files to write into the container.
     pub files: Vec<(PathBuf, String)>,
     /// The working directory of the node's programs.
@@ -56,10 +56,10 @@ impl Root {
     /// If a mount or another system call fails.
     pub fn enter(&self) -> io::Result<()> {
         self.mount_overlay()?;
-        let root = open("root", FOLDER, Mode::empty())?;
+        let root = open("root", DIRECTORY, Mode::empty())?;
         share_kernel(&root)?;
         mount_devices(&root)?;
-        for shared in &self.folders {
+        for shared in &self.directories {
             share(&root, shared)?;
         }
         for (path, text) in &self.files {
@@ -67,7 +67,7 @@ impl Root {
         }
         // Images with a single program may lack both.
         for needed in [&self.working_dir, Path::new("/tmp")] {
-            folder(&root, needed)?;
+            directory(&root, needed)?;
         }
         // This stacks the old root on top of the new root, from where it is then unmounted.
         fchdir(&root)?;
@@ -78,11 +78,14 @@ impl Root {
 
     /// Clones the current mounts of the writable shared directories, each with its path in the image, to
     /// replace the node's stale mounts.
-    pub fn copy_folders(&self) -> io::Result<Vec<(CString, OwnedFd)>> {
-        let own = self.folders.iter().filter(|folder| !folder.read_only);
-        let copies = own.map(|folder| {
+    pub fn copy_directories(&self) -> io::Result<Vec<(CString, OwnedFd)>> {
+        let own = self.directories.iter().filter(|directory| !directory.read_only);
+        let copies = own.map(|directory| {
             let path = |path: &Path| CString::new(path.as_os_str().as_bytes());
-            Ok((path(&folder.image)?, kernel::copy_mount(&path(&folder.machine)?)?))
+            Ok((
+                path(&directory.image)?,
+                kernel::copy_mount(&path(&directory.machine)?)?,
+            ))
         });
         copies.collect()
     }
@@ -125,7 +128,7 @@ impl Root {
 /// Resolves a path inside an unpacked image to a path on the machine. Symbolic links cannot leave the image.
 /// `None` if the file does not exist.
 pub fn path_in_image(image: &Path, file: &Path) -> Option<PathBuf> {
-    let root = open(image, FOLDER, Mode::empty()).ok()?;
+    let root = open(image, DIRECTORY, Mode::empty()).ok()?;
     let found = open_inside(&root, file, OFlag::O_PATH).ok()?;
     fs::read_link(format!("/proc/self/fd/{}", found.as_raw_fd())).ok()
 }
@@ -133,11 +136,11 @@ pub fn path_in_image(image: &Path, file: &Path) -> Option<PathBuf> {
 /// Mounts fresh shared memory for the calling thread, which is in a [`Root`]. Returns its directory.
 pub fn mount_shared_memory() -> io::Result<OwnedFd> {
     mount_memory(Path::new(SHARED_MEMORY), "mode=1777,size=50%")?;
-    Ok(open(SHARED_MEMORY, FOLDER, Mode::empty())?)
+    Ok(open(SHARED_MEMORY, DIRECTORY, Mode::empty())?)
 }
 
-/// Replaces a mounted directory of the calling thread's node; see [`Root::copy_folders`].
-pub fn replace_folder(path: &CStr, copy: &OwnedFd) -> io::Result<()> {
+/// Replaces a mounted directory of the calling thread's node; see [`Root::copy_directories`].
+pub fn replace_directory(path: &CStr, copy: &OwnedFd) -> io::Result<()> {
     umount2(path, MntFlags::MNT_DETACH)?;
     Ok(kernel::attach_mount(copy, path)?)
 }
@@ -147,7 +150,7 @@ pub fn unmount_shared_memory() -> io::Result<()> {
     Ok(umount2(SHARED_MEMORY, MntFlags::MNT_DETACH)?)
 }
 
-const FOLDER: OFlag = OFlag::O_PATH.union(OFlag::O_DIRECTORY).union(OFlag::O_CLOEXEC);
+const DIRECTORY: OFlag = OFlag::O_PATH.union(OFlag::O_DIRECTORY).union(OFlag::O_CLOEXEC);
 
 /// Opens a file below a root. Absolute links and `..` stay inside.
 fn open_inside(root: &OwnedFd, path: &Path, flags: OFlag) -> nix::Result<OwnedFd> {
@@ -164,12 +167,12 @@ fn open_inside(root: &OwnedFd, path: &Path, flags: OFlag) -> nix::Result<OwnedFd
 }
 
 /// Opens a directory below a root, creating it and its parents if necessary.
-fn folder(root: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
-    let mut opened = open_inside(root, Path::new("."), FOLDER)?;
+fn directory(root: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
+    let mut opened = open_inside(root, Path::new("."), DIRECTORY)?;
     let mut so_far = PathBuf::from("/");
     for part in path.components().skip_while(|part| part.as_os_str() == "/") {
         so_far.push(part);
-        match open_inside(root, &so_far, FOLDER) {
+        match open_inside(root, &so_far, DIRECTORY) {
             Err(Errno::ENOENT) => {
                 let mode = Mode::from_bits_truncate(0o755);
                 if let Err(Errno::EEXIST) = mkdirat(&opened, part.as_os_str(), mode) {
@@ -177,7 +180,7 @@ fn folder(root: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
                     unlinkat(&opened, part.as_os_str(), UnlinkatFlags::NoRemoveDir)?;
                     mkdirat(&opened, part.as_os_str(), mode)?;
                 }
-                opened = open_inside(root, &so_far, FOLDER)?;
+                opened = open_inside(root, &so_far, DIRECTORY)?;
             }
             found => opened = found?,
         }
@@ -187,10 +190,10 @@ fn folder(root: &OwnedFd, path: &Path) -> io::Result<OwnedFd> {
 
 fn mount_devices(root: &OwnedFd) -> io::Result<()> {
     let devices = Path::new("/dev");
-    fchdir(folder(root, devices)?)?;
+    fchdir(directory(root, devices)?)?;
     mount_memory(Path::new("."), "mode=755")?;
     // A mount on the working directory becomes visible only after changing into it again.
-    fchdir(folder(root, devices)?)?;
+    fchdir(directory(root, devices)?)?;
     for name in DEVICES {
         let device = format!("/dev/{name}");
         if Path::new(&device).exists() {
@@ -215,12 +218,12 @@ fn mount_devices(root: &OwnedFd) -> io::Result<()> {
     Ok(())
 }
 
-fn share(root: &OwnedFd, shared: &SharedFolder) -> io::Result<()> {
-    fchdir(folder(root, &shared.image)?)?;
+fn share(root: &OwnedFd, shared: &SharedDirectory) -> io::Result<()> {
+    fchdir(directory(root, &shared.image)?)?;
     let bind = MsFlags::MS_BIND | MsFlags::MS_REC;
     mount(Some(&shared.machine), ".", NONE, bind, NONE)?;
     if shared.read_only {
-        fchdir(folder(root, &shared.image)?)?;
+        fchdir(directory(root, &shared.image)?)?;
         kernel::make_read_only()?;
     }
     Ok(())
@@ -230,28 +233,28 @@ fn share(root: &OwnedFd, shared: &SharedFolder) -> io::Result<()> {
 /// the machine are read-only.
 fn share_kernel(root: &OwnedFd) -> io::Result<()> {
     let bind = MsFlags::MS_BIND | MsFlags::MS_REC;
-    fchdir(folder(root, Path::new("/proc"))?)?;
+    fchdir(directory(root, Path::new("/proc"))?)?;
     mount(Some("/proc"), ".", NONE, bind, NONE)?;
     for part in ["/proc/sys", "/proc/irq", "/proc/bus", "/proc/fs"] {
         if Path::new(part).is_dir() {
-            share(root, &SharedFolder::read_only(part, part))?;
+            share(root, &SharedDirectory::read_only(part, part))?;
         }
     }
-    fchdir(folder(root, Path::new("/proc"))?)?;
+    fchdir(directory(root, Path::new("/proc"))?)?;
     if Path::new("sysrq-trigger").exists() {
         mount(Some("/dev/null"), "sysrq-trigger", NONE, MsFlags::MS_BIND, NONE)?;
     }
-    share(root, &SharedFolder::read_only("/sys", "/sys"))
+    share(root, &SharedDirectory::read_only("/sys", "/sys"))
 }
 
 /// Writes and syncs a file in a directory with untrusted content. `path` begins with a slash.
-pub fn write_in(folder: &Path, path: &Path, text: &str) -> io::Result<()> {
-    write(&open(folder, FOLDER, Mode::empty())?, path, text)
+pub fn write_in(directory: &Path, path: &Path, text: &str) -> io::Result<()> {
+    write(&open(directory, DIRECTORY, Mode::empty())?, path, text)
 }
 
 /// Writes a file below a root, replacing any existing file or symbolic link. Scripts are made executable.
 fn write(root: &OwnedFd, path: &Path, text: &str) -> io::Result<()> {
-    let parent = folder(root, path.parent().unwrap_or(Path::new("/")))?;
+    let parent = directory(root, path.parent().unwrap_or(Path::new("/")))?;
     let name = path.file_name().ok_or(io::ErrorKind::InvalidInput)?;
     match unlinkat(&parent, name, UnlinkatFlags::NoRemoveDir) {
         Err(Errno::ENOENT) => {}

@@ -46,7 +46,7 @@ from http.client import HTTPConnection, HTTPException
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from typing import Any
 
-IP, FIRST, FOLDER, LEVEL, BUG = sys.argv[1:6]
+IP, FIRST, DIRECTORY, LEVEL, BUG = sys.argv[1:6]
 STEP_S = 0.001
 CONNECT_S, ANSWER_S = 0.5, 10.0  # timeouts for requests to the first node
 NOTE_S = 0.5  # idle time after which subscribers get a progress notification
@@ -350,7 +350,7 @@ class Server(ThreadingHTTPServer):
             super().handle_error(request, client_address)
 
 
-log = open(os.path.join(FOLDER, "log"), "a+b")  # noqa: SIM115 (open for the node's lifetime)
+log = open(os.path.join(DIRECTORY, "log"), "a+b")  # noqa: SIM115 (open for the node's lifetime)
 log.seek(0)
 lines = log.read()
 # A kill can cut off the last line, which was never acknowledged.

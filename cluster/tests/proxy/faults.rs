@@ -1,7 +1,7 @@
 //! The effects of rules on proxied TCP streams, as real sockets observe them, and their healing.
 
 use crate::suite::{eventually, tests};
-use crate::wire::{Wire, receive_text, is_silent, link, send_text};
+use crate::wire::{Wire, is_silent, link, receive_text, send_text};
 use cluster::network::{LinkRule, Network, RuleId};
 use cluster::{Capabilities, Need};
 use history::fault::{Distribution, PacketEffect, PacketMatch};
@@ -406,7 +406,10 @@ fn random_choices_depend_on_the_seed() {
         };
         let delivered: Vec<_> = (0..30).map(comes_through).collect();
         let resets = wire.network.heal(reset).total(|link| link.reset).packets;
-        assert_eq!(resets, delivered.iter().filter(|through| !**through).count() as u64);
+        assert_eq!(
+            resets,
+            delivered.iter().filter(|through| !**through).count() as u64
+        );
         delivered
     }
     assert_eq!(delivered(31), delivered(31));

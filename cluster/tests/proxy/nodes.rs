@@ -82,7 +82,10 @@ fn clocks_and_disks_are_refused_with_a_hint() {
             let mut spec = spec(dir, 1, system("serve", "timeout_ms = 10000"));
             (spec.clocks, spec.disks) = (clocks, disks);
             let reported = Cluster::new(spec).unwrap_err().to_string();
-            assert!(reported.contains(word) && reported.contains("--network switch"), "{reported}");
+            assert!(
+                reported.contains(word) && reported.contains("--network switch"),
+                "{reported}"
+            );
         };
         refused(true, None, "clocks");
         let disks = DiskSpec {

@@ -1,7 +1,7 @@
 //! Connections through a proxy without faults.
 
 use crate::suite::{eventually, tests};
-use crate::wire::{PORT, Wire, receive_text, is_silent, names, send_text};
+use crate::wire::{PORT, Wire, is_silent, names, receive_text, send_text};
 use cluster::network::Network;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};

@@ -1,6 +1,6 @@
 //! Packet captures, read back with an independent pcapng parser.
 
-use crate::network::{PORT, udp_socket, link, names, receive};
+use crate::network::{PORT, link, names, receive, udp_socket};
 use crate::suite::{eventually, tests};
 use cluster::network::Network;
 use pcap_parser::traits::{PcapNGPacketBlock, PcapReaderIterator};

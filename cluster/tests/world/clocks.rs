@@ -248,7 +248,8 @@ fn an_incompatible_program_is_refused_before_the_run() {
         assert!(reported.starts_with(expected), "{reported}");
         let reported = check_program(&["etcd".to_owned()]).unwrap_err();
         assert!(
-            reported.reason
+            reported
+                .reason
                 .ends_with("etcd is a Go program, which does not ask the C library for the time"),
             "{reported}"
         );

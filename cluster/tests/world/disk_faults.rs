@@ -183,7 +183,11 @@ fn flipped_bits_persist_until_healed() {
     let sum = place.sh("cksum a");
     assert_eq!(place.sh("cksum a"), sum);
     place.lose_everything();
-    assert_eq!(place.sh("cksum a"), sum, "the corruption survives a power failure");
+    assert_eq!(
+        place.sh("cksum a"),
+        sum,
+        "the corruption survives a power failure"
+    );
     assert!(place.disk.counters(id).unwrap().affected >= 1);
     place.disk.heal(id).unwrap();
     assert_eq!(place.sh(wrong), "0\n");

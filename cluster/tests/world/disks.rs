@@ -3,7 +3,7 @@
 
 use crate::conformance;
 use crate::disk_faults::HANGING;
-use crate::processes::{with_companion, get, is_silent, on_disks, run, serving_on_disks};
+use crate::processes::{get, is_silent, on_disks, run, serving_on_disks, with_companion};
 use crate::suite::tests;
 use cluster::NodeState;
 use disk::{Breakpoint, Disk, DiskSpec, LossPolicy, Lost, Progress};

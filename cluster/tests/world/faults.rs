@@ -1,6 +1,6 @@
 //! The effects of rules on real traffic, as the endpoints' kernels observe them, and their healing.
 
-use crate::network::{PORT, in_namespace_of, udp_socket, is_empty, link, names, receive};
+use crate::network::{PORT, in_namespace_of, is_empty, link, names, receive, udp_socket};
 use crate::suite::{eventually, tests};
 use cluster::network::{LinkRule, Network, RuleId, Traffic};
 use history::fault::{Distribution, PacketEffect, PacketMatch};

@@ -34,11 +34,11 @@ exec = ["/bin/sh", "-c", "test -e /etc/server/server.conf"]
 "#;
 
 /// Builds an unpacked image from this machine's copies of the test program, a shell and a few commands.
-fn image(folder: &Path, change: impl FnOnce(&Path)) -> Image {
-    let root = folder.join("unpacked, with a comma");
+fn image(directory: &Path, change: impl FnOnce(&Path)) -> Image {
+    let root = directory.join("unpacked, with a comma");
     let own = std::env::current_exe().unwrap();
     let commands = ["sh", "cat", "ls", "id", "uname", "test", "touch", "sync"];
-    let on_path = |name: &str| ["/bin", "/usr/bin"].map(|folder| Path::new(folder).join(name));
+    let on_path = |name: &str| ["/bin", "/usr/bin"].map(|directory| Path::new(directory).join(name));
     let found = commands.map(|name| on_path(name).into_iter().find(|file| file.exists()).unwrap());
     let mut files: BTreeSet<PathBuf> = found.into_iter().chain([own.clone()]).collect();
     for program in files.clone() {

@@ -37,7 +37,11 @@ fn matching_lines_on_stdout_and_stderr_are_reported() {
         cluster.stop_all().await;
         drop(cluster);
         assert_eq!(other.matched().await, None, "the other node did not say it");
-        assert_eq!(before.matched().await, None, "the line came before the subscription");
+        assert_eq!(
+            before.matched().await,
+            None,
+            "the line came before the subscription"
+        );
     });
 }
 

@@ -15,7 +15,6 @@
     reason = "all of this is a test, though clippy cannot see it: it has its own runner"
 )]
 
-mod separation;
 mod captures;
 mod clocks;
 mod conformance;
@@ -31,8 +30,9 @@ mod outside;
 mod pauses;
 mod postgres;
 mod processes;
-mod suite;
 mod sandbox_helper;
+mod separation;
+mod suite;
 
 use cluster::sandbox::{Side, enter};
 use std::process::ExitCode;

@@ -27,7 +27,10 @@ tests![
 
 fn sandbox_helper(arguments: &[&str]) -> Command {
     let mut command = Command::new(std::env::current_exe().unwrap());
-    command.arg("sandbox_helper").args(arguments).stdout(Stdio::piped());
+    command
+        .arg("sandbox_helper")
+        .args(arguments)
+        .stdout(Stdio::piped());
     command
 }
 
@@ -77,7 +80,10 @@ fn the_inside_process_has_pid_1_and_uid_0() {
     if geteuid().is_root() {
         let ours = std::fs::read_to_string("/proc/self/uid_map").unwrap();
         let count = ours.split_ascii_whitespace().nth(2).unwrap();
-        assert!(reported.trim().ends_with(count), "root keeps all its ids: {reported}");
+        assert!(
+            reported.trim().ends_with(count),
+            "root keeps all its ids: {reported}"
+        );
     }
 }
 
@@ -251,7 +257,12 @@ fn an_inaccessible_tun_device_is_reported_with_a_remedy() {
 fn an_inaccessible_fuse_device_disables_only_disks() {
     let dir = tempfile::tempdir().unwrap();
     std::fs::set_permissions(dir.path(), std::fs::Permissions::from_mode(0o755)).unwrap();
-    let reported = text(&as_nobody("0666", "0600", &["sandbox_helper", "probe"], dir.path()));
+    let reported = text(&as_nobody(
+        "0666",
+        "0600",
+        &["sandbox_helper", "probe"],
+        dir.path(),
+    ));
     assert_eq!(reported.matches("yes ").count(), 5, "{reported}");
     assert!(
         reported.contains("no private disks: this user may not open /dev/fuse"),

@@ -163,7 +163,10 @@ fn a_kill_in_the_middle_of_a_pause_wins() {
             killed.unwrap();
             if let Err(why) = paused {
                 let reported = why.to_string();
-                assert!(reported.contains("ended first") || reported.contains("not up"), "{reported}");
+                assert!(
+                    reported.contains("ended first") || reported.contains("not up"),
+                    "{reported}"
+                );
             }
             assert_eq!(cluster.state("n1"), NodeState::Down);
         }

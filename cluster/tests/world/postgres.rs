@@ -45,14 +45,14 @@ fn programs() -> Option<PathBuf> {
         .into_iter()
         .flatten()
         .flatten();
-    let mut folders = versions.map(|version| version.path().join("bin"));
-    folders.find(|folder| folder.join("postgres").exists())
+    let mut directories = versions.map(|version| version.path().join("bin"));
+    directories.find(|directory| directory.join("postgres").exists())
 }
 
 /// The files and shared memory keys that servers may leave behind on the machine.
 fn litter() -> BTreeSet<String> {
-    let folders = ["/dev/shm", "/tmp", "/run/postgresql"].map(std::fs::read_dir);
-    let files = folders.into_iter().flatten().flatten().flatten();
+    let directories = ["/dev/shm", "/tmp", "/run/postgresql"].map(std::fs::read_dir);
+    let files = directories.into_iter().flatten().flatten().flatten();
     let files = files.map(|file| file.path().display().to_string());
     let segments = std::fs::read_to_string("/proc/sysvipc/shm").unwrap();
     let keys = segments.lines().filter_map(|line| line.split_whitespace().next());

@@ -177,10 +177,7 @@ fn a_node_is_killed_and_started_again() {
         assert_ne!(first.pid, second.pid);
         assert_eq!(get(&cluster, "n1", "/health").await.unwrap(), "ready");
         cluster.stop_all().await;
-        assert!(
-            exits.try_recv().is_err(),
-            "a requested exit is not unexpected"
-        );
+        assert!(exits.try_recv().is_err(), "a requested exit is not unexpected");
 
         let node_dir = dir.join("nodes/n1");
         let log = read_to_string(node_dir.join("stderr.log")).unwrap();
@@ -267,7 +264,10 @@ fn an_exit_during_startup_is_reported_with_its_output() {
         assert_eq!(status, "exit status 3");
         assert_eq!(stderr[1], "\\u{1b}[31mfatal:\\u{1b}[0m the disk is not mine");
         let reported = failed.to_string();
-        assert!(reported.contains("ms\nits last lines:\n  | reading"), "{reported}");
+        assert!(
+            reported.contains("ms\nits last lines:\n  | reading"),
+            "{reported}"
+        );
         assert_eq!(cluster.state("n1"), NodeState::Down);
         assert!(
             exits.try_recv().is_err(),
@@ -312,7 +312,11 @@ ready = {{ command = {program}, timeout_ms = {timeout_ms} }}
 
 fn a_node_is_ready_when_a_program_succeeds() {
     run(async |dir| {
-        let cluster = cluster(dir, 1, with_ready_command(r#"["test", "-e", "{data}/up"]"#, 10_000));
+        let cluster = cluster(
+            dir,
+            1,
+            with_ready_command(r#"["test", "-e", "{data}/up"]"#, 10_000),
+        );
         cluster.start("n1").await.unwrap();
         assert!(dir.join("nodes/n1/data/up").exists());
         cluster.stop_all().await;
@@ -480,9 +484,7 @@ timeout_ms = 10000
 /// The companion's pid in the node's start with this index, counted from 0.
 fn guard(dir: &Path, life: usize) -> String {
     let log = dir.join("nodes/n1/guard.stderr.log");
-    eventually("the companion has started", || {
-        started(&log, life).is_some()
-    });
+    eventually("the companion has started", || started(&log, life).is_some());
     started(&log, life).unwrap()
 }
 
@@ -500,17 +502,11 @@ fn a_companion_starts_and_ends_with_its_node() {
         let first = guard(dir, 0);
         assert!(is_alive(&first));
         cluster.kill("n1").await.unwrap();
-        assert!(
-            !is_alive(&first),
-            "the companion is killed with the node"
-        );
+        assert!(!is_alive(&first), "the companion is killed with the node");
         cluster.start("n1").await.unwrap();
         let second = guard(dir, 1);
         assert!(is_alive(&second) && second != first);
-        assert!(
-            exits.try_recv().is_err(),
-            "a requested exit is not unexpected"
-        );
+        assert!(exits.try_recv().is_err(), "a requested exit is not unexpected");
         // The companion's exit ends the node, and is reported as the companion's exit.
         nix::sys::signal::kill(ours(&second), nix::sys::signal::Signal::SIGTERM).unwrap();
         let exit = exits.recv().await.unwrap();

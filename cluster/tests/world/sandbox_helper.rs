@@ -1,7 +1,7 @@
 //! A helper program that enters the sandbox and performs one action, while a test observes it from outside.
 
 use crate::suite::eventually;
-use crate::{separation, disk_faults, processes};
+use crate::{disk_faults, processes, separation};
 use cluster::Cluster;
 use cluster::probe::Capability;
 use cluster::sandbox::{Side, enter};

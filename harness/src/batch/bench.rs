@@ -53,15 +53,15 @@ pub async fn run(options: &BenchOptions) -> Result<Document> {
         system::find(*system)?;
     }
     let scratch = Store::at(&options.store).create_scratch("bench")?;
-    let folder = scratch.path();
-    let mut document = Document::new(options, disk::file_system(folder)?);
+    let directory = scratch.path();
+    let mut document = Document::new(options, disk::file_system(directory)?);
     if let Some(warning) = document.file_system.warning() {
         eprintln!("warning: {warning}");
     }
     for node_count in &options.node_count {
         for round in 1..=document.rounds {
             for system in &systems {
-                let measurement = measure(options, *system, *node_count, round, folder).await?;
+                let measurement = measure(options, *system, *node_count, round, directory).await?;
                 eprintln!("{}", text::line(&measurement));
                 document.measurements.push(measurement);
             }
@@ -80,9 +80,9 @@ async fn measure(
     system: BenchSystem,
     node_count: u8,
     round: u16,
-    folder: &Path,
+    directory: &Path,
 ) -> Result<Measurement> {
-    let mut nodes = Nodes::start(system, node_count, folder)
+    let mut nodes = Nodes::start(system, node_count, directory)
         .with_context(|| format!("cannot start {}", system.name()))?;
     nodes.wait_until_ready().await?;
     let load = Load::start(system, &nodes.client_addresses(), options.clients);

@@ -114,22 +114,23 @@ pub async fn run_in_terminal(mut command: Command, mut stop: Stop) -> Result<u8>
         .unwrap_or(exit::ERROR))
 }
 
-/// Executes a test, as [`run`] does, and returns its results. `folder` is created and also serves as the
+/// Executes a test, as [`run`] does, and returns its results. `directory` is created and also serves as the
 /// test's store.
 pub async fn run_test(
     command_line: &[String],
-    folder: &Path,
+    directory: &Path,
     time_max: Duration,
     stop: Stop,
 ) -> Option<Result<Results>> {
     let output = async {
-        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        std::fs::create_dir_all(directory)
+            .with_context(|| format!("cannot create {}", directory.display()))?;
         let (own_args, node_args) = replay::split(command_line);
-        let store = folder.display().to_string();
+        let store = directory.display().to_string();
         let output_args = ["--format", "json", "--progress", "none", "--store", &store].map(str::to_owned);
         run(
             &[own_args, &output_args, node_args].concat(),
-            folder,
+            directory,
             time_max,
             stop,
         )
@@ -139,15 +140,15 @@ pub async fn run_test(
     Some(output.and_then(|output| output.results()))
 }
 
-/// Runs the harness with exactly `arguments`, and stores its output in `folder`. Returns `None` if the user
+/// Runs the harness with exactly `arguments`, and stores its output in `directory`. Returns `None` if the user
 /// stops it, and an error if it does not exit within `time_max`.
 pub async fn run(
     arguments: &[String],
-    folder: &Path,
+    directory: &Path,
     time_max: Duration,
     mut stop: Stop,
 ) -> Result<Option<Output>> {
-    let (stdout, stderr) = (folder.join("stdout.json"), folder.join("stderr.txt"));
+    let (stdout, stderr) = (directory.join("stdout.json"), directory.join("stderr.txt"));
     let create = |path: &Path| File::create(path).with_context(|| format!("cannot write {}", path.display()));
     let mut child = harness_with_exact_args(arguments, &[])?
         .stdin(Stdio::null())
@@ -177,7 +178,10 @@ pub async fn run(
 /// Terminates a run and waits until it has ended, so that it can clean up.
 async fn terminate(child: &mut Child) {
     send(child, Signal::SIGTERM);
-    if tokio::time::timeout(TERMINATION_TIMEOUT, child.wait()).await.is_err() {
+    if tokio::time::timeout(TERMINATION_TIMEOUT, child.wait())
+        .await
+        .is_err()
+    {
         // Fails only if the process has already exited.
         let _ = child.kill().await;
     }
@@ -192,10 +196,10 @@ fn send(child: &Child, signal: Signal) {
 
 /// Deletes the directory of a run, and its parent if that becomes empty. Errors are ignored: a leftover run
 /// only takes up space.
-pub fn remove_run(folder: &Path) {
-    let removed = std::fs::remove_dir_all(folder);
+pub fn remove_run(directory: &Path) {
+    let removed = std::fs::remove_dir_all(directory);
     if removed.is_ok()
-        && let Some(parent) = folder.parent()
+        && let Some(parent) = directory.parent()
     {
         // This fails if the parent contains other runs.
         let _ = std::fs::remove_dir(parent);

@@ -101,7 +101,8 @@ pub fn validated(argv: &[String]) -> Result<&[String]> {
         bail!("it is not the command line of a test");
     };
     let command = base.find_subcommand("test").expect("clap found it");
-    let is_from_command_line = |arg: &&Arg| test.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine);
+    let is_from_command_line =
+        |arg: &&Arg| test.value_source(arg.get_id().as_str()) == Some(ValueSource::CommandLine);
     let config = RunArgs::augment_args(clap::Command::new("test"));
     let defines_run = |arg: &Arg| {
         let id = arg.get_id();

@@ -31,8 +31,7 @@ pub struct BenchOptions {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1000), help_heading = "Scope")]
     pub rounds: Option<u16>,
 
-    /// Number of concurrent clients over all nodes; each waits for the answer before its next
-    /// request
+    /// Total number of concurrent clients; each waits for the response before its next request
     #[arg(long, value_name = "N", default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=1000), help_heading = "Load")]
     pub clients: u16,
 
@@ -48,7 +47,7 @@ pub struct BenchOptions {
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Output")]
     pub store: PathBuf,
 
-    /// Output on stdout
+    /// Output format
     #[arg(long, default_value = "human", value_name = "KIND", help_heading = "Output")]
     pub format: BenchFormat,
 }
@@ -64,7 +63,7 @@ pub enum BenchFormat {
 
 const AFTER_HELP: &str = "\
 Nodes are real processes on loopback that sync to disk, without faults. How to read the results:
-harness docs paxos-speed.
+harness docs paxos.
 
 Exit codes: 0 success, 254 invalid arguments, 255 failed measurement, 130 and 143 stopped.";
 

@@ -29,11 +29,11 @@ pub struct CheckerBenchOptions {
     #[arg(long, value_name = "TEXT")]
     pub only: Option<String>,
 
-    /// Time limit of each check; beyond it the verdict is unknown
+    /// Time limit of each check; exceeding it makes the verdict unknown
     #[arg(long, value_name = "DUR", default_value = "60", value_parser = parse_duration)]
     pub checker_timeout: Duration,
 
-    /// Memory limit of each search: 512MiB, 2GiB; beyond it the verdict is unknown
+    /// Memory limit of each search, such as 512MiB; exceeding it makes the verdict unknown
     #[arg(long, value_name = "SIZE", default_value = "1GiB", value_parser = parse_size)]
     pub checker_memory: usize,
 
@@ -41,7 +41,7 @@ pub struct CheckerBenchOptions {
     #[arg(long, value_name = "DIR", default_value = "store")]
     pub store: PathBuf,
 
-    /// Output on stdout
+    /// Output format
     #[arg(long, default_value = "human", value_name = "KIND")]
     pub format: CheckerBenchFormat,
 }
@@ -81,7 +81,7 @@ pub struct MeasuredCheckOptions {
     /// Check the history while reading it
     #[arg(long)]
     pub stream: bool,
-    /// Process whose death ends this one
+    /// Stop when this process exits
     #[arg(long, value_name = "PID")]
     pub die_with: i32,
 }

@@ -37,7 +37,7 @@ pub struct CampaignOptions {
     #[arg(long, value_name = "LIST", value_parser = parse_nemesis, help_heading = "Scope")]
     pub nemesis: Vec<Nemesis>,
 
-    /// Seed from which each run derives its own. Repeats the same tests [default: random, printed]
+    /// Base seed of the runs; the same seed repeats the same tests [default: random, printed]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=1 << 53), help_heading = "Scope")]
     pub seed: Option<u64>,
 
@@ -45,15 +45,15 @@ pub struct CampaignOptions {
     #[arg(long, value_name = "DUR", value_parser = parse_duration, help_heading = "Extent")]
     pub time: Option<Duration>,
 
-    /// Number of runs, over all parts
+    /// Total number of runs in all shards
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=10_000_000), help_heading = "Extent")]
     pub runs: Option<u64>,
 
-    /// Execute only one part of the runs, such as 2/8, for several machines; needs --seed
+    /// Execute one shard of the runs, such as 2/8, to divide a campaign among machines; needs --seed
     #[arg(long, value_name = "I/N", value_parser = Shard::parse, help_heading = "Extent")]
     pub shard: Option<Shard>,
 
-    /// Number of parallel runs; auto adds runs while processors and memory have room
+    /// Number of parallel runs; auto adds runs while CPU and memory are available
     #[arg(long, value_name = "N", default_value = "auto", value_parser = parse_jobs, help_heading = "Extent")]
     pub jobs: Jobs,
 
@@ -61,19 +61,19 @@ pub struct CampaignOptions {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["systems", "test_args", "workload", "nemesis", "seed", "shard"], help_heading = "Existing campaigns")]
     pub resume: Option<PathBuf>,
 
-    /// Summarize the parts of a campaign, given by their directories
+    /// Merge the shards of a campaign, given by their directories
     #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = ["systems", "test_args", "workload", "nemesis", "seed", "shard", "time", "runs", "resume"], help_heading = "Existing campaigns")]
     pub merge: Vec<PathBuf>,
 
-    /// What exit code 2 (unknown) becomes: fail keeps it, pass makes it 0
+    /// Exit code for the verdict UNKNOWN
     #[arg(long, default_value = "fail", value_name = "IS", help_heading = "Output")]
     pub unknown: UnknownIs,
 
-    /// Directory of the stored runs; those of campaigns are in DIR/campaigns
+    /// Directory of the stored runs; campaigns go to DIR/campaigns
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Output")]
     pub store: PathBuf,
 
-    /// Live display
+    /// Style of the progress display
     #[arg(long, default_value = "auto", value_name = "KIND", help_heading = "Output")]
     pub progress: ProgressKind,
 
@@ -81,8 +81,7 @@ pub struct CampaignOptions {
     #[arg(long, default_value = "human", value_name = "KIND", help_heading = "Output")]
     pub format: CampaignFormat,
 
-    /// Write the summary as JUnit to this file too, with a case for each combination of system,
-    /// workload and faults
+    /// Write a JUnit file with a test case for each combination of system, workload and faults
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub junit: Option<PathBuf>,
 
@@ -99,8 +98,8 @@ const AFTER_HELP: &str = "\
 The runs go through all combinations of systems, workloads and faults, each with a new seed. The
 summary lists each kind of violation once, with its rate and the run that has the smallest
 counterexample. Only those runs are kept, and a few that are undecided. Without --time and --runs,
-Ctrl-C ends the campaign. Runs with drawn faults have --rate 100 unless you set one, which leaves
-room for several clusters.
+Ctrl-C ends the campaign. Runs with random faults default to --rate 100, so that several clusters
+can run at the same time.
 
 Exit codes: the first of 1 (violation), 255 (a run failed), 2 (unknown) and 0 that occurred; 254
 invalid arguments, 130 and 143 stopped.

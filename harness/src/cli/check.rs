@@ -12,6 +12,21 @@ use history::{DeliveryOrder, Promises, Redelivery};
 use std::path::PathBuf;
 use std::time::Duration;
 
+/// The flags that `--stream` does not support.
+const NOT_WITH_STREAM: [&str; 11] = [
+    "key",
+    "evidence",
+    "algorithm",
+    "initial",
+    "isolation",
+    "redelivery",
+    "queue_order",
+    "at_most_once",
+    "lease",
+    "promises",
+    "overdraft",
+];
+
 /// Options of `harness check`.
 #[derive(Clone, Debug, Args)]
 pub struct CheckOptions {
@@ -32,10 +47,10 @@ pub struct CheckOptions {
 
     /// Check decrees while reading the file, for histories larger than memory, without evidence
     /// rules. After a violation, the file is read again for the proof
-    #[arg(long, conflicts_with_all = ["key", "evidence", "algorithm"])]
+    #[arg(long, conflicts_with_all = NOT_WITH_STREAM)]
     pub stream: bool,
 
-    /// The model, what the system promises, and the limits.
+    /// The model, the guarantees of the system, and the limits.
     #[command(flatten)]
     pub settings: CheckArgs,
 
@@ -47,7 +62,7 @@ pub struct CheckOptions {
     #[arg(long, value_name = "DIR", default_value = "store")]
     pub store: PathBuf,
 
-    /// Output on stdout
+    /// Output format
     #[arg(long, default_value = "human", value_name = "KIND")]
     pub format: Format,
 }
@@ -55,38 +70,19 @@ pub struct CheckOptions {
 /// The flags for the model, the promises and the limits of a check.
 #[derive(Clone, Debug, Args)]
 pub struct CheckArgs {
-    /// Model of the objects: register, queue, ... (all: `harness list models`) [default: from the
-    /// history's header or operations]. The stored verdict of a run remains if this is another one than its own
-    #[arg(long, value_name = "NAME", value_parser = NamedModel::parse)]
-    pub model: Option<NamedModel>,
-
-    /// What the system promises about its queues, locks, accounts and subscriptions.
+    /// The model and the guarantees.
     #[command(flatten)]
-    pub promises: PromiseOptions,
-
-    /// Initial value of every register, as JSON; a bare word is a string [default: null]
-    #[arg(
-        long,
-        value_name = "VALUE",
-        allow_hyphen_values = true,
-        conflicts_with = "stream"
-    )]
-    pub initial: Option<checker::Initial>,
+    pub model: ModelArgs,
 
     /// Algorithm of the check; `search` gives a second opinion
     #[arg(long, default_value = "auto", value_name = "NAME")]
     pub algorithm: AlgorithmChoice,
 
-    /// Isolation level that transactions must satisfy, also by the name of a product: serializable, si,
-    /// postgres:repeatable-read [default: strict-serializable]
-    #[arg(long, value_name = "LEVEL", value_parser = crate::plan::config::parse_isolation, conflicts_with = "stream")]
-    pub isolation: Option<isolation::Level>,
-
-    /// Time limit of the check; beyond it the verdict is unknown
+    /// Time limit of the checker; exceeding it makes the verdict unknown
     #[arg(long, value_name = "DUR", default_value = "5m", value_parser = parse_duration)]
     pub checker_timeout: Duration,
 
-    /// Memory limit of the check: 512MiB, 2GiB; beyond it the verdict is unknown
+    /// Memory limit of the checker, such as 512MiB; exceeding it makes the verdict unknown
     #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = parse_size)]
     pub checker_memory: usize,
 
@@ -100,51 +96,89 @@ pub struct CheckArgs {
     pub shrink: ShrinkOptions,
 }
 
-impl CheckArgs {
-    pub fn to_settings(&self) -> CheckSettings {
+/// The flags that define which histories are legal.
+#[derive(Clone, Debug, Args)]
+pub struct ModelArgs {
+    /// Model to check: register, queue, ... (see `harness list models`). Checking a stored run with a
+    /// different model does not change its stored verdict [default: from the history's header or operations]
+    #[arg(long, value_name = "NAME", value_parser = NamedModel::parse)]
+    pub model: Option<NamedModel>,
+
+    /// The guarantees of queues, locks, accounts and subscriptions.
+    #[command(flatten)]
+    pub promises: PromiseOptions,
+
+    /// Initial value of every register, as JSON; a bare word is a string [default: null]
+    #[arg(long, value_name = "VALUE", allow_hyphen_values = true)]
+    pub initial: Option<checker::Initial>,
+
+    /// Isolation level to check for transactions, such as serializable, si or postgres:repeatable-read
+    /// [default: strict-serializable]
+    #[arg(long, value_name = "LEVEL", value_parser = crate::plan::config::parse_isolation)]
+    pub isolation: Option<isolation::Level>,
+}
+
+impl ModelArgs {
+    /// Replaces the model and the guarantees in `settings`.
+    pub fn applied_to(&self, settings: CheckSettings) -> CheckSettings {
         CheckSettings {
             model: self.model,
             promises: self.promises.promises(),
             initial: self.initial.clone(),
-            algorithm: self.algorithm.algorithm(),
             isolation: self.isolation,
+            ..settings
+        }
+    }
+
+    /// Whether any of the flags is set.
+    pub fn is_set(&self) -> bool {
+        let has_promises = !self.promises.promises().is_default();
+        self.model.is_some() || self.initial.is_some() || self.isolation.is_some() || has_promises
+    }
+}
+
+impl CheckArgs {
+    pub fn to_settings(&self) -> CheckSettings {
+        self.model.applied_to(CheckSettings {
+            algorithm: self.algorithm.algorithm(),
             timeout: self.checker_timeout,
             memory_bytes: self.checker_memory,
             evidence: self.evidence.map(Evidence::strictness),
             shrink: self.shrink.budget(),
-        }
+            ..CheckSettings::default()
+        })
     }
 }
 
-/// What a system promises about its queues, locks, accounts and subscriptions. By default as in the history's header.
+/// The guarantees of queues, locks, accounts and subscriptions. The defaults come from the history's header.
 #[derive(Clone, Debug, Args)]
 pub struct PromiseOptions {
-    /// Whether the queues may deliver a message again: never, announced (answers say
-    /// `redelivered`) or always. The stored verdict of a run remains
-    #[arg(long, value_name = "WHEN", value_parser = parse_redelivery, conflicts_with = "stream")]
+    /// When a queue may deliver a message again: never, announced (marked as `redelivered`) or always. This
+    /// does not change the stored verdict of a run
+    #[arg(long, value_name = "WHEN", value_parser = parse_redelivery)]
     pub redelivery: Option<Redelivery>,
 
-    /// Order in which the queues deliver: fifo, fifo-but-redelivered or none
-    #[arg(long, value_name = "ORDER", value_parser = parse_order, conflicts_with = "stream")]
+    /// Delivery order of queues: fifo, fifo-but-redelivered or none
+    #[arg(long, value_name = "ORDER", value_parser = parse_order)]
     pub queue_order: Option<DeliveryOrder>,
 
-    /// The queues may lose a message with the answer of the dequeue that took it
-    #[arg(long, conflicts_with_all = ["stream", "redelivery"])]
+    /// Allow a queue to lose a message if the response to its dequeue is lost
+    #[arg(long, conflicts_with = "redelivery")]
     pub at_most_once: bool,
 
-    /// Time after which others may have a lock that was not released; 0 checks only that fencing
-    /// tokens grow
-    #[arg(long, value_name = "DUR", value_parser = parse_lease, conflicts_with = "stream")]
+    /// Lease duration of locks: an unreleased lock expires after this time. 0 checks only that fencing tokens
+    /// increase
+    #[arg(long, value_name = "DUR", value_parser = parse_lease)]
     pub lease: Option<Duration>,
 
-    /// What subscriptions promise about their events: names such as ordered,unique,reliable (see
-    /// `harness docs watches`), or exactly-once, at-least-once, at-most-once
-    #[arg(long, value_name = "LIST", value_parser = EventPromises::parse, conflicts_with = "stream")]
+    /// Delivery guarantees to check for watches: a list such as ordered,unique,reliable (see `harness docs
+    /// watches`), or exactly-once, at-least-once or at-most-once
+    #[arg(long, value_name = "LIST", value_parser = EventPromises::parse)]
     pub promises: Option<EventPromises>,
 
     /// Whether the accounts of a bank may have negative balances: yes or no [default: as in the
     /// history's header; no for EDN files, as in Jepsen]
-    #[arg(long, value_name = "yes|no", value_parser = parse_yes_or_no, conflicts_with = "stream")]
+    #[arg(long, value_name = "yes|no", value_parser = parse_yes_or_no)]
     pub overdraft: Option<bool>,
 }
 

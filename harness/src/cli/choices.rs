@@ -1,4 +1,4 @@
-//! The names and help texts of options with a fixed set of values, whose types belong to lower layers.
+//! Names and help texts for the values of options that use an enum of a lower layer.
 
 use crate::doctor::Device;
 use crate::plan::config::LatencyDistribution;

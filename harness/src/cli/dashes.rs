@@ -1,5 +1,5 @@
-//! Dashes in the place of hyphens, as in `–-nemesis`: web pages and word processors replace two hyphens
-//! by a dash, and commands are copied from there.
+//! Accepts typographic dashes in flags, as in `–-nemesis`. Web pages and word processors replace two hyphens
+//! with a dash, and users copy commands from them.
 
 use super::Cli;
 use clap::CommandFactory;
@@ -22,7 +22,7 @@ pub fn with_hyphens(mut args: Vec<OsString>) -> Vec<OsString> {
         if let Some(hyphens) = hyphens.filter(|_| has_dash) {
             *arg = format!("{hyphens}{name}").into();
         }
-        // What follows `--` belongs to the node.
+        // Arguments after `--` belong to the node.
         if *arg == "--" {
             break;
         }

@@ -10,8 +10,8 @@ use std::time::Duration;
 /// Options of `harness doctor`.
 #[derive(Clone, Debug, Args)]
 pub struct DoctorOptions {
-    /// Built-in system or descriptor file to check instead of this machine. Its nodes are started,
-    /// get every kind of operation, and are killed and paused once
+    /// Built-in system or descriptor file to check. The doctor starts its nodes, sends every kind of
+    /// operation, and kills and pauses a node [default: check this machine]
     // Not called `system`, because that key in harness.toml is for `harness test`. Without an
     // argument, `harness doctor` checks the machine.
     #[arg(value_name = "SYSTEM")]
@@ -25,23 +25,24 @@ pub struct DoctorOptions {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=99), requires = "subject")]
     pub node_count: Option<u8>,
 
-    /// Network between the nodes
+    /// Network backend between the nodes
     #[arg(long, default_value = "auto", value_name = "KIND", requires = "subject")]
     pub network: NetworkChoice,
 
-    /// Program of the nodes, instead of the descriptor's
+    /// Executable to run instead of the descriptor's
     #[arg(long, value_name = "FILE", requires = "subject")]
     pub program: Option<String>,
 
-    /// Container image in which the nodes run
+    /// Container image to run the nodes in
     #[arg(long, value_name = "IMAGE", requires = "subject", conflicts_with = "program")]
     pub image: Option<String>,
 
-    /// Value of a setting in the descriptor (repeatable)
+    /// Override a setting of the descriptor (repeatable)
     #[arg(long, value_name = "NAME=VALUE", requires = "subject")]
     pub set: Vec<String>,
 
-    /// Give the nodes what these faults need, separated by commas: some programs do not work with it
+    /// Start the nodes with the devices for these faults, separated by commas; some programs do not work with
+    /// them
     #[arg(long, value_name = "LIST", value_delimiter = ',', requires = "subject")]
     pub with: Vec<Device>,
 
@@ -49,7 +50,7 @@ pub struct DoctorOptions {
     #[arg(long, requires = "subject")]
     pub keep_data: bool,
 
-    /// Time after which a client gives up on an answer
+    /// Timeout of each operation
     #[arg(long, value_name = "DUR", default_value = "1s", value_parser = parse_duration, requires = "subject")]
     pub client_timeout: Duration,
 
@@ -63,8 +64,8 @@ pub struct DoctorOptions {
     )]
     pub for_command: Option<String>,
 
-    /// Check what a test could do on these machines, without faults: a file (see `harness docs
-    /// hosts`), or names for ssh, separated by commas. With a SYSTEM, also on its ports
+    /// Check which faults these remote hosts support, without injecting any. Takes a hosts file (see `harness
+    /// docs hosts`) or comma-separated ssh destinations. With a SYSTEM, also checks its ports
     #[arg(long, value_name = "FILE|LIST", conflicts_with = "for_command")]
     pub hosts: Option<String>,
 

@@ -14,6 +14,10 @@ pub struct ExportOptions {
     #[arg(default_value = "latest", allow_hyphen_values = true, value_name = "RUN|FILE")]
     pub what: String,
 
+    /// The model and the guarantees with which the history is checked.
+    #[command(flatten)]
+    pub model: super::check::ModelArgs,
+
     /// How to read a history file of another tool.
     #[command(flatten)]
     pub input: super::InputOptions,
@@ -38,8 +42,8 @@ pub enum ExportFormat {
     Csv,
     /// Drawing of the counterexample
     Svg,
-    /// Bug report for the makers of the system, in Markdown: what happened, the faults, log lines, and how
-    /// to repeat it. After `harness shrink`, with the smallest faults
+    /// Markdown bug report for the system's maintainers, with the operations, faults, logs and steps to
+    /// reproduce. After `harness shrink`, it describes the minimal case
     Issue,
 }
 
@@ -55,12 +59,13 @@ pub struct InitOptions {
     #[arg(long, value_name = "LANGUAGE", conflicts_with = "ci")]
     pub lang: Option<Language>,
 
-    /// Write a descriptor of the system in this Compose file: its services with the same image become
-    /// the nodes, without Docker. --lang adds the operations of the clients
+    /// Convert this Compose file to a descriptor, which runs without Docker. --lang adds the operations of
+    /// the clients
     #[arg(long, value_name = "FILE", conflicts_with_all = ["ci", "start"])]
     pub compose: Option<PathBuf>,
 
-    /// Service of the Compose file that is a node (repeatable) [default: those that share an image]
+    /// Compose service to convert to a node (repeatable) [default: chosen automatically, see `harness docs
+    /// compose`]
     #[arg(long, value_name = "NAME", requires = "compose")]
     pub service: Vec<String>,
 
@@ -93,7 +98,7 @@ pub struct InitOptions {
     #[arg(long, value_name = "SERVER")]
     pub ci: Option<CiServer>,
 
-    /// Arguments of `harness` in the job. Every night, a campaign repeats such a test with new seeds
+    /// Arguments of `harness` in the job. A nightly campaign repeats the test with new seeds
     #[arg(
         long,
         value_name = "ARGUMENTS",
@@ -102,13 +107,13 @@ pub struct InitOptions {
     )]
     pub run: String,
 
-    /// Command in the job that installs the harness, such as 'cargo install --locked --git URL
-    /// harness' [default: this command, or in a clone of the harness its own code]
+    /// Command that installs the harness in the job [default: 'cargo install --locked --git URL harness'; in
+    /// a clone of the harness, a build of that clone]
     #[arg(long, value_name = "COMMAND")]
     pub install: Option<String>,
 
-    /// Print the job instead of writing it, for an existing file; with --compose the descriptor, with
-    /// --lang the client program, or the workloads of the descriptor
+    /// Print instead of writing files: the job with --ci, the descriptor with --compose, and the client
+    /// program or the descriptor's workloads with --lang
     #[arg(long)]
     pub print: bool,
 }

@@ -1,30 +1,36 @@
-//! Options of every command.
+//! Options that every command accepts.
 
 use clap::{Args, ValueEnum};
 use std::ffi::OsString;
 
-/// Options of every command.
+/// Options that every command accepts.
 #[derive(Clone, Debug, Default, Args)]
 #[command(next_help_heading = "Global options")]
 pub struct GlobalOptions {
     /// Configuration file with default options; '' for none [default: harness.toml, if it exists]
-    #[arg(long, value_name = "FILE", global = true)]
+    #[arg(long, value_name = "FILE", global = true, hide_short_help = true)]
     pub config: Option<OsString>,
 
     /// Print the options in effect and their origins, and exit
-    #[arg(long, global = true)]
+    #[arg(long, global = true, hide_short_help = true)]
     pub print_config: bool,
 
-    /// Use of colours; NO_COLOR and CLICOLOR_FORCE are respected too
-    #[arg(long, default_value = "auto", value_name = "WHEN", global = true)]
+    /// When to use colours; NO_COLOR and CLICOLOR_FORCE also apply
+    #[arg(
+        long,
+        default_value = "auto",
+        value_name = "WHEN",
+        global = true,
+        hide_short_help = true
+    )]
     pub color: ColorWhen,
 
     /// Print only results and errors
-    #[arg(short, long, global = true)]
+    #[arg(short, long, global = true, hide_short_help = true)]
     pub quiet: bool,
 
     /// Print faults and warnings too; -vv for everything
-    #[arg(short, long, action = clap::ArgAction::Count, global = true)]
+    #[arg(short, long, action = clap::ArgAction::Count, global = true, hide_short_help = true)]
     pub verbose: u8,
 
     /// Hints about the command line, to be printed first.

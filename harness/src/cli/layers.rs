@@ -380,14 +380,14 @@ mod tests {
     use clap::CommandFactory;
     use std::fs;
 
-    /// A folder with the configuration file `h.toml`.
-    struct Folder(tempfile::TempDir);
+    /// A directory with the configuration file `h.toml`.
+    struct Directory(tempfile::TempDir);
 
-    impl Folder {
-        fn new(text: &str) -> Folder {
-            let folder = tempfile::tempdir().unwrap();
-            fs::write(folder.path().join("h.toml"), text).unwrap();
-            Folder(folder)
+    impl Directory {
+        fn new(text: &str) -> Directory {
+            let directory = tempfile::tempdir().unwrap();
+            fs::write(directory.path().join("h.toml"), text).unwrap();
+            Directory(directory)
         }
 
         fn resolve(&self, typed: &[&str]) -> Result<Layered, String> {
@@ -409,35 +409,37 @@ mod tests {
 
     #[test]
     fn a_flag_overrides_the_file_and_a_table_overrides_the_top() {
-        let folder = Folder::new(
+        let directory = Directory::new(
             "rate = 10\nstore = \"a\"\n[test]\nrate = 20\nfail-fast = true\nnodes = [\"x\", \"y\"]\n",
         );
-        let test = folder.resolve(&["test"]).unwrap();
+        let test = directory.resolve(&["test"]).unwrap();
         assert_eq!(raw(&test, "rate"), "20");
         assert_eq!(raw(&test, "store"), "a");
         assert_eq!(raw(&test, "nodes"), "x,y");
         assert!(test.matches.subcommand().unwrap().1.get_flag("fail_fast"));
         assert!(test.origins["rate"].to_string().ends_with("h.toml:4"));
         assert_eq!(test.origins["seed"], Origin::Default);
-        let typed = folder.resolve(&["test", "--rate", "30", "--nodes", "z"]).unwrap();
+        let typed = directory
+            .resolve(&["test", "--rate", "30", "--nodes", "z"])
+            .unwrap();
         assert_eq!(
             (raw(&typed, "rate"), raw(&typed, "nodes")),
             ("30".into(), "z".into())
         );
         assert_eq!(typed.origins["rate"], Origin::CommandLine);
-        let scorecard = folder.resolve(&["scorecard"]).unwrap();
+        let scorecard = directory.resolve(&["scorecard"]).unwrap();
         assert_eq!(raw(&scorecard, "rate"), "10");
     }
 
     #[test]
     fn a_flag_disables_conflicting_keys() {
-        let folder = Folder::new("[test]\nnemesis = \"kill\"\nnode-count = 3\n");
-        let typed = folder
+        let directory = Directory::new("[test]\nnemesis = \"kill\"\nnode-count = 3\n");
+        let typed = directory
             .resolve(&["test", "--schedule", "s.json", "--nodes", "a,b"])
             .unwrap();
         assert_eq!(typed.origins["nemesis"], Origin::Default);
         assert_eq!(typed.origins["node_count"], Origin::Default);
-        let both = Folder::new("[test]\nnemesis = \"kill\"\nschedule = \"s.json\"\n");
+        let both = Directory::new("[test]\nnemesis = \"kill\"\nschedule = \"s.json\"\n");
         let error = both.resolve(&["test"]).err().unwrap();
         assert!(
             error.contains("h.toml:2") && error.contains("h.toml:3"),
@@ -447,35 +449,35 @@ mod tests {
 
     #[test]
     fn a_switch_that_is_off_conflicts_with_nothing() {
-        let off = Folder::new("[test]\nno-shrink = false\nshrink-budget = \"7s\"\n");
+        let off = Directory::new("[test]\nno-shrink = false\nshrink-budget = \"7s\"\n");
         let file = off.resolve(&["test"]).unwrap();
         assert_eq!(raw(&file, "shrink_budget"), "7s");
         let typed = off.resolve(&["test", "--shrink-budget", "8s"]).unwrap();
         assert_eq!(raw(&typed, "shrink_budget"), "8s");
         assert!(typed.origins["no_shrink"].to_string().ends_with("h.toml:2"));
-        let on = Folder::new("[test]\nno-shrink = true\nshrink-budget = \"7s\"\n");
+        let on = Directory::new("[test]\nno-shrink = true\nshrink-budget = \"7s\"\n");
         assert!(on.resolve(&["test"]).is_err());
     }
 
     #[test]
     fn a_scenario_changes_defaults_and_nothing_that_was_set() {
-        let folder = Folder::new("[test]\nnode-count = 5\n");
+        let directory = Directory::new("[test]\nnode-count = 5\n");
         let options = ["test", "etcd", "--schedule", "etcd-20418"];
-        let scenario = folder.resolve(&options).unwrap();
+        let scenario = directory.resolve(&options).unwrap();
         assert_eq!(
             (raw(&scenario, "rate"), raw(&scenario, "node_count")),
             ("300".into(), "5".into())
         );
         assert_eq!(scenario.origins["rate"], Origin::Default);
-        let typed = folder
+        let typed = directory
             .resolve(&[&options[..], &["--rate", "7"]].concat())
             .unwrap();
         assert_eq!(raw(&typed, "rate"), "7");
-        let guarded = folder
+        let guarded = directory
             .resolve(&["test", "etcd", "--schedule", "etcd-13766"])
             .unwrap();
         assert_eq!(raw(&guarded, "workload"), "guarded");
-        let file = folder
+        let file = directory
             .resolve(&["test", "--schedule", "etcd-20418.json"])
             .unwrap();
         assert_eq!(raw(&file, "rate"), "5000");
@@ -483,7 +485,7 @@ mod tests {
 
     #[test]
     fn unknown_keys_and_invalid_values_are_refused_with_line_and_suggestion() {
-        let refused = |text: &str| Folder::new(text).resolve(&["list"]).err().unwrap();
+        let refused = |text: &str| Directory::new(text).resolve(&["list"]).err().unwrap();
         let error = refused("# all\nstoer = \"a\"\n");
         assert!(
             error.contains("h.toml:2: unknown key `stoer`: did you mean `store`?"),
@@ -514,9 +516,9 @@ mod tests {
 
     #[test]
     fn hidden_commands_ignore_the_file() {
-        let folder = Folder::new("nonsense = 1\n");
+        let directory = Directory::new("nonsense = 1\n");
         let words = ["harness", "tied", "--die-with", "1", "--", "true"].map(OsString::from);
         assert!(super::resolve(&Cli::command(), &words).is_ok());
-        assert!(folder.resolve(&["list"]).is_err());
+        assert!(directory.resolve(&["list"]).is_err());
     }
 }

@@ -9,6 +9,9 @@ use protocols::maelstrom::Topology;
 use std::ffi::OsString;
 use std::time::Duration;
 
+/// The heading of these options in `--help`.
+pub const HEADING: &str = "Maelstrom nodes";
+
 /// Defaults with `--maelstrom`, by option id. As in Maelstrom, there are no faults by default;
 /// otherwise they last long, one after another, and clients wait long. The rate is higher than
 /// Maelstrom's 5, because more operations give more evidence.
@@ -20,7 +23,7 @@ pub const DEFAULTS: [(&str, &str); 5] = [
     ("client_timeout", "5"),
 ];
 
-/// Flags that only Maelstrom has, and what to do instead.
+/// Maelstrom flags that are not supported, each with its alternative.
 pub const UNSUPPORTED_FLAGS: [(&str, &str); 4] = [
     ("--log-net-send", NET),
     ("--log-net-recv", NET),
@@ -62,7 +65,7 @@ pub fn topologies() -> PossibleValuesParser {
 /// Removes a `--maelstrom` without a value if `--bin` names the program, as in
 /// `--maelstrom -w echo --bin ./node`.
 pub fn without_bare_flag(mut args: Vec<OsString>) -> Vec<OsString> {
-    // What follows `--` belongs to the node.
+    // Arguments after `--` belong to the node.
     let end = args.iter().position(|arg| arg == "--").unwrap_or(args.len());
     let text = |arg: &OsString| arg.to_string_lossy().into_owned();
     let is_bin = |arg: &OsString| arg == "--bin" || text(arg).starts_with("--bin=");

@@ -25,10 +25,10 @@ pub struct PaxosNodeOptions {
     /// Log level on stderr: error, warn, info
     #[arg(long, value_name = "LEVEL", default_value = "info")]
     pub log: LevelFilter,
-    /// Log size in bytes at which a checkpoint moves its records to the table
+    /// Log size in bytes that triggers a checkpoint
     #[arg(long, value_name = "BYTES", default_value_t = 8 << 20, value_parser = clap::value_parser!(u64).range(4096..=1 << 40))]
     pub checkpoint_bytes: u64,
-    /// Version to be: 1, or 2 with other records in the log
+    /// Version to emulate; version 2 has a different log format
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u8).range(1..=2))]
     pub release: u8,
     /// Bug to plant

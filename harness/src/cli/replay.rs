@@ -29,15 +29,15 @@ pub struct ReplayOptions {
     #[arg(long, value_name = "DIR", default_value = "store")]
     pub store: PathBuf,
 
-    /// Live display of each replay
+    /// Style of the progress display of each replay
     #[arg(long, default_value = "auto", value_name = "KIND")]
     pub progress: ProgressKind,
 
-    /// Disturb the machines of a run with --hosts without asking first
+    /// Inject faults on the remote hosts of the run without confirmation
     #[arg(short, long)]
     pub yes: bool,
 
-    /// Output on stdout; json prints the results of the original run, including `replays`
+    /// Output format; json prints the results of the original run, including `replays`
     #[arg(long, default_value = "human", value_name = "KIND")]
     pub format: ListFormat,
 }

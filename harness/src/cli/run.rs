@@ -1,13 +1,13 @@
 //! The flags that define a run, and their conversion to a [`RunConfig`].
 //!
-//! The flags for what happens around a run (how often, where its files go, what is printed) are in [`super::test`].
+//! The flags for repetition and output are in [`super::test`].
 
 use super::choices::NetworkChoice;
 use super::maelstrom;
 use super::shrink::ShrinkOptions;
 use super::store::PageOptions;
 use super::values::{
-    parse_concurrency, parse_duration, parse_folder_name, parse_interval, parse_rate, parse_readers,
+    parse_concurrency, parse_directory_name, parse_duration, parse_interval, parse_rate, parse_readers,
     parse_seed, parse_share, parse_size,
 };
 use crate::plan::config::{
@@ -20,17 +20,12 @@ use evidence::Strictness;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// What is tested, and how.
+/// The system, workload, faults and checks of a run.
 #[derive(Clone, Debug, Args)]
 pub struct RunArgs {
     /// Built-in system (see `harness list systems`) or descriptor file
     #[arg(default_value = "paxos")]
     pub system: String,
-
-    /// Program that speaks Maelstrom's protocol on stdin and stdout, instead of a system; its
-    /// arguments follow `--`. Changes some defaults: see `harness docs maelstrom`
-    #[arg(long, visible_alias = "bin", value_name = "PROGRAM", conflicts_with_all = ["system", "network", "bug"], help_heading = "Cluster")]
-    pub maelstrom: Option<PathBuf>,
 
     /// Arguments of the --maelstrom program
     #[arg(last = true, value_name = "ARG", requires = "maelstrom")]
@@ -40,7 +35,7 @@ pub struct RunArgs {
     #[arg(short, long, value_name = "NAME", value_delimiter = ',', value_parser = nodes::parse_name, help_heading = "Cluster")]
     pub node: Vec<String>,
 
-    /// Names of the nodes, separated by commas [default: those of the descriptor, or n1 to n5]
+    /// Comma-separated node names [default: from the descriptor, or n1 to n5]
     #[arg(long, value_name = "LIST", value_delimiter = ',', value_parser = nodes::parse_name, help_heading = "Cluster")]
     pub nodes: Vec<String>,
 
@@ -48,31 +43,13 @@ pub struct RunArgs {
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     pub nodes_file: Option<PathBuf>,
 
-    /// Machines on which the nodes run, one each: a file (see `harness docs hosts`), or names for ssh,
-    /// separated by commas
+    /// Run each node on a remote host. Takes a hosts file (see `harness docs hosts`) or comma-separated ssh
+    /// destinations
     #[arg(long, value_name = "FILE|LIST", conflicts_with_all = ["maelstrom", "network", "image", "capture"], help_heading = "Cluster")]
     pub hosts: Option<String>,
 
-    /// Latency between --maelstrom nodes, in ms
-    #[arg(long, value_name = "MS", value_parser = maelstrom::parse_latency, requires = "maelstrom", help_heading = "Cluster")]
-    pub latency: Option<Duration>,
-
-    /// Distribution of --latency: the same for each message, or drawn with that mean
-    #[arg(
-        long,
-        default_value = "constant",
-        value_name = "KIND",
-        requires = "latency",
-        help_heading = "Cluster"
-    )]
-    pub latency_dist: LatencyDistribution,
-
-    /// Neighbours of each node in --workload broadcast
-    #[arg(long, value_name = "NAME", default_value = "grid", value_parser = maelstrom::topologies(), requires = "maelstrom", help_heading = "Cluster")]
-    pub topology: String,
-
-    /// Program of the nodes, instead of the descriptor's: another version, or one that is not on
-    /// the PATH
+    /// Executable to run instead of the descriptor's, such as another version or a program that is not on the
+    /// PATH
     #[arg(
         long,
         value_name = "FILE",
@@ -81,8 +58,8 @@ pub struct RunArgs {
     )]
     pub program: Option<String>,
 
-    /// Container image in which the nodes run, without Docker: a name as `docker pull` takes it, an
-    /// archive of `docker save`, or a folder in OCI layout
+    /// Container image to run the nodes in, without Docker: a name as for `docker pull`, an archive from
+    /// `docker save`, or an OCI layout directory
     #[arg(
         long,
         value_name = "IMAGE",
@@ -91,8 +68,8 @@ pub struct RunArgs {
     )]
     pub image: Option<String>,
 
-    /// Version to which the nodes change during the run, one after another: a program, an image, or a
-    /// version of the descriptor; NAME=PROGRAM gives it a name (repeatable)
+    /// Do a rolling upgrade during the run to this executable, image or version from the descriptor;
+    /// NAME=PROGRAM names the version (repeatable)
     #[arg(
         long,
         value_name = "VERSION",
@@ -101,11 +78,11 @@ pub struct RunArgs {
     )]
     pub upgrade_to: Vec<String>,
 
-    /// After the upgrades, return to the first version in the same steps
+    /// After the upgrades, downgrade to the first version in the same steps
     #[arg(long, conflicts_with = "maelstrom", help_heading = "Cluster")]
     pub and_back: bool,
 
-    /// Version of the descriptor with which the nodes begin [default: its first]
+    /// Initial version, by its name in the descriptor [default: the first version]
     #[arg(
         long,
         value_name = "NAME",
@@ -114,7 +91,7 @@ pub struct RunArgs {
     )]
     pub from_version: Option<String>,
 
-    /// Value of a setting that the descriptor defines, such as isolation=read-committed (repeatable)
+    /// Override a setting of the descriptor, such as isolation=read-committed (repeatable)
     #[arg(
         long,
         value_name = "NAME=VALUE",
@@ -122,6 +99,10 @@ pub struct RunArgs {
         help_heading = "Cluster"
     )]
     pub set: Vec<String>,
+
+    /// Plant a bug in the built-in Paxos (see `harness list bugs`)
+    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
+    pub bug: Option<String>,
 
     /// Leave the nodes running after the verdict, without faults, until Ctrl-C; prints their
     /// addresses
@@ -132,7 +113,7 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", default_value_t = 5, value_parser = clap::value_parser!(u8).range(1..=99), conflicts_with_all = ["node", "nodes", "nodes_file"], help_heading = "Cluster")]
     pub node_count: u8,
 
-    /// Network between the nodes
+    /// Network backend between the nodes
     #[arg(long, default_value = "auto", value_name = "KIND", help_heading = "Cluster")]
     pub network: NetworkChoice,
 
@@ -152,17 +133,16 @@ pub struct RunArgs {
     pub rate: f64,
 
     /// Share of reads among the operations, or among the steps of txn and rw-register: 0.9 or 90%.
-    /// The latter always reads a register before it writes it [default: about half, as the workload
-    /// has it]
+    /// rw-register always reads a register before writing it [default: about half, depending on the workload]
     #[arg(long, value_name = "SHARE", value_parser = parse_share, conflicts_with = "maelstrom", help_heading = "Load")]
     pub read_share: Option<f64>,
 
-    /// Number of clients that only read what others have just written; `1n` means one per node. At
-    /// least one client writes [default: one in twelve]
+    /// Number of clients that only read recently written keys; `1n` means one per node. At least one client
+    /// writes [default: one in twelve]
     #[arg(long, value_name = "N", value_parser = parse_readers, conflicts_with = "maelstrom", help_heading = "Load")]
     pub readers: Option<Concurrency>,
 
-    /// Length of the main phase: 60, 90s, 5m
+    /// Duration of the main phase, in which clients and faults are active: 60, 90s, 5m
     #[arg(long, value_name = "DUR", default_value = "60", value_parser = parse_duration, help_heading = "Load")]
     pub time_limit: Duration,
 
@@ -174,16 +154,15 @@ pub struct RunArgs {
     #[arg(long, help_heading = "Load")]
     pub no_rounds: bool,
 
-    /// Operations per object (a decree, a register) before a new one replaces it
+    /// Operations on each key (a decree, a register) before clients move to a new key
     #[arg(long, value_name = "N", default_value_t = 12, value_parser = clap::value_parser!(u32).range(1..=1_000_000), help_heading = "Load")]
     pub ops_per_key: u32,
 
-    /// How long clients hold a lock, while others try to get it [default: until their next
-    /// operation]
+    /// Time for which a client holds a lock [default: until its next operation]
     #[arg(long, value_name = "DUR", value_parser = parse_duration, help_heading = "Load")]
     pub hold: Option<Duration>,
 
-    /// Number of objects in use at the same time
+    /// Number of keys in use at the same time
     #[arg(long, value_name = "N", default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub key_count: u32,
 
@@ -191,28 +170,27 @@ pub struct RunArgs {
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = clap::value_parser!(u32).range(1..=64), help_heading = "Load")]
     pub max_txn_length: u32,
 
-    /// Approximate maximum number of updates to a key of transactions; most keys get fewer
+    /// Approximate maximum number of updates to a key in transactional workloads; most keys get fewer
     #[arg(long, value_name = "N", default_value_t = 128, value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Load")]
     pub max_writes_per_key: u32,
 
-    /// Time after which a client gives up on an answer; the outcome is then unknown
+    /// Timeout of each operation; after a timeout, the outcome is unknown
     #[arg(long, value_name = "DUR", default_value = "1s", value_parser = parse_duration, help_heading = "Load")]
     pub client_timeout: Duration,
 
-    /// Faults: partition, kill, terminate, pause, packet, disk, clock, member, client-pause,
-    /// client-kill, upgrade, all, none; with variants, as in partition:halves+bridge,kill:one, or plain and
-    /// long: partition:steady (see `harness list nemeses`). Tests of locks have those of clients by
-    /// default
+    /// Faults to inject: partition, kill, terminate, pause, packet, disk, clock, member, client-pause,
+    /// client-kill, upgrade, all or none. Select variants as in partition:halves+bridge,kill:one, or simple,
+    /// long faults as in partition:steady (see `harness list nemeses`). Lock workloads also get client faults
+    /// by default
     #[arg(long, value_name = "LIST", default_value = "partition,kill,pause,packet", value_parser = parse_nemesis, help_heading = "Faults")]
     pub nemesis: Nemesis,
 
-    /// Mean time between two changes (a fault begins or ends) of one kind of fault; or a
-    /// distribution: fixed:2s, exponential:500ms, uniform:100ms..2s. Steady faults last 5s or more by
-    /// default
+    /// Mean time between changes (a fault begins or ends) for each kind of fault, or a distribution:
+    /// fixed:2s, exponential:500ms, uniform:100ms..2s. Steady faults last at least 5s by default
     #[arg(long, value_name = "DUR", default_value = "500ms", value_parser = parse_interval, help_heading = "Faults")]
     pub nemesis_interval: nemesis::Interval,
 
-    /// Faults from a file (the schedule.json of a run, or your own), or a scenario of the system
+    /// Take the faults from a schedule file, such as the schedule.json of a run, or from a built-in scenario
     /// (see `harness list scenarios`)
     #[arg(long, value_name = "FILE|SCENARIO", conflicts_with_all = ["nemesis", "nemesis_interval"], help_heading = "Faults")]
     pub schedule: Option<PathBuf>,
@@ -222,42 +200,25 @@ pub struct RunArgs {
     #[arg(long, value_name = "DUR", default_value = "10s", value_parser = parse_duration, help_heading = "Faults")]
     pub recovery_time: Duration,
 
-    /// Minimum share of successful operations for --maelstrom: 0 to 1, or total; a run below it is
-    /// invalid
-    #[arg(long, value_name = "SHARE", value_parser = maelstrom::parse_availability, requires = "maelstrom", help_heading = "Checking")]
-    pub availability: Option<f64>,
-
-    /// Isolation level that the transactions of txn, rw-register and long-fork must satisfy, also by
-    /// the name of a product: serializable, si, postgres:repeatable-read [default: that of the
-    /// system's descriptor, else strict-serializable]
+    /// Isolation level to check in the workloads txn, rw-register and long-fork, such as serializable, si or
+    /// postgres:repeatable-read [default: from the descriptor, or strict-serializable]
     #[arg(long, value_name = "LEVEL", value_parser = parse_isolation, help_heading = "Checking")]
     pub isolation: Option<isolation::Level>,
 
-    /// What the subscriptions of --workload watch promise about their events: names such as
-    /// ordered,unique,reliable (see `harness docs watches`), or exactly-once, at-least-once,
-    /// at-most-once [default: as the system's descriptor says]
+    /// Delivery guarantees to check in --workload watch: a list such as ordered,unique,reliable (see `harness
+    /// docs watches`), or exactly-once, at-least-once or at-most-once [default: from the descriptor]
     #[arg(long, value_name = "LIST", value_parser = EventPromises::parse, conflicts_with = "maelstrom", help_heading = "Checking")]
     pub promises: Option<EventPromises>,
-
-    /// Maelstrom's name for --isolation; takes a list of Elle's models, all of which must hold
-    #[arg(
-        long,
-        value_name = "LIST",
-        requires = "maelstrom",
-        conflicts_with = "isolation",
-        help_heading = "Checking"
-    )]
-    pub consistency_models: Option<String>,
 
     /// Stop at the first violation seen during the run, without recovery and final reads
     #[arg(long, help_heading = "Checking")]
     pub fail_fast: bool,
 
-    /// Time limit of the check; beyond it the verdict is unknown
+    /// Time limit of the checker; exceeding it makes the verdict unknown
     #[arg(long, value_name = "DUR", default_value = "5m", value_parser = parse_duration, help_heading = "Checking")]
     pub checker_timeout: Duration,
 
-    /// Memory limit of the check: 512MiB, 2GiB; beyond it the verdict is unknown
+    /// Memory limit of the checker, such as 512MiB; exceeding it makes the verdict unknown
     #[arg(long, value_name = "SIZE", default_value = "2GiB", value_parser = parse_size, help_heading = "Checking")]
     pub checker_memory: usize,
 
@@ -269,8 +230,8 @@ pub struct RunArgs {
     #[arg(long, default_value = "strict", value_name = "HOW", help_heading = "Checking")]
     pub evidence: Evidence,
 
-    /// Seed of the operations and the fault schedule; `last` takes that of the newest run, but
-    /// not its other options (see `harness replay`) [default: random, printed]
+    /// Seed of the operations and the fault schedule. `last` reuses the seed of the newest run, but not its
+    /// other options (see `harness replay`) [default: random, printed]
     #[arg(long, value_name = "N", value_parser = parse_seed, help_heading = "Repeat")]
     pub seed: Option<Seed>,
 
@@ -279,12 +240,12 @@ pub struct RunArgs {
     #[arg(long, help_heading = "Output")]
     pub capture: bool,
 
-    /// Folder in the store [default: the system's name]
-    #[arg(long, value_name = "NAME", value_parser = parse_folder_name, help_heading = "Output")]
+    /// Subdirectory of the store [default: the system's name]
+    #[arg(long, value_name = "NAME", value_parser = parse_directory_name, help_heading = "Output")]
     pub name: Option<String>,
 
-    /// Keep the nodes' disks as they are, even if the run is valid; those of other runs are kept
-    /// compressed
+    /// Keep the nodes' data directories. By default, they are deleted after a valid run and compressed after
+    /// any other run
     #[arg(long, help_heading = "Output")]
     pub keep_data: bool,
 
@@ -292,9 +253,42 @@ pub struct RunArgs {
     #[command(flatten)]
     pub page: PageOptions,
 
-    /// Plant a bug in the built-in Paxos (see `harness list bugs`)
-    #[arg(long, value_name = "NAME", help_heading = "Cluster")]
-    pub bug: Option<String>,
+    /// Test a program that speaks Maelstrom's protocol on stdin and stdout; its arguments follow `--`. This
+    /// changes some defaults (see `harness docs maelstrom`)
+    #[arg(long, visible_alias = "bin", value_name = "PROGRAM", conflicts_with_all = ["system", "network", "bug"], help_heading = maelstrom::HEADING)]
+    pub maelstrom: Option<PathBuf>,
+
+    /// Latency between the nodes, in ms
+    #[arg(long, value_name = "MS", value_parser = maelstrom::parse_latency, requires = "maelstrom", help_heading = maelstrom::HEADING)]
+    pub latency: Option<Duration>,
+
+    /// Distribution of the latency, with --latency as its mean
+    #[arg(
+        long,
+        default_value = "constant",
+        value_name = "KIND",
+        requires = "latency",
+        help_heading = maelstrom::HEADING
+    )]
+    pub latency_dist: LatencyDistribution,
+
+    /// Neighbours of each node in --workload broadcast
+    #[arg(long, value_name = "NAME", default_value = "grid", value_parser = maelstrom::topologies(), requires = "maelstrom", help_heading = maelstrom::HEADING)]
+    pub topology: String,
+
+    /// Required share of successful operations: 0 to 1, or total. A run below this share is invalid
+    #[arg(long, value_name = "SHARE", value_parser = maelstrom::parse_availability, requires = "maelstrom", help_heading = maelstrom::HEADING)]
+    pub availability: Option<f64>,
+
+    /// List of Elle's consistency models that must all hold; Maelstrom's form of --isolation
+    #[arg(
+        long,
+        value_name = "LIST",
+        requires = "maelstrom",
+        conflicts_with = "isolation",
+        help_heading = maelstrom::HEADING
+    )]
+    pub consistency_models: Option<String>,
 
     /// Where each option was set.
     #[arg(skip)]
@@ -306,9 +300,9 @@ pub struct RunArgs {
 pub enum Evidence {
     /// All rules: faults took effect, operations overlapped, the system worked and recovered
     Strict,
-    /// The check completed, and each kind of operation succeeded
+    /// The rules of `off`; also, the run finished, and each kind of operation and each upgrade succeeded
     Relaxed,
-    /// The check completed
+    /// Only the basic rules: the check completed, and the final reads covered all data
     Off,
 }
 
@@ -326,7 +320,7 @@ impl Evidence {
 impl RunArgs {
     /// Converts the flags. No code below the command line sees them.
     pub fn into_config(self) -> RunConfig {
-        // Maelstrom's nodes and other machines have only one network each.
+        // Maelstrom nodes and remote hosts each have a fixed network backend.
         let network = match (&self.maelstrom, &self.hosts) {
             (Some(_), _) => Some(Backend::Messages),
             (None, Some(_)) => Some(Backend::Hosts),

@@ -62,7 +62,7 @@ pub struct ScorecardOptions {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=10_000), help_heading = "Each run")]
     pub key_count: Option<u32>,
 
-    /// Time after which a client gives up on an answer [default: as in `harness test`]
+    /// Timeout of each operation [default: as in `harness test`]
     #[arg(long, value_name = "DUR", value_parser = parse_duration, help_heading = "Each run")]
     pub client_timeout: Option<Duration>,
 
@@ -70,11 +70,11 @@ pub struct ScorecardOptions {
     #[arg(long, value_name = "N", default_value = "1", value_parser = parse_jobs, help_heading = "Output")]
     pub jobs: Jobs,
 
-    /// Directory of the stored runs; those of scorecards are in DIR/scorecards
+    /// Directory of the stored runs; scorecards go to DIR/scorecards
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Output")]
     pub store: PathBuf,
 
-    /// Live display
+    /// Style of the progress display
     #[arg(long, default_value = "auto", value_name = "KIND", help_heading = "Output")]
     pub progress: ProgressKind,
 
@@ -104,7 +104,7 @@ pub enum ScheduleName {
     Classic,
     /// No faults
     None,
-    /// Scenario that was designed for each bug (see `harness list scenarios`)
+    /// The scenario that was designed for each bug (see `harness list scenarios`)
     Scenario,
     /// Faults of --nemesis and --nemesis-interval
     Own,

@@ -1,4 +1,4 @@
-//! Options of `harness shrink`. Those for minimising counterexamples are in [`super::shrink`].
+//! Options of `harness shrink`. The options for minimising counterexamples are in [`super::shrink`].
 
 use super::ListFormat;
 use super::values::parse_duration;
@@ -14,7 +14,7 @@ pub struct ShrinkRunOptions {
     #[arg(default_value = "latest:invalid", allow_hyphen_values = true)]
     pub run: String,
 
-    /// Time for all runs; flaky violations need more
+    /// Total time for all runs; rare violations need more
     #[arg(long, value_name = "DUR", default_value = "5m", value_parser = parse_duration)]
     pub budget: Duration,
 
@@ -30,11 +30,11 @@ pub struct ShrinkRunOptions {
     #[arg(long, value_name = "DIR", default_value = "store")]
     pub store: PathBuf,
 
-    /// Disturb the machines of a run with --hosts without asking first
+    /// Inject faults on the remote hosts of the run without confirmation
     #[arg(short, long)]
     pub yes: bool,
 
-    /// Output on stdout; json prints shrink.json
+    /// Output format; json prints shrink.json
     #[arg(long, default_value = "human", value_name = "KIND")]
     pub format: ListFormat,
 }
@@ -43,5 +43,5 @@ const AFTER_HELP: &str = "\
 Repeats the run with fewer and shorter faults, fewer nodes and less load. Ctrl-C keeps the smallest
 case so far.
 
-Exit codes: 0 the violation came back, and the result is the smallest case that was found, 2 it did
-not come back, 254 invalid arguments, or a run without a violation, 255 error, 130 and 143 stopped.";
+Exit codes: 0 the violation recurred and was reduced, 2 the violation did not recur, 254 invalid
+arguments or a run without a violation, 255 error, 130 and 143 stopped.";

@@ -23,14 +23,13 @@ pub struct RunOptions {
 /// Options for the contents of a report.
 #[derive(Clone, Debug, Default, Args)]
 pub struct PageOptions {
-    /// Black out matches of this regular expression wherever they are shown: in options, commands,
-    /// errors, log lines, messages and string values. options.json, the history and the nodes' own
-    /// files keep them
+    /// Hide matches of this regular expression in all displayed options, commands, errors, log lines,
+    /// messages and string values. options.json, the history and the nodes' files are not redacted
     #[arg(long, value_name = "REGEX", value_parser = parse_redaction, help_heading = "Output")]
     pub redact: Option<String>,
 
-    /// Maximum number of single operations in the report, which keeps those around violations
-    /// [default: 1000000]
+    /// Maximum number of individual operations in the report; operations near violations are kept [default:
+    /// 1000000]
     #[arg(long, value_name = "N", help_heading = "Output")]
     pub report_max_ops: Option<usize>,
 }
@@ -61,7 +60,7 @@ pub struct ReportOptions {
 /// Options of `harness list`.
 #[derive(Clone, Debug, Args)]
 pub struct ListOptions {
-    /// What to list
+    /// Kind of item to list
     #[arg(default_value = "runs")]
     pub what: Listing,
 
@@ -155,12 +154,12 @@ pub struct ServeOptions {
 #[derive(Clone, Debug, Args)]
 #[command(after_help = GC_AFTER_HELP)]
 pub struct GcOptions {
-    /// Delete only the nodes' disks, also those of runs with a violation; history, logs and report
-    /// stay
+    /// Delete only the nodes' data directories, also in runs with a violation; keep histories, logs and
+    /// reports
     #[arg(long)]
     pub disks: bool,
 
-    /// Delete container images instead of runs: those unused for a month, or for --older-than
+    /// Delete container images that were unused for a month (or for --older-than), instead of runs
     #[arg(long, conflicts_with_all = ["disks", "keep", "store"])]
     pub images: bool,
 
@@ -172,7 +171,7 @@ pub struct GcOptions {
     #[arg(long, value_name = "AGE", value_parser = parse_age)]
     pub older_than: Option<Duration>,
 
-    /// Print what would be deleted, without deleting it
+    /// List the files to delete, without deleting them
     #[arg(long)]
     pub dry_run: bool,
 
@@ -189,4 +188,4 @@ const GC_AFTER_HELP: &str = "\
 At least one of --keep and --older-than is required, except with --disks and --images. With both, a run is
 deleted only if it is older *and* not among the newest N. Runs with a violation, runs in progress
 and your own files are never deleted. Scratch files of a killed `harness shrink` or `harness bench`
-always are.";
+are always deleted.";

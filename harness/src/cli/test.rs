@@ -1,4 +1,4 @@
-//! Options of `harness test`: the run itself ([`RunArgs`]), and what happens around it.
+//! Options of `harness test`: the definition of a run ([`RunArgs`]), and repetition and output.
 
 use super::RunArgs;
 use crate::run::RunOptions;
@@ -11,33 +11,32 @@ use std::path::PathBuf;
 #[derive(Clone, Debug, Args)]
 #[command(after_help = AFTER_HELP)]
 pub struct TestCommand {
-    /// What is tested, and how.
+    /// The system, workload, faults and checks of a run.
     #[command(flatten)]
     pub run: RunArgs,
 
-    /// What happens around the run.
+    /// Repetition and output.
     #[command(flatten)]
     pub options: TestOptions,
 }
 
-/// What happens around a run: how often, where its files go, what is printed.
+/// Options that do not affect a run itself: repetition, the store and the output.
 #[derive(Clone, Debug, Args)]
 pub struct TestOptions {
-    /// What exit code 2 (unknown) becomes: fail keeps it, pass makes it 0; the output says UNKNOWN
-    /// either way
+    /// Exit code for the verdict UNKNOWN; the printed verdict does not change
     #[arg(long, default_value = "fail", value_name = "IS", help_heading = "Checking")]
     pub unknown: UnknownIs,
 
-    /// For jobs with a known bug: exit code 0 if a violation was found, else 2
+    /// Expect a violation: exit with 0 if the run finds one, otherwise with 2
     #[arg(long, help_heading = "Checking")]
     pub expect_invalid: bool,
 
-    /// Disturb the machines of --hosts without asking first
+    /// Inject faults on --hosts without confirmation
     #[arg(short, long, help_heading = "Faults")]
     pub yes: bool,
 
-    /// Number of runs, each with another seed unless --seed is given; ends at the first violation
-    /// or error
+    /// Number of runs, each with a new seed unless --seed is set. The series stops at the first violation or
+    /// error
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000_000), help_heading = "Repeat")]
     pub test_count: u32,
 
@@ -45,17 +44,16 @@ pub struct TestOptions {
     #[arg(long, conflicts_with = "test_count", help_heading = "Repeat")]
     pub until_invalid: bool,
 
-    /// Complete all --test-count runs, whatever their verdicts
+    /// Complete all --test-count runs, regardless of their verdicts
     #[arg(long, conflicts_with = "until_invalid", help_heading = "Repeat")]
     pub keep_going: bool,
 
-    /// After a violation, repeat the same operations and faults N times and report how often it
-    /// returned
+    /// Replay a failing run N times, and report how often the violation recurs
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = clap::value_parser!(u32).range(0..=10_000), help_heading = "Repeat")]
     pub confirm: u32,
 
-    /// Show the stderr of --maelstrom nodes during the run; nodes/n1/stderr.log has it in any case
-    #[arg(long, requires = "maelstrom", help_heading = "Output")]
+    /// Print the stderr of the nodes during the run; it is always saved in nodes/NAME/stderr.log
+    #[arg(long, requires = "maelstrom", help_heading = super::maelstrom::HEADING)]
     pub log_stderr: bool,
 
     /// Open the report in a browser if there is a violation
@@ -70,23 +68,23 @@ pub struct TestOptions {
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Output")]
     pub store: PathBuf,
 
-    /// Live display
+    /// Style of the progress display
     #[arg(long, default_value = "auto", value_name = "KIND", help_heading = "Output")]
     pub progress: ProgressKind,
 
-    /// Output on stdout
+    /// Output format
     #[arg(long, default_value = "human", value_name = "KIND", help_heading = "Output")]
     pub format: Format,
 
-    /// Write the checks as JUnit to this file too (each run has junit.xml); one suite per run
+    /// Write a JUnit file with one suite per run, in addition to each run's junit.xml
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub junit: Option<PathBuf>,
 
-    /// Write the summary as Markdown to this file too (each run has summary.md)
+    /// Write a Markdown summary to this file, in addition to each run's summary.md
     #[arg(long, value_name = "FILE", help_heading = "Output")]
     pub markdown: Option<PathBuf>,
 
-    /// Process whose death ends this run: the scorecard that started it
+    /// Stop when this process exits
     #[arg(long, value_name = "PID", hide = true)]
     pub die_with: Option<i32>,
 

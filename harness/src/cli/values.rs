@@ -155,7 +155,7 @@ pub fn parse_kind(text: &str) -> Result<String> {
     Ok(suggest::find("nemesis", text, &known, |name| name)?.to_owned())
 }
 
-pub fn parse_folder_name(text: &str) -> Result<String> {
+pub fn parse_directory_name(text: &str) -> Result<String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
     match !text.is_empty() && text.len() <= 60 && text.chars().all(is_plain) {
         true => Ok(text.to_owned()),

@@ -1,43 +1,59 @@
-//! `harness docs`: the documentation, embedded in the program.
+//! `harness docs`: the manual, embedded in the program.
 
 use super::{print_text, refuse};
 use descriptor::suggest;
 use std::process::ExitCode;
 
 macro_rules! pages {
-    ($($name:literal)*) => {
-        /// Every page with its text, by path without `.md`.
-        const PAGES: &[(&str, &str)] = &[$(($name, include_str!(concat!("../../../docs/", $name, ".md")))),*];
+    ($($path:literal)*) => {
+        /// Every page with its text, by its path in `docs/` without `.md`.
+        const PAGES: &[(&str, &str)] = &[$(($path, include_str!(concat!("../../../docs/", $path, ".md")))),*];
     };
 }
 
 pages! {
-    "first-run" "installing" "images" "command-line" "reading-a-report" "glossary" "faults" "upgrades" "hosts" "schedules"
-    "your-paxos" "plugging-in-a-system" "roles" "rounds" "compose" "client-programs" "maelstrom" "ci"
-    "history-format" "checking" "isolation" "queues-and-locks" "watches" "cargo-test" "scorecard" "scenarios" "hunting" "paxos" "paxos-speed" "checker-speed"
-    "systems/etcd" "systems/etcd-losses" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/nats-losses" "systems/nats-2.9"
-    "systems/omnipaxos" "systems/openraft"
-    "systems/patroni" "systems/postgres" "systems/rabbitmq" "systems/redis" "systems/seaweedfs" "systems/tarantool" "systems/valkey" "systems/zookeeper"
-    "architecture" "acceptance" "contributing"
+    "tutorials/first-run" "tutorials/your-paxos"
+
+    "how-to/installing" "how-to/plugging-in-a-system" "how-to/client-programs" "how-to/images" "how-to/compose"
+    "how-to/maelstrom" "how-to/hosts" "how-to/upgrades" "how-to/unknown" "how-to/reproducing" "how-to/hunting"
+    "how-to/ci" "how-to/cargo-test"
+
+    "reference/command-line" "reference/descriptor" "reference/roles" "reference/rounds" "reference/faults"
+    "reference/schedules" "reference/reading-a-report" "reference/checking" "reference/isolation"
+    "reference/queues-and-locks" "reference/watches" "reference/history-format" "reference/glossary"
+
+    "findings"
+    "systems/etcd" "systems/mariadb" "systems/mosquitto" "systems/nats" "systems/omnipaxos" "systems/openraft"
+    "systems/patroni" "systems/postgres" "systems/rabbitmq" "systems/redis" "systems/seaweedfs" "systems/tarantool"
+    "systems/valkey" "systems/zookeeper"
+
+    "internals/architecture" "internals/contributing" "internals/paxos" "internals/scorecard" "internals/checker-speed"
 }
 
-/// Built-in systems that another page describes.
-const ELSEWHERE: [(&str, &str); 3] = [
+/// Other names of pages: built-in systems that share a page, and pages of earlier releases.
+const ALIASES: [(&str, &str); 9] = [
     ("minidb", "isolation"),
-    ("nats-synced", "systems/nats-losses"),
-    ("valkey-cluster", "systems/valkey"),
+    ("nats-synced", "nats"),
+    ("valkey-cluster", "valkey"),
+    ("acceptance", "contributing"),
+    ("etcd-losses", "etcd"),
+    ("nats-2.9", "nats"),
+    ("nats-losses", "nats"),
+    ("paxos-speed", "paxos"),
+    ("scenarios", "schedules"),
 ];
 
-/// Finds a page by its path, or by the name of a system: `systems/etcd.md`, `etcd`.
-fn find(name: &str) -> Option<&'static str> {
-    let name = name.trim_start_matches("docs/").trim_end_matches(".md");
-    let elsewhere = ELSEWHERE.iter().find(|(system, _)| *system == name);
-    let path = elsewhere.map_or(name, |(_, page)| *page);
-    let is_page = |known: &str| known == path || known.strip_prefix("systems/") == Some(path);
-    PAGES
-        .iter()
-        .find(|(known, _)| is_page(known))
-        .map(|(_, text)| *text)
+/// The file name of a page without `.md`, which is unique in the manual.
+fn name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path).trim_end_matches(".md")
+}
+
+/// Finds a page by its name, its path or an alias: `etcd`, `docs/systems/etcd.md`, `etcd-losses`.
+fn find(typed: &str) -> Option<&'static str> {
+    let alias = ALIASES.iter().find(|(alias, _)| *alias == name(typed));
+    let wanted = alias.map_or(name(typed), |(_, page)| *page);
+    let page = PAGES.iter().find(|(path, _)| name(path) == wanted);
+    page.map(|(_, text)| *text)
 }
 
 /// Prints a page as Markdown, or the list of pages.
@@ -48,17 +64,16 @@ pub fn docs(page: Option<&str>) -> ExitCode {
     match find(page) {
         Some(text) => print_text(text),
         None => {
-            let known = PAGES.iter().map(|(name, _)| name.trim_start_matches("systems/"));
-            let name = page.trim_start_matches("docs/").trim_start_matches("systems/");
-            refuse(suggest::unknown("page", name.trim_end_matches(".md"), known))
+            let known = PAGES.iter().map(|(path, _)| name(path));
+            refuse(suggest::unknown("page", name(page), known))
         }
     }
 }
 
 fn index() -> String {
-    let line = |(name, text): &(&str, &str)| {
+    let line = |(path, text): &(&str, &str)| {
         let title = text.lines().next().unwrap_or_default();
-        format!("{name:<22} {}\n", title.trim_start_matches("# "))
+        format!("{path:<28} {}\n", title.trim_start_matches("# "))
     };
     PAGES.iter().map(line).collect()
 }
@@ -67,6 +82,7 @@ fn index() -> String {
 mod tests {
     use super::*;
     use crate::plan::systems::BUILT_IN;
+    use std::collections::BTreeSet;
     use std::path::Path;
 
     #[test]
@@ -75,28 +91,38 @@ mod tests {
             let page = find(system).unwrap_or_else(|| panic!("{system} has no page"));
             assert!(page.contains(system), "{system}");
         }
-        assert_eq!(find("docs/systems/etcd.md"), find("etcd"));
         assert_eq!(find("etc"), None);
     }
 
     #[test]
-    fn every_page_is_embedded() {
+    fn paths_and_names_of_earlier_releases_find_their_page() {
+        for (alias, page) in ALIASES {
+            assert!(find(alias).is_some() && find(alias) == find(page), "{alias}");
+        }
+        assert_eq!(find("docs/systems/etcd-losses.md"), find("etcd"));
+        assert_eq!(find("docs/faults.md"), find("reference/faults"));
+    }
+
+    #[test]
+    fn every_page_is_embedded_under_a_unique_name() {
         let docs = Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs");
-        let mut files = Vec::new();
-        for (folder, prefix) in [("", ""), ("systems", "systems/")] {
-            for entry in std::fs::read_dir(docs.join(folder)).unwrap() {
+        let mut files = BTreeSet::new();
+        for prefix in [
+            "",
+            "tutorials/",
+            "how-to/",
+            "reference/",
+            "systems/",
+            "internals/",
+        ] {
+            for entry in std::fs::read_dir(docs.join(prefix)).unwrap() {
                 let name = entry.unwrap().file_name().into_string().unwrap();
                 files.extend(name.strip_suffix(".md").map(|name| format!("{prefix}{name}")));
             }
         }
-        files.sort_unstable();
-        let mut pages: Vec<&str> = PAGES.iter().map(|(name, _)| *name).collect();
-        pages.sort_unstable();
-        assert_eq!(pages, files);
-        assert!(
-            index().contains("client-programs        Client programs\n"),
-            "{}",
-            index()
-        );
+        let paths = || PAGES.iter().map(|(path, _)| *path);
+        assert_eq!(paths().map(str::to_owned).collect::<BTreeSet<_>>(), files);
+        assert_eq!(paths().map(name).collect::<BTreeSet<_>>().len(), PAGES.len());
+        assert_eq!(index().lines().count(), PAGES.len());
     }
 }

@@ -1,10 +1,10 @@
 //! `harness export`: converts a stored run or a history file to the format of another tool.
 //!
-//! CSV and EDN contain only the history. The others need the history checked first.
+//! CSV and EDN contain only the history. The other formats also need the result of a check.
 
 mod issue;
 
-use crate::cli::{ExportFormat, ExportOptions};
+use crate::cli::{ExportFormat, ExportOptions, ModelArgs};
 use crate::run::analysis::{self, CheckSettings, RunAnalysis};
 use anyhow::{Context, Result, bail};
 use checker::Watch;
@@ -41,7 +41,7 @@ fn convert(options: &ExportOptions) -> Result<()> {
         .with_context(|| format!("cannot write --output {}", path.display()))
 }
 
-/// A century.
+/// A time limit that is never reached: a century.
 const UNLIMITED: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 
 enum Source {
@@ -65,50 +65,53 @@ impl Source {
         .map(|imported| imported.history)
     }
 
-    fn judge(&self) -> Result<RunAnalysis> {
+    fn check(&self, model: &ModelArgs) -> Result<RunAnalysis> {
         match self {
+            Source::Run(run) if model.is_set() => {
+                let settings = model.applied_to(CheckSettings::default());
+                analysis::check_run(run, &settings, run.writer(), &Watch::default())
+            }
             Source::Run(run) => analysis::check_again(run),
             Source::File(path, import) => {
-                // An export is worth any time.
-                let settings = CheckSettings {
+                // The check has no limits, because an export is useless without a verdict.
+                let settings = model.applied_to(CheckSettings {
                     shrink: checker::ShrinkBudget::Time(UNLIMITED),
                     timeout: UNLIMITED,
                     memory_bytes: usize::MAX,
                     ..CheckSettings::default()
-                };
-
+                });
                 analysis::check_file(path, import, &settings, &Watch::default())
             }
         }
     }
 
-    /// A bug report for the makers of the system.
-    fn issue(&self, store: &Store) -> Result<String> {
+    /// A bug report for the system's maintainers.
+    fn issue(&self, options: &ExportOptions) -> Result<String> {
         let smallest = match self {
-            Source::Run(run) => Smallest::find(run, store),
+            Source::Run(run) => Smallest::find(run, &Store::at(&options.store)),
             Source::File(..) => None,
         };
         let found = smallest
             .as_ref()
             .map(|smallest| Source::Run(smallest.run.clone()));
         let source = found.as_ref().unwrap_or(self);
-        let judgement = source.judge()?;
+        let analysis = source.check(&options.model)?;
         let repetition = match source {
-            Source::Run(run) => issue::repetition(run, &judgement.results, smallest.as_ref())?,
+            Source::Run(run) => issue::repetition(run, &analysis.results, smallest.as_ref())?,
             Source::File(..) => Repetition::default(),
         };
-        let Some(text) = judgement.issue(source.directory(), &repetition) else {
+        let Some(text) = analysis.issue(source.directory(), &repetition) else {
             bail!(
                 "there is nothing to report; the verdict is {}. Choose a run with a violation, such as latest:invalid",
-                judgement.results.verdict.word().to_lowercase()
+                analysis.results.verdict.word().to_lowercase()
             );
         };
         if let (Source::Run(run), None) = (self, &smallest)
-            && !judgement.results.faults.is_empty()
+            && !analysis.results.faults.is_empty()
         {
             let run = run.path().display();
             eprintln!(
-                "note: `harness shrink {run}` finds the smallest faults; repeat this command afterwards"
+                "note: `harness shrink {run}` reduces the faults to a minimal case; export again afterwards"
             );
         }
         Ok(text)
@@ -132,26 +135,28 @@ enum Document<'a> {
 impl Document<'_> {
     fn new<'a>(options: &ExportOptions, source: &'a Source) -> Result<Document<'a>> {
         Ok(match options.format {
-            ExportFormat::Perfetto => Document::Trace(Box::new(source.judge()?), source.directory()),
+            ExportFormat::Perfetto => {
+                Document::Trace(Box::new(source.check(&options.model)?), source.directory())
+            }
             ExportFormat::Edn => Document::Edn(source.history()?),
             ExportFormat::Csv => Document::Csv(source.history()?),
             ExportFormat::Svg => {
-                let judgement = source.judge()?;
-                let Some(drawing) = judgement.counterexample_svg() else {
+                let analysis = source.check(&options.model)?;
+                let Some(drawing) = analysis.counterexample_svg() else {
                     bail!(
                         "there is no counterexample to draw; the verdict is {}",
-                        judgement.results.verdict.word().to_lowercase()
+                        analysis.results.verdict.word().to_lowercase()
                     );
                 };
                 Document::Text(drawing)
             }
-            ExportFormat::Issue => Document::Text(source.issue(&Store::at(&options.store))?),
+            ExportFormat::Issue => Document::Text(source.issue(options)?),
         })
     }
 
     fn write(&self, out: &mut impl Write) -> Result<()> {
         match self {
-            Document::Trace(judgement, directory) => judgement.write_perfetto(*directory, out)?,
+            Document::Trace(analysis, directory) => analysis.write_perfetto(*directory, out)?,
             Document::Edn(history) => write_edn(history, out)?,
             Document::Csv(history) => write_csv(history, &mut *out)?,
             Document::Text(text) => out.write_all(text.as_bytes())?,

@@ -72,7 +72,7 @@ fn describe_abandoned(store: &Store) -> String {
         0 => String::new(),
         count => format!(
             "{} of killed commands to delete, {}.\n",
-            counted(count, "scratch folder"),
+            counted(count, "scratch directory"),
             file_size(bytes)
         ),
     }

@@ -195,7 +195,7 @@ fn cells(texts: &[&str]) -> Vec<String> {
     texts.iter().map(|text| (*text).to_owned()).collect()
 }
 
-const CHECKS: [(&str, &str); 18] = [
+const CHECKS: [(&str, &str); 21] = [
     (
         "linearizable",
         "one order of the operations respects real time and explains all responses",
@@ -208,6 +208,15 @@ const CHECKS: [(&str, &str); 18] = [
         "final reads",
         "eventually consistent objects: a final read succeeded on every node",
     ),
+    (
+        "checker finished",
+        "the checker reached a verdict for every object within its limits",
+    ),
+    (
+        "something judged",
+        "the history has at least one operation with a result to check",
+    ),
+    ("events received", "watches: subscriptions received events"),
     (
         "run finished",
         "the run was not cut off, and the system answered final reads",

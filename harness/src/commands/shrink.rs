@@ -149,7 +149,7 @@ impl<'a> Search<'a> {
             code: other.code.clone(),
             sentence: other.sentence.clone(),
             runs: other.runs,
-            directory: move_to_store(&other.folder, store, &[]),
+            directory: move_to_store(&other.directory, store, &[]),
         });
         let has_ended_early = self.shrunk.as_ref().is_some_and(|shrunk| shrunk.has_ended_early);
         let ended_early = match self.stop_code {
@@ -178,8 +178,11 @@ impl<'a> Search<'a> {
 fn smallest(shrunk: &Shrunk, runs: &Runs<'_>, setup: &Setup<'_>, store: &Store) -> SmallestRow {
     let case = &shrunk.case;
     let schedule = setup.output.join(SCHEDULE);
-    let folder = runs.accepted.get(shrunk.index).filter(|folder| folder.exists());
-    let directory = folder.and_then(|folder| move_to_store(folder, store, &runs.replays));
+    let accepted = runs
+        .accepted
+        .get(shrunk.index)
+        .filter(|accepted| accepted.exists());
+    let directory = accepted.and_then(|accepted| move_to_store(accepted, store, &runs.replays));
     let results = directory
         .as_ref()
         .and_then(|path| RunDir::at(Path::new(path)).results());
@@ -199,8 +202,8 @@ fn smallest(shrunk: &Shrunk, runs: &Runs<'_>, setup: &Setup<'_>, store: &Store) 
 
 /// Moves a run into the store and returns its new directory. A failure is only reported, because the result
 /// is complete without the run.
-fn move_to_store(folder: &Path, store: &Store, replays: &[Replay]) -> Option<String> {
-    match publish(folder, store, replays) {
+fn move_to_store(directory: &Path, store: &Store, replays: &[Replay]) -> Option<String> {
+    match publish(directory, store, replays) {
         Ok(run) => Some(run.path().display().to_string()),
         Err(error) => {
             eprintln!("note: a run could not be stored: {}", line(&error_text(&error)));

@@ -102,6 +102,9 @@ async fn change_membership(testbed: &Testbed, node: &str) -> Vec<FaultNote> {
         stop,
     )
     .await;
-    let steps = recorder.0.lock().expect("no thread panics while holding this lock");
+    let steps = recorder
+        .0
+        .lock()
+        .expect("no thread panics while holding this lock");
     steps.clone()
 }

@@ -106,7 +106,8 @@ impl Attempt {
                 let text = String::from_utf8_lossy(received);
                 let status = hints::http_status(&text);
                 // A client program reports in JSON. Redis prefixes client errors with ERR.
-                let is_server_error = text.starts_with('{') || text.starts_with('-') && !text.starts_with("-ERR ");
+                let is_server_error =
+                    text.starts_with('{') || text.starts_with('-') && !text.starts_with("-ERR ");
                 status.map_or(is_server_error, |status| {
                     matches!(status, 408 | 425 | 429 | 500 | 502..=504)
                 })
@@ -135,13 +136,13 @@ impl Session {
     /// Creates a client for each node. `number` distinguishes the workload from others. Client
     /// programs are not started yet.
     pub fn new(workload: Workload, number: u64, testbed: &Testbed, target: &Target) -> Result<Session> {
-        let folder = testbed
+        let directory = testbed
             .dir
             .join("workloads")
             .join(workload.name.replace('/', "-"));
-        let logs = folder.join("clients");
+        let logs = directory.join("clients");
         std::fs::create_dir_all(&logs).with_context(|| format!("cannot create {}", logs.display()))?;
-        let history = folder.join("history.jsonl");
+        let history = directory.join("history.jsonl");
         let cluster = &testbed.cluster;
         let servers = cluster.layout().iter().filter(|node| node.serves_clients);
         let nodes: Vec<String> = servers.map(|node| node.name.clone()).collect();
@@ -175,8 +176,8 @@ impl Session {
             model: None,
         };
         let new_client = |(number, node): (u64, &String)| {
-            let asking = cluster.network().asking(number + 1);
-            Client::new(number, node, &cluster.ip(node).to_string(), asking, &spec)
+            let maelstrom = cluster.network().maelstrom_client(number + 1);
+            Client::new(number, node, &cluster.ip(node).to_string(), maelstrom, &spec)
         };
         let clients = (0..).zip(&nodes).map(new_client).collect::<Result<_>>()?;
         let has_function = |function: &str| workload.operations.has_optional(function);
@@ -309,12 +310,7 @@ impl Session {
 
     /// Reads an object like [`Session::verify`], and retries after temporary errors. After a restart, an
     /// object may become available later than its node.
-    pub async fn verify_with_retries(
-        &mut self,
-        node: usize,
-        key: u64,
-        timeout: Duration,
-    ) -> Result<Attempt> {
+    pub async fn verify_with_retries(&mut self, node: usize, key: u64, timeout: Duration) -> Result<Attempt> {
         let start = Instant::now();
         loop {
             let attempt = self.verify(node, key).await?;

@@ -23,7 +23,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 /// Subdirectory of a run for the files of its system.
-const FOLDER: &str = "system";
+const DIRECTORY: &str = "system";
 
 /// Finds a built-in system by name, or reads a descriptor file.
 ///
@@ -44,10 +44,10 @@ fn find_with_settings(name: &str, settings: &Settings) -> Result<System> {
         let text =
             std::fs::read_to_string(path).with_context(|| format!("cannot read the descriptor {name}"))?;
         let mut system = System::parse_with(&text, name, settings)?;
-        let folder = path.parent().unwrap_or(Path::new(""));
-        let folder = std::path::absolute(folder.join("."))
+        let directory = path.parent().unwrap_or(Path::new(""));
+        let directory = std::path::absolute(directory.join("."))
             .with_context(|| format!("cannot find the directory of {name}"))?;
-        system.dir = folder
+        system.dir = directory
             .to_str()
             .with_context(|| format!("the path of {name} must be UTF-8, because of {{dir}}"))?
             .trim_end_matches('/')
@@ -198,12 +198,12 @@ fn find_executable(program: &Path) -> Result<PathBuf> {
 
 /// Finds the file of a program on the PATH.
 pub fn find_on_path(program: &Path) -> Option<PathBuf> {
-    find_in_folders(program, &std::env::var_os("PATH").unwrap_or_default())
+    find_in_directories(program, &std::env::var_os("PATH").unwrap_or_default())
 }
 
 /// Finds the file of a program in a list of directories such as the PATH.
-pub fn find_in_folders(program: &Path, folders: &OsStr) -> Option<PathBuf> {
-    let mut files = std::env::split_paths(folders).map(|folder| folder.join(program));
+pub fn find_in_directories(program: &Path, directories: &OsStr) -> Option<PathBuf> {
+    let mut files = std::env::split_paths(directories).map(|directory| directory.join(program));
     files.find(|file| file.is_file())
 }
 
@@ -213,11 +213,12 @@ pub fn unpack(system: &mut System, run: &Path) -> Result<()> {
     if system.files.is_empty() {
         return Ok(());
     }
-    let dir = std::path::absolute(run.join(FOLDER))?;
+    let dir = std::path::absolute(run.join(DIRECTORY))?;
     for (path, text) in system.files {
         let file = dir.join(path);
-        let folder = file.parent().unwrap_or(&dir);
-        std::fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
+        let directory = file.parent().unwrap_or(&dir);
+        std::fs::create_dir_all(directory)
+            .with_context(|| format!("cannot create {}", directory.display()))?;
         std::fs::write(&file, text).with_context(|| format!("cannot write {}", file.display()))?;
     }
     let dir = dir.to_str();

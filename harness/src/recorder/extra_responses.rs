@@ -38,7 +38,11 @@ impl Recorder {
             drop(state);
             return self.note_unreliable_responses(client, since);
         }
-        let earliest = state.extra_responses.unreliable_since.entry(client).or_insert(since);
+        let earliest = state
+            .extra_responses
+            .unreliable_since
+            .entry(client)
+            .or_insert(since);
         *earliest = since.min(*earliest);
     }
 

@@ -17,6 +17,7 @@ mod decree;
 mod earlier_runs;
 mod exchange;
 mod failure;
+mod fault_control;
 mod http;
 mod job;
 mod lock;
@@ -27,7 +28,6 @@ mod resp;
 mod sql;
 mod steps;
 mod subscription;
-mod fault_control;
 mod text;
 mod update_gate;
 mod usage;
@@ -37,19 +37,20 @@ pub use decree::DecreeResults;
 pub use earlier_runs::KeyShift;
 pub use exchange::Exchange;
 pub use failure::Failure;
+pub use fault_control::FaultControls;
 pub use job::Resources;
 pub use sql::sql_script;
 pub use subscription::{Ended, Subscription, SubscriptionSource};
-pub use fault_control::FaultControls;
 
 use crate::plan::workload::{Argument, PlannedOperation, is_update};
 use crate::recorder::Recorder;
 use anyhow::{Context, Result};
 use checker::Model;
 use cluster::Cluster;
-use cluster::network::Asking;
+use cluster::network::MaelstromClient;
 use descriptor::{NodeInfo, Operations, RequestVariables};
 use exchange::Tap;
+use fault_control::FaultControl;
 use futures_util::FutureExt;
 use futures_util::future::OptionFuture;
 use history::EventType;
@@ -68,7 +69,6 @@ use std::sync::Arc;
 use std::sync::Weak;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use fault_control::FaultControl;
 use text::TextCall;
 use usage::{ClientHandle, EXTRA_RESPONSE_WAIT};
 
@@ -254,13 +254,13 @@ impl ClientSpec {
 }
 
 impl Client {
-    /// Creates client `number` for the node at `ip`. `asking` connects the client to a Maelstrom message
+    /// Creates client `number` for the node at `ip`. `maelstrom` connects the client to a Maelstrom message
     /// network.
     pub fn new(
         number: u64,
         node: &str,
         ip: &str,
-        asking: Option<Asking>,
+        maelstrom: Option<MaelstromClient>,
         spec: &ClientSpec,
     ) -> Result<Client> {
         let fault_control = FaultControl::new(number, Arc::clone(&spec.recorder));
@@ -271,8 +271,8 @@ impl Client {
         };
         let connection = match &*spec.operations {
             Operations::Maelstrom(_) => {
-                let asking = asking.context("Maelstrom nodes need a network of messages")?;
-                Connection::Messages(MessageConnection::new(asking, spec.timeout))
+                let maelstrom = maelstrom.context("Maelstrom nodes need a network of messages")?;
+                Connection::Messages(MessageConnection::new(maelstrom, spec.timeout))
             }
             Operations::Http(_) => Connection::Http(HttpConnection::new(handle)),
             Operations::Resp(_) => Connection::Resp(RespConnection::new(handle)),

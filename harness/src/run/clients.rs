@@ -63,8 +63,14 @@ pub fn create(plan: &Plan, cluster: &Cluster, spec: &ClientSpec) -> Result<Vec<C
     let client = |number: usize| {
         let node = &plan.servers[number % plan.servers.len()];
         // Client 0 of a message network is the harness itself.
-        let asking = cluster.network().asking(number as u64 + 1);
-        Client::new(number as u64, node, &cluster.ip(node).to_string(), asking, spec)
+        let maelstrom = cluster.network().maelstrom_client(number as u64 + 1);
+        Client::new(
+            number as u64,
+            node,
+            &cluster.ip(node).to_string(),
+            maelstrom,
+            spec,
+        )
     };
     (0..plan.clients).map(client).collect()
 }

@@ -135,8 +135,8 @@ async fn create_directory(plan: &Plan, options: &RunOptions, store: &Store) -> R
     let mut attempts = 1;
     loop {
         let info = plan.run_info(options.replay_of.as_ref(), jiff::Timestamp::now());
-        let folder = plan.config.name.as_deref().unwrap_or(&info.system);
-        match store.create_run_named(folder, &info) {
+        let name = plan.config.name.as_deref().unwrap_or(&info.system);
+        match store.create_run_named(name, &info) {
             Ok(directory) => return Ok((info, directory)),
             Err(error) if error.is_taken() && attempts < ID_ATTEMPTS_MAX => {
                 attempts += 1;

@@ -85,12 +85,12 @@ mod tests {
 
     #[test]
     fn the_last_line_is_the_last_one_that_is_not_blank() {
-        let folder = tempfile::tempdir().unwrap();
-        assert_eq!(last_line(folder.path()), None);
-        std::fs::write(folder.path().join("stderr.log"), "one\ntwo\n\n").unwrap();
-        std::fs::write(folder.path().join("stdout.log"), "").unwrap();
-        assert_eq!(last_line(folder.path()).as_deref(), Some("two"));
-        std::fs::write(folder.path().join("stderr.log"), "x".repeat(10_000)).unwrap();
-        assert_eq!(last_line(folder.path()).map(|line| line.len()), Some(4096));
+        let directory = tempfile::tempdir().unwrap();
+        assert_eq!(last_line(directory.path()), None);
+        std::fs::write(directory.path().join("stderr.log"), "one\ntwo\n\n").unwrap();
+        std::fs::write(directory.path().join("stdout.log"), "").unwrap();
+        assert_eq!(last_line(directory.path()).as_deref(), Some("two"));
+        std::fs::write(directory.path().join("stderr.log"), "x".repeat(10_000)).unwrap();
+        assert_eq!(last_line(directory.path()).map(|line| line.len()), Some(4096));
     }
 }

@@ -246,7 +246,11 @@ impl Worker {
     async fn perform(&mut self, operation: &PlannedOperation) {
         let is_update = operation.is_update();
         if is_update {
-            self.load.fault_controls.update_gate.begin(self.client.number()).await;
+            self.load
+                .fault_controls
+                .update_gate
+                .begin(self.client.number())
+                .await;
         }
         let outcome = self.client.perform(operation).await;
         let is_acknowledged = outcome == EventType::Ok && self.client.last_was_update();
@@ -266,7 +270,8 @@ impl Worker {
     /// Whether the next operation is a read of a recently updated key.
     fn reads_recent_next(&self) -> bool {
         let is_readable = |key| self.load.pacer.workload.read_only(key).is_some();
-        self.route.as_ref().is_some_and(Route::reads_recent_next) && self.updates.latest().is_some_and(is_readable)
+        self.route.as_ref().is_some_and(Route::reads_recent_next)
+            && self.updates.latest().is_some_and(is_readable)
     }
 
     /// The key that this client's node has to return after an upgrade.

@@ -57,7 +57,7 @@ async fn probe_primary(plan: &Plan, cluster: &Cluster) -> Option<ProbeFailure> {
     }
     let timed_out = start.elapsed() >= timeout;
     let reason = match timed_out {
-        true => format!("no answer within {} ms", timeout.as_millis()),
+        true => format!("no response within {} ms", timeout.as_millis()),
         false => {
             let mut answers = answers.into_iter();
             let asked = answers.find(|asked| cluster.state(&asked.node) == NodeState::Up)?;

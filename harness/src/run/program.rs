@@ -75,7 +75,7 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
             Some(path) => OsString::from(path),
             None => std::env::var_os("PATH")?,
         };
-        crate::plan::systems::find_in_folders(program, &path)?
+        crate::plan::systems::find_in_directories(program, &path)?
     } else {
         return None;
     };
@@ -83,7 +83,8 @@ fn find_program(command: &CommandLine) -> Option<PathBuf> {
 }
 
 /// Runs a program with its version arguments, and returns the first line of its output that is not
-/// blank. `None` if the program fails.
+/// blank. `None` if the program fails without printing a version number. Some programs, such as Mosquitto, only
+/// print their version in a usage text, and then exit with an error.
 async fn version(program: &Path, arguments: &[String], command: &CommandLine) -> Option<String> {
     let mut child = Command::new(program)
         .args(arguments)
@@ -107,7 +108,11 @@ async fn version(program: &Path, arguments: &[String], command: &CommandLine) ->
     let status = tokio::time::timeout(VERSION_TIMEOUT, exit).await.ok()??;
     let text = String::from_utf8_lossy(&output);
     let line = text.lines().map(str::trim).find(|line| !line.is_empty())?;
-    status.success().then(|| visible(line, VERSION_CHARS_MAX))
+    let has_number = line
+        .as_bytes()
+        .windows(3)
+        .any(|it| matches!(it, [b'0'..=b'9', b'.', b'0'..=b'9']));
+    (status.success() || has_number).then(|| visible(line, VERSION_CHARS_MAX))
 }
 
 #[cfg(test)]
@@ -126,8 +131,8 @@ mod tests {
 
     #[test]
     fn a_program_is_found_on_the_path_of_its_node_and_identified_by_its_checksum() {
-        let folder = tempfile::tempdir().unwrap();
-        let [first, second] = ["first", "second"].map(|name| folder.path().join(name));
+        let directory = tempfile::tempdir().unwrap();
+        let [first, second] = ["first", "second"].map(|name| directory.path().join(name));
         std::fs::create_dir_all(&first).unwrap();
         std::fs::create_dir_all(second.join("db")).unwrap();
         std::fs::write(first.join("db"), "abc").unwrap();
@@ -137,7 +142,7 @@ mod tests {
         assert_eq!(
             file,
             first.join("db").canonicalize().unwrap(),
-            "a folder is not a program"
+            "a directory is not a program"
         );
         assert_eq!(find_program(&command("linked", &path)), Some(file.clone()));
         assert_eq!(find_program(&command("first/db", &path)), None);

@@ -15,11 +15,11 @@ use crate::run::client::{ClientProgram, ClientSpec, Ended, Subscription, Subscri
 use anyhow::Result;
 use cluster::Cluster;
 use descriptor::{Operations, RequestVariables};
-use subscriber_plan::{SubscriberPlan, Session};
 use history::EventType;
 use serde_json::json;
 use std::sync::Arc;
 use std::time::Duration;
+use subscriber_plan::{Session, SubscriberPlan};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};

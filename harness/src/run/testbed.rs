@@ -236,7 +236,12 @@ impl Testbed {
         }
     }
 
-    async fn run_load(&mut self, plan: &Plan, fault_controls: Arc<FaultControls>, start: tokio::time::Instant) {
+    async fn run_load(
+        &mut self,
+        plan: &Plan,
+        fault_controls: Arc<FaultControls>,
+        start: tokio::time::Instant,
+    ) {
         let pacer = Pacer::new(
             plan.seed,
             plan.config.rate,

@@ -6,7 +6,7 @@ PUT  /keys/K   writes the value in the body and returns 200
 POST /keys/K   with {"old": .., "new": ..}: returns 200 if it replaced old by new, otherwise 409
 
 Arguments: the node's IP address; that of the first node, which stores the values and answers the
-requests that the others forward; a folder for the values. Without one, a killed node loses them.
+requests that the others forward; a directory for the values. Without one, a killed node loses them.
 """
 from __future__ import annotations
 
@@ -20,12 +20,12 @@ from typing import Any
 
 ip = sys.argv[1]
 first = sys.argv[2] if len(sys.argv) > 2 else ip
-folder = sys.argv[3] if len(sys.argv) > 3 else None
+directory = sys.argv[3] if len(sys.argv) > 3 else None
 registers: dict[str, Any] = {}
 lock = threading.Lock()
 log = None
-if folder and first == ip:
-    log = open(os.path.join(folder, "log"), "a+b")  # noqa: SIM115 (open for the node's lifetime)
+if directory and first == ip:
+    log = open(os.path.join(directory, "log"), "a+b")  # noqa: SIM115 (open for the node's lifetime)
     log.seek(0)
     lines = log.read()
     # A kill can cut off the last line, which was never acknowledged.

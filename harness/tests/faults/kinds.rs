@@ -33,8 +33,13 @@ fn assert_takes_effect_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
         .map(Run::evidence)
         .collect();
     for words in evidence {
-        let has = |output_text: &&String| output_text.contains(words) && output_text.contains(|c: char| c.is_ascii_digit());
-        assert!(felt.iter().any(|output_text| has(&output_text)), "no {words:?} in {felt:?}");
+        let has = |output_text: &&String| {
+            output_text.contains(words) && output_text.contains(|c: char| c.is_ascii_digit())
+        };
+        assert!(
+            felt.iter().any(|output_text| has(&output_text)),
+            "no {words:?} in {felt:?}"
+        );
     }
     assert_healed(&run);
 }

@@ -25,10 +25,16 @@ pub fn assert_report_loads_cleanly(run: &Run) {
         .output()
         .unwrap();
     let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
-    let console: Vec<&str> = output_text.lines().filter(|line| line.contains("CONSOLE")).collect();
+    let console: Vec<&str> = output_text
+        .lines()
+        .filter(|line| line.contains("CONSOLE"))
+        .collect();
     assert!(console.is_empty(), "{console:?}");
     let became = String::from_utf8_lossy(&output.stdout).into_owned();
-    assert!(became.contains(r#"data-theme="dark""#), "the script ran: {output_text}");
+    assert!(
+        became.contains(r#"data-theme="dark""#),
+        "the script ran: {output_text}"
+    );
 }
 
 /// Counts the packets in a pcapng file. Panics on a truncated block.

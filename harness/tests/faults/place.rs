@@ -34,32 +34,32 @@ impl Drop for RunPermit {
 
 /// A temporary directory with a store in it.
 pub struct Place {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 impl Place {
     pub fn new() -> Place {
         Place {
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
         }
     }
 
     /// A directory in `/dev/shm`, which nodes with simulated clocks replace with a private mount.
     pub fn in_shared_memory() -> Place {
         Place {
-            folder: tempfile::tempdir_in("/dev/shm").unwrap(),
+            directory: tempfile::tempdir_in("/dev/shm").unwrap(),
         }
     }
 
     /// Writes a file and returns its path.
     pub fn write(&self, name: &str, text: &str) -> String {
-        let path = self.folder.path().join(name);
+        let path = self.directory.path().join(name);
         fs::write(&path, text).unwrap();
         path.display().to_string()
     }
 
     pub fn store(&self) -> PathBuf {
-        self.folder.path().join("store")
+        self.directory.path().join("store")
     }
 
     /// Runs `harness test` with these arguments to completion.

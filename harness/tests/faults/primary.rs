@@ -205,7 +205,7 @@ fn without_a_primary_faults_are_skipped_and_the_run_is_not_valid() {
         ("command = [\"false\"]", "n1: exit status 1; n2: exit status 1"),
         (
             "command = [\"sleep\", \"1000\"]\ntimeout_ms = 200",
-            "n1: no answer within 200 ms",
+            "n1: no response within 200 ms",
         ),
         (
             "command = [\"no-such-program\"]",

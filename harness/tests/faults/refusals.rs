@@ -10,7 +10,10 @@ fn refused(place: &Place, arguments: &[&str], words: &[&str]) {
     let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(254), "{arguments:?}: {output_text}");
     for words in words {
-        assert!(output_text.contains(words), "{arguments:?}: no {words:?} in: {output_text}");
+        assert!(
+            output_text.contains(words),
+            "{arguments:?}: no {words:?} in: {output_text}"
+        );
     }
     assert!(!place.store().exists(), "{arguments:?}: nothing was started");
 }
@@ -188,7 +191,11 @@ fn faults_that_doctor_reports_as_unsupported_are_refused_before_the_start() {
             output_text.contains(&format!("– {kind}: ")) && output_text.contains("✓ kill: "),
             "{output_text}"
         );
-        assert_eq!(doctor.status.code(), Some(0), "other tests can run: {output_text}");
+        assert_eq!(
+            doctor.status.code(),
+            Some(0),
+            "other tests can run: {output_text}"
+        );
         let test = [
             "test",
             "--nemesis",
@@ -224,6 +231,9 @@ fn a_program_whose_clock_cannot_be_changed_is_refused_before_anything_is_started
     let output = place.output(&["etcd", "--nemesis", "clock"]);
     let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
     assert_eq!(output.status.code(), Some(255), "{output_text}");
-    assert!(output_text.contains("clock faults") && output_text.contains("etcd"), "{output_text}");
+    assert!(
+        output_text.contains("clock faults") && output_text.contains("etcd"),
+        "{output_text}"
+    );
     assert!(!place.store().exists(), "nothing was started");
 }

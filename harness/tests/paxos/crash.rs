@@ -12,7 +12,7 @@
 //! seed; the timing of requests still depends on the machine. `PAXOS_KILLS=1000` increases the number of
 //! kills.
 
-use crate::nodes::{Response, Cluster, Connection, Node, log_files};
+use crate::nodes::{Cluster, Connection, Node, Response, log_files};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::{BTreeMap, VecDeque};
@@ -231,7 +231,10 @@ fn kill_under_load(cluster: &Cluster, kill_plan: &KillPlan) -> CrashReport {
     nodes.iter_mut().for_each(Node::stop);
     for node in &nodes {
         let stderr_text = node.stderr();
-        assert!(!stderr_text.contains("failed") && !stderr_text.contains("corrupt"), "{stderr_text}");
+        assert!(
+            !stderr_text.contains("failed") && !stderr_text.contains("corrupt"),
+            "{stderr_text}"
+        );
     }
     let report = CrashReport {
         kills,

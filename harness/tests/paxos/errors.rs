@@ -266,7 +266,10 @@ fn a_data_directory_that_is_in_use_is_refused() {
         stderr_text.starts_with("cannot use ") && stderr_text.contains("in use by another process"),
         "{stderr_text}"
     );
-    assert!(stderr_text.contains(&cluster.data(0).display().to_string()), "{stderr_text}");
+    assert!(
+        stderr_text.contains(&cluster.data(0).display().to_string()),
+        "{stderr_text}"
+    );
     node.assert_up();
     node.stop();
 }

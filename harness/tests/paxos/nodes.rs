@@ -26,7 +26,7 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The nodes' addresses and directories. The test starts the nodes itself.
 pub struct Cluster {
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
     /// The client address and the peer address of each node.
     addresses: Vec<(SocketAddr, SocketAddr)>,
     /// Extra arguments for every node.
@@ -41,7 +41,7 @@ impl Cluster {
             .collect();
         let free: Vec<SocketAddr> = listeners.iter().map(|it| it.local_addr().unwrap()).collect();
         Cluster {
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
             addresses: free.chunks(2).map(|pair| (pair[0], pair[1])).collect(),
             arguments: arguments.iter().map(|&it| it.to_owned()).collect(),
         }
@@ -58,12 +58,12 @@ impl Cluster {
 
     /// The data directory of a node.
     pub fn data(&self, node: usize) -> PathBuf {
-        self.folder.path().join(name(node))
+        self.directory.path().join(name(node))
     }
 
     /// The file that receives a node's stderr.
     pub fn stderr(&self, node: usize) -> PathBuf {
-        self.folder.path().join(format!("{}.stderr", name(node)))
+        self.directory.path().join(format!("{}.stderr", name(node)))
     }
 
     /// The command that starts a node.

@@ -74,7 +74,7 @@ fn summary_of_idle_partition(nemesis: &str, observations: Value, evidence: &str)
         "environment": {"harness": "0.1.0", "os": "Linux", "cpus": 1, "memory_bytes": 1, "network": "hosts", "load_max": 1},
     });
     place.write("options.json", &options.to_string());
-    let output = place.run(&["check", place.folder.path().to_str().unwrap()]);
+    let output = place.run(&["check", place.directory.path().to_str().unwrap()]);
     assert_eq!(output.status.code(), Some(2), "{}{}", out(&output), err(&output));
     one_line(&out(&output))
 }
@@ -120,7 +120,7 @@ fn a_slow_primary_probe_is_reported_with_its_time_limit() {
         &descriptor,
         "--nemesis partition:primary --time-limit 2",
     );
-    let sentence = "No node ever claimed to be the primary (no answer within 100 ms); raise `timeout_ms`";
+    let sentence = "No node ever claimed to be the primary (no response within 100 ms); raise `timeout_ms`";
     assert!(summary.contains(sentence), "{summary}");
 }
 

@@ -1,7 +1,7 @@
 //! Responses that leave the outcome of an operation unknown, for the client programs and descriptors of
 //! `harness init`: redirects and gateway errors.
 
-use crate::place::{GO_CACHE, HARNESS, Place, err, assert_valid_history, out};
+use crate::place::{GO_CACHE, HARNESS, Place, assert_valid_history, err, out};
 use serde_json::{Value, json};
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;
@@ -50,12 +50,12 @@ fn first_line(child: &mut Child) -> String {
 }
 
 /// The outcomes that a client program reports for a sequence of operations.
-fn answers(program: &[&str], folder: &Path, ip: &str, operations: &[(&str, Value)]) -> Vec<String> {
+fn answers(program: &[&str], directory: &Path, ip: &str, operations: &[(&str, Value)]) -> Vec<String> {
     let mut child = Command::new(program[0])
         .args(&program[1..])
-        .current_dir(folder)
+        .current_dir(directory)
         // The user's environment variables must not matter.
-        .env("HOME", folder)
+        .env("HOME", directory)
         .env("http_proxy", format!("http://{ip}:9"))
         .env("HTTP_PROXY", format!("http://{ip}:9"))
         .stdin(Stdio::piped())
@@ -107,13 +107,19 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
         ("java", &["javac", "Client.java"], &["java", "-cp", ".", "Client"]),
     ];
     for (number, (language, build, program)) in languages.into_iter().enumerate() {
-        let folder = place.folder.path().join(language);
-        let written = place.run(&["init", "--lang", language, folder.to_str().unwrap(), "--no-check"]);
+        let directory = place.directory.path().join(language);
+        let written = place.run(&[
+            "init",
+            "--lang",
+            language,
+            directory.to_str().unwrap(),
+            "--no-check",
+        ]);
         assert!(written.status.success(), "{}", err(&written));
-        std::fs::write(folder.join(".curlrc"), "location\nretry = 3\n").unwrap();
+        std::fs::write(directory.join(".curlrc"), "location\nretry = 3\n").unwrap();
         if let [compiler, arguments @ ..] = build {
             let mut command = Command::new(compiler);
-            command.args(arguments).current_dir(&folder);
+            command.args(arguments).current_dir(&directory);
             let built = command.env("GOCACHE", GO_CACHE).output().unwrap();
             assert!(built.status.success(), "{}", err(&built));
         }
@@ -123,7 +129,7 @@ fn redirects_and_errors_of_a_gateway_have_an_unknown_outcome_in_every_client() {
         let mut child = KillOnDrop(child.unwrap());
         assert_eq!(first_line(&mut child.0), "ready\n");
         assert_eq!(
-            answers(program, &folder, &ip, &operations),
+            answers(program, &directory, &ip, &operations),
             expected,
             "{language}"
         );
@@ -157,16 +163,16 @@ ThreadingHTTPServer((sys.argv[1], 7000), Handler).serve_forever()
 "#;
     let place = Place::new();
     let server = place.write("server.py", server);
-    let folder = place.folder.path().join("db");
+    let directory = place.directory.path().join("db");
     let output = Command::new(HARNESS)
         .args(["init", "--lang", "http", "--clients-do", "register", "--no-check"])
         .args(["--start", &format!("python3 {server} {{ip}}")])
         .args(["--ready", "http://{ip}:7000/health"])
-        .arg(&folder)
+        .arg(&directory)
         .output()
         .unwrap();
     assert!(output.status.success(), "{}", err(&output));
-    let descriptor = folder.join("system.toml").display().to_string();
+    let descriptor = directory.join("system.toml").display().to_string();
     let (_, results) = place.run_test(&[
         "test",
         &descriptor,

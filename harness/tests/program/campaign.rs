@@ -7,7 +7,7 @@ use std::path::Path;
 #[test]
 fn a_violation_of_parallel_runs_is_listed_once_and_a_finished_campaign_can_be_read_again() {
     let place = Place::new();
-    let xml = place.folder.path().join("campaign.xml");
+    let xml = place.directory.path().join("campaign.xml");
     let output = place
         .command(&["campaign", "--nemesis", "none", "--runs", "2", "--jobs", "2"])
         .args(["--seed", "5", "--format", "json", "--junit"])
@@ -90,7 +90,7 @@ fn a_campaign_checks_the_options_of_its_runs_first() {
 #[test]
 fn a_combination_that_never_starts_is_left_out() {
     let place = Place::new();
-    let broken = place.folder.path().join("broken.toml");
+    let broken = place.directory.path().join("broken.toml");
     let descriptor = r#"
 name = "broken"
 description = "Exits at once"

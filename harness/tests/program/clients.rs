@@ -1,7 +1,7 @@
 //! Client programs: the templates of `harness init`, the Rust example, and programs that violate the
 //! protocol.
 
-use crate::place::{GO_CACHE, Place, ROOT, err, assert_valid_history, out};
+use crate::place::{GO_CACHE, Place, ROOT, assert_valid_history, err, out};
 use serde_json::Value;
 use std::path::Path;
 use std::process::Command;
@@ -9,11 +9,17 @@ use test_support::{CURL, GO, JAVA, NAMESPACES, PYTHON, REDIS, require};
 
 /// The example of `harness init` in a language.
 fn example(place: &Place, language: &str) -> String {
-    let folder = place.folder.path().join("example");
-    std::fs::create_dir_all(&folder).unwrap();
-    let output = place.run(&["init", "--lang", language, folder.to_str().unwrap(), "--no-check"]);
+    let directory = place.directory.path().join("example");
+    std::fs::create_dir_all(&directory).unwrap();
+    let output = place.run(&[
+        "init",
+        "--lang",
+        language,
+        directory.to_str().unwrap(),
+        "--no-check",
+    ]);
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
-    folder.join("system.toml").display().to_string()
+    directory.join("system.toml").display().to_string()
 }
 
 /// Tests a single node of a descriptor.
@@ -72,11 +78,11 @@ fn a_run_keeps_a_working_copy_of_its_system() {
     let (_, results) = run_test(&place, &descriptor, quickly);
     assert_eq!(results["files"]["descriptor"], "system/descriptor.toml");
     assert!(place.read("report.html").contains("system/descriptor.toml"));
-    let folder = Path::new(&descriptor).parent().unwrap();
-    let original = |file: &str| std::fs::read_to_string(folder.join(file)).unwrap();
+    let directory = Path::new(&descriptor).parent().unwrap();
+    let original = |file: &str| std::fs::read_to_string(directory.join(file)).unwrap();
     assert_eq!(place.read("system/descriptor.toml"), original("system.toml"));
     assert_eq!(place.read("system/client.py"), original("client.py"));
-    std::fs::remove_dir_all(folder).unwrap();
+    std::fs::remove_dir_all(directory).unwrap();
     let kept = place.latest().join("system/descriptor.toml");
     let (_, results) = run_test(&place, kept.to_str().unwrap(), quickly);
     assert_valid_history(&results, &["read", "write"]);
@@ -95,7 +101,10 @@ fn example_works(language: &str, commands: &[&[&str]]) {
             .output()
             .unwrap();
         let output_text = format!("{}{}", out(&output), err(&output));
-        assert!(output.status.success() && output_text.is_empty(), "{command:?}: {output_text}");
+        assert!(
+            output.status.success() && output_text.is_empty(),
+            "{command:?}: {output_text}"
+        );
     }
     assert_example_is_valid(&place, &descriptor);
 }
@@ -187,9 +196,9 @@ fn http_and_resp_need_no_client_program() {
     for (language, workload, functions) in examples {
         let place = Place::new();
         let descriptor = example(&place, language);
-        let folder = Path::new(&descriptor).parent().unwrap();
+        let directory = Path::new(&descriptor).parent().unwrap();
         assert!(!std::fs::read_to_string(&descriptor).unwrap().contains("client ="));
-        assert_eq!(folder.join("server.py").exists(), language == "http");
+        assert_eq!(directory.join("server.py").exists(), language == "http");
         let quickly = format!("--workload {workload} --nemesis none --op-limit 150 --time-limit 20");
         let (_, results) = run_test(&place, &descriptor, &quickly);
         assert_valid_history(&results, functions);
@@ -208,18 +217,18 @@ fn no_template_is_longer_than_a_page() {
 #[test]
 fn init_overwrites_nothing_and_writes_all_or_none() {
     let place = Place::new();
-    let folder = place.folder.path().to_str().unwrap().to_owned();
+    let directory = place.directory.path().to_str().unwrap().to_owned();
     place.write("client.py", "mine");
-    let refused = place.run(&["init", "--lang", "python", &folder]);
+    let refused = place.run(&["init", "--lang", "python", &directory]);
     assert_eq!(refused.status.code(), Some(255));
     assert!(
         err(&refused).contains("client.py exists already"),
         "{}",
         err(&refused)
     );
-    assert!(!place.folder.path().join("system.toml").exists());
+    assert!(!place.directory.path().join("system.toml").exists());
     assert_eq!(
-        std::fs::read_to_string(place.folder.path().join("client.py")).unwrap(),
+        std::fs::read_to_string(place.directory.path().join("client.py")).unwrap(),
         "mine"
     );
     for arguments in [
@@ -336,5 +345,8 @@ fn a_client_program_that_fails_to_start_ends_the_run_with_its_stderr() {
     )
     .unwrap();
     let output_text = failing_start();
-    assert!(output_text.contains("no-such-program: No such file"), "{output_text}");
+    assert!(
+        output_text.contains("no-such-program: No such file"),
+        "{output_text}"
+    );
 }

@@ -4,10 +4,10 @@ use crate::place::{HARNESS, Place, err, out};
 use std::process::{Command, Output};
 use test_support::{NAMESPACES, REDIS, require};
 
-fn in_folder(place: &Place, arguments: &[&str], variables: &[(&str, &str)]) -> Output {
+fn in_directory(place: &Place, arguments: &[&str], variables: &[(&str, &str)]) -> Output {
     Command::new(HARNESS)
         .args(arguments)
-        .current_dir(place.folder.path())
+        .current_dir(place.directory.path())
         .envs(variables.iter().copied())
         .output()
         .unwrap()
@@ -34,7 +34,7 @@ fn a_flag_overrides_the_environment_which_overrides_the_file() {
         ("HARNESS_TIME_LIMIT", "6s"),
         ("HARNESS_FAIL_FAST", "true"),
     ];
-    let shown = in_folder(&place, &["test", "--print-config", "--rate", "30"], &environment);
+    let shown = in_directory(&place, &["test", "--print-config", "--rate", "30"], &environment);
     assert_eq!(shown.status.code(), Some(0), "{}", err(&shown));
     assert_eq!(line(&shown, "rate"), "rate = 30 # command line");
     assert_eq!(
@@ -50,13 +50,13 @@ fn a_flag_overrides_the_environment_which_overrides_the_file() {
     );
     // The output is itself a valid file.
     let again = place.write("again.toml", &out(&shown));
-    let same = in_folder(&place, &["test", "--print-config", "--config", &again], &[]);
+    let same = in_directory(&place, &["test", "--print-config", "--config", &again], &[]);
     assert_eq!(same.status.code(), Some(0), "{}", err(&same));
     assert!(line(&same, "rate").starts_with("rate = 30 # ") && line(&same, "rate").contains("again.toml:"));
     // Without a file, and with a missing one.
-    let without = in_folder(&place, &["test", "--print-config", "--config", ""], &[]);
+    let without = in_directory(&place, &["test", "--print-config", "--config", ""], &[]);
     assert_eq!(line(&without, "rate"), "rate = 5000 # default");
-    let missing = in_folder(&place, &["test", "--config", "no-such.toml"], &[]);
+    let missing = in_directory(&place, &["test", "--config", "no-such.toml"], &[]);
     assert_eq!(missing.status.code(), Some(254));
     assert!(
         err(&missing).contains("no-such.toml: No such file"),
@@ -69,10 +69,10 @@ fn a_flag_overrides_the_environment_which_overrides_the_file() {
 fn the_options_of_a_scenario_have_it_as_their_origin_unless_a_flag_overrides_them() {
     let typed = ["test", "nats", "--print-config", "--schedule", "nats-7567"];
     let place = Place::new();
-    let shown = in_folder(&place, &typed, &[]);
+    let shown = in_directory(&place, &typed, &[]);
     assert_eq!(line(&shown, "node-count"), "node-count = 3 # scenario");
     assert_eq!(line(&shown, "fail-fast"), "fail-fast = false # default");
-    let shown = in_folder(&place, &[&typed[..], &["--node-count", "5"]].concat(), &[]);
+    let shown = in_directory(&place, &[&typed[..], &["--node-count", "5"]].concat(), &[]);
     assert_eq!(line(&shown, "node-count"), "node-count = 5 # command line");
 }
 
@@ -81,7 +81,7 @@ fn a_flag_that_is_set_to_false_conflicts_with_nothing() {
     let place = Place::new();
     let shown = |file: &str, variables: &[(&str, &str)]| {
         place.write("harness.toml", file);
-        in_folder(&place, &["test", "--print-config"], variables)
+        in_directory(&place, &["test", "--print-config"], variables)
     };
     let off = ("HARNESS_NO_SHRINK", "false");
     let file = shown("[test]\nshrink-budget = \"7s\"\n", &[off]);
@@ -111,7 +111,7 @@ fn the_printed_faults_match_the_run() {
     let place = Place::new();
     let typed = "test redis --workload jobs/lease --node-count 3 --concurrency 1n --time-limit 1";
     let typed: Vec<&str> = typed.split(' ').collect();
-    let shown = in_folder(&place, &[&typed[..], &["--print-config"]].concat(), &[]);
+    let shown = in_directory(&place, &[&typed[..], &["--print-config"]].concat(), &[]);
     let (_, results) = place.run_test(&typed);
     let nemesis = results["run"]["options"]["nemesis"].as_str().unwrap();
     assert!(nemesis.contains("client-pause"), "{nemesis}");
@@ -128,7 +128,7 @@ fn errors_name_their_file_and_line_or_variable_and_suggest_a_name() {
     let place = Place::new();
     let refused = |file: &str, variables: &[(&str, &str)], words: &str| {
         place.write("harness.toml", file);
-        let output = in_folder(&place, &["list"], variables);
+        let output = in_directory(&place, &["list"], variables);
         assert_eq!(output.status.code(), Some(254), "{}", err(&output));
         assert!(err(&output).contains(words), "{}", err(&output));
     };
@@ -141,15 +141,15 @@ fn errors_name_their_file_and_line_or_variable_and_suggest_a_name() {
     refused("[test\n", &[], "harness.toml:1: ");
     refused("", &[("HARNESS_SEED", "x")], "HARNESS_SEED: invalid value 'x'");
     place.write("harness.toml", "");
-    let near = in_folder(&place, &["list"], &[("HARNESS_SORE", "x")]);
+    let near = in_directory(&place, &["list"], &[("HARNESS_SORE", "x")]);
     assert!(
         err(&near).contains("did you mean HARNESS_STORE?"),
         "{}",
         err(&near)
     );
-    let quiet = in_folder(&place, &["list", "-q"], &[("HARNESS_SORE", "x")]);
+    let quiet = in_directory(&place, &["list", "-q"], &[("HARNESS_SORE", "x")]);
     assert!(!err(&quiet).contains("HARNESS_SORE"));
-    let foreign = in_folder(&place, &["list"], &[("HARNESS_BUILD_TRIGGER_ID", "x")]);
+    let foreign = in_directory(&place, &["list"], &[("HARNESS_BUILD_TRIGGER_ID", "x")]);
     assert!(!err(&foreign).contains("HARNESS_BUILD"), "{}", err(&foreign));
 }
 

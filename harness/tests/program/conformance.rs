@@ -58,11 +58,11 @@ fn changed(place: &Place, from: &str, to: &str) -> String {
 
 /// Runs `harness doctor`, and checks that it leaves no files and processes.
 fn doctor(place: &Place, descriptor: &str, more: &[&str]) -> Output {
-    let folder = place.folder.path().join("tmp");
-    fs::create_dir_all(&folder).unwrap();
+    let directory = place.directory.path().join("tmp");
+    fs::create_dir_all(&directory).unwrap();
     let mut command = place.command(&[&["doctor", descriptor], more].concat());
-    let output = command.env("TMPDIR", &folder).output().unwrap();
-    let left: Vec<_> = fs::read_dir(&folder).unwrap().collect();
+    let output = command.env("TMPDIR", &directory).output().unwrap();
+    let left: Vec<_> = fs::read_dir(&directory).unwrap().collect();
     assert!(left.is_empty(), "{left:?}");
     assert_eq!(processes_of(place), Vec::<String>::new());
     output
@@ -258,29 +258,35 @@ fn the_files_of_the_nodes_are_kept_with_keep_data() {
     let crashes = descriptor(&place, "crashes");
     let output = place
         .command(&["doctor", &crashes, "--node-count", "1", "--keep-data"])
-        .env("TMPDIR", place.folder.path())
+        .env("TMPDIR", place.directory.path())
         .output()
         .unwrap();
     let text = out(&output);
     assert_eq!(output.status.code(), Some(255), "{text}{}", err(&output));
-    let folder = text.split("\nThe files of the nodes are in ").nth(1);
-    let folder = Path::new(folder.unwrap_or_else(|| panic!("{text}")).trim_end());
-    let log = fs::read_to_string(folder.join("together/nodes/n1/stderr.log")).unwrap();
+    let directory = text.split("\nThe files of the nodes are in ").nth(1);
+    let directory = Path::new(directory.unwrap_or_else(|| panic!("{text}")).trim_end());
+    let log = fs::read_to_string(directory.join("together/nodes/n1/stderr.log")).unwrap();
     assert!(log.contains("the bug is crashes"), "{log}");
 }
 
 /// Creates the example for a language, and checks it with the command that `init` prints.
 fn assert_example_passes(language: &str) {
     let place = Place::new();
-    let folder = place.folder.path().join("my");
-    let output = place.run(&["init", "--lang", language, folder.to_str().unwrap(), "--no-check"]);
+    let directory = place.directory.path().join("my");
+    let output = place.run(&[
+        "init",
+        "--lang",
+        language,
+        directory.to_str().unwrap(),
+        "--no-check",
+    ]);
     let typed = out(&output);
     let typed = typed.lines().last().unwrap().trim();
     let descriptor = typed.strip_prefix("harness doctor ").unwrap();
     if language == "go" {
         let built = std::process::Command::new("go")
             .args(["build", "-o", "client", "client.go"])
-            .current_dir(&folder)
+            .current_dir(&directory)
             .env("GOCACHE", GO_CACHE)
             .output()
             .unwrap();

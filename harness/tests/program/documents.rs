@@ -21,7 +21,7 @@ fn lines(text: &str) -> Vec<Value> {
 #[test]
 fn every_document_has_the_same_sentence_about_a_violation_and_matches_its_schema() {
     let place = Place::new();
-    let file = |name: &str| place.folder.path().join(name);
+    let file = |name: &str| place.directory.path().join(name);
     fs::write(file("step.md"), "before").unwrap();
     let mut command = place.command(&[
         "test",
@@ -214,7 +214,8 @@ fn json_is_one_document_and_a_valid_run_has_no_annotation() {
 #[test]
 fn a_run_without_a_verdict_is_an_error_in_junit_and_ends_the_stream() {
     let place = Place::new();
-    let broken = crate::place::isolated_nodes("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
+    let broken =
+        crate::place::isolated_nodes("decrees").replace("\"--id\", \"{node}\"", "\"--id\", \"nobody\"");
     let descriptor = place.write("broken.toml", &broken);
     let mut command = place.command(&["test", &descriptor, "--time-limit", "2", "--format", "ndjson"]);
     command.env("GITHUB_ACTIONS", "true");
@@ -279,9 +280,9 @@ fn the_schemas_refuse_other_lines() {
 fn a_copy_that_cannot_be_written_is_refused_before_the_run() {
     let place = Place::new();
     for flag in ["--junit", "--markdown"] {
-        let refused = place.run(&["test", flag, "/no/such/folder/x"]);
+        let refused = place.run(&["test", flag, "/no/such/directory/x"]);
         assert_eq!(refused.status.code(), Some(254), "{}", err(&refused));
-        let words = format!("{flag} /no/such/folder/x: the directory /no/such/folder does not exist");
+        let words = format!("{flag} /no/such/directory/x: the directory /no/such/directory does not exist");
         assert!(err(&refused).contains(&words), "{}", err(&refused));
     }
     assert!(!place.store().exists());
@@ -292,7 +293,7 @@ fn the_schema_accepts_every_descriptor_and_refuses_broken_ones() {
     let place = Place::new();
     let schema = place.schema("descriptor");
     let read = |text: &str| serde_json::to_value(toml::from_str::<toml::Value>(text).unwrap()).unwrap();
-    let example = place.folder.path().join("example");
+    let example = place.directory.path().join("example");
     let written = place.run(&[
         "init",
         "--lang",
@@ -350,8 +351,9 @@ fn the_schema_accepts_every_scenario_and_refuses_a_wrong_key_like_the_program() 
     let place = Place::new();
     let schema = place.schema("schedule");
     let systems = fs::read_dir(Path::new(ROOT).join("cluster/systems")).unwrap();
-    let folders = systems.filter_map(|system| fs::read_dir(system.unwrap().path().join("scenarios")).ok());
-    let texts: Vec<String> = folders
+    let directories =
+        systems.filter_map(|system| fs::read_dir(system.unwrap().path().join("scenarios")).ok());
+    let texts: Vec<String> = directories
         .flatten()
         .map(|entry| fs::read_to_string(entry.unwrap().path()).unwrap())
         .collect();
@@ -366,7 +368,7 @@ fn the_schema_accepts_every_scenario_and_refuses_a_wrong_key_like_the_program() 
     let refused = |schedule: &Value| {
         let file = place.write("faults.json", &schedule.to_string());
         // This option is refused after the schedule has been read, so no run begins.
-        let arguments = ["test", "--schedule", &file, "--junit", "/no/such/folder/x"];
+        let arguments = ["test", "--schedule", &file, "--junit", "/no/such/directory/x"];
         reads(&place, &arguments).unwrap_err()
     };
     assert_eq!(problems(&schema, &valid), Vec::<String>::new());

@@ -18,18 +18,18 @@ const SENTENCE: &str = "Decree 2 was decided twice: first as 4, then as 6.";
 fn stored() -> Place {
     let place = Place::new();
     for id in [INVALID, VALID] {
-        let folder = folder(&place, id);
-        fs::create_dir_all(&folder).unwrap();
+        let directory = directory(&place, id);
+        fs::create_dir_all(&directory).unwrap();
         let from = Path::new(ROOT).join("harness/tests/program/earlier").join(id);
         for file in fs::read_dir(from).unwrap() {
             let file = file.unwrap();
-            fs::copy(file.path(), folder.join(file.file_name())).unwrap();
+            fs::copy(file.path(), directory.join(file.file_name())).unwrap();
         }
     }
     place
 }
 
-fn folder(place: &Place, id: &str) -> PathBuf {
+fn directory(place: &Place, id: &str) -> PathBuf {
     place.store().join("paxos").join(id)
 }
 
@@ -48,7 +48,7 @@ fn a_run_of_the_first_version_is_listed_shown_checked_and_exported() {
     let (code, text) = run_command(&place, &["show", INVALID]);
     assert!(code == Some(0) && text.contains(SENTENCE), "{text}");
     for (id, verdict, proof) in [(INVALID, 1, "counterexample.jsonl"), (VALID, 0, "witness.jsonl")] {
-        let proof = folder(&place, id).join(proof);
+        let proof = directory(&place, id).join(proof);
         let before = fs::read_to_string(&proof).unwrap();
         let (code, text) = run_command(&place, &["check", id]);
         assert_eq!(code, Some(verdict), "{text}");
@@ -61,11 +61,11 @@ fn a_run_of_the_first_version_is_listed_shown_checked_and_exported() {
         }
         let (code, text) = run_command(&place, &["report", id]);
         assert_eq!(code, Some(0), "{text}");
-        assert!(folder(&place, id).join("report.css").is_file());
+        assert!(directory(&place, id).join("report.css").is_file());
     }
     let (code, text) = run_command(&place, &["export", "svg", INVALID]);
     assert!(code == Some(0) && text.contains(SENTENCE), "{text}");
-    let alone = folder(&place, INVALID).join("counterexample.jsonl");
+    let alone = directory(&place, INVALID).join("counterexample.jsonl");
     assert_eq!(
         run_command(&place, &["check", alone.to_str().unwrap()]).0,
         Some(1)
@@ -87,14 +87,14 @@ fn a_run_of_the_first_version_is_replayed_with_its_own_faults() {
     assert_eq!(read(again.join("options.json"))["replay_of"], INVALID);
     assert_eq!(
         read(again.join("schedule.json")),
-        read(folder(&place, INVALID).join("schedule.json"))
+        read(directory(&place, INVALID).join("schedule.json"))
     );
 }
 
 #[test]
 fn a_lost_message_is_still_found_where_an_earlier_version_left_the_nodes_running() {
     let place = stored();
-    let run = folder(&place, VALID);
+    let run = directory(&place, VALID);
     let stored = fs::read_to_string(run.join("history.jsonl")).unwrap();
     let mut header: Value = serde_json::from_str(stored.lines().next().unwrap()).unwrap();
     header["model"] = json!("total-queue");
@@ -148,7 +148,7 @@ fn a_run_of_a_newer_version_is_refused_and_not_changed() {
         ("results.json", "harness.results/v9"),
     ] {
         let place = stored();
-        let run = folder(&place, VALID);
+        let run = directory(&place, VALID);
         set_version(&run.join(file), schema);
         let before = fs::read(run.join("results.json")).unwrap();
         let path = run.display().to_string();
@@ -179,7 +179,7 @@ fn a_run_of_a_newer_version_is_refused_and_not_changed() {
 #[test]
 fn a_schedule_and_a_history_of_a_newer_version_are_refused() {
     let place = stored();
-    let run = folder(&place, INVALID);
+    let run = directory(&place, INVALID);
     let schedule = run.join("schedule.json");
     set_version(&schedule, "harness.schedule/v9");
     for command in [

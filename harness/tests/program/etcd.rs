@@ -1,6 +1,6 @@
 //! etcd through its built-in descriptor: valid where it promises linearizability, and invalid elsewhere.
 
-use crate::place::{Place, err, assert_valid_history, out, two_at_a_time};
+use crate::place::{Place, assert_valid_history, err, out, two_at_a_time};
 use serde_json::Value;
 use test_support::{ETCD, NAMESPACES, require};
 

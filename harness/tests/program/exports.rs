@@ -29,7 +29,7 @@ fn a_history_file_is_exported_in_every_format_to_a_file_or_to_standard_output() 
         let output = place.run(&["export", format, &file]);
         assert_eq!(output.status.code(), Some(0), "{format}: {}", err(&output));
         assert!(out(&output).starts_with(begin), "{format}: {}", out(&output));
-        let target = place.folder.path().join(format);
+        let target = place.directory.path().join(format);
         let written = place.run(&["export", format, &file, "-o", target.to_str().unwrap()]);
         assert_eq!((written.status.code(), out(&written).as_str()), (Some(0), ""));
         assert_eq!(fs::read_to_string(target).unwrap(), out(&output), "{format}");
@@ -89,12 +89,12 @@ fn a_bug_report_for_the_makers_stands_alone() {
     let exported = place.run(&["export", "issue"]);
     let report = out(&exported);
     for part in [
-        "# paxos 0.1.0: two decisions",
+        "# paxos 0.1.0: two different values win",
         "**Expected:** ",
         "**Happened:** ",
-        "\n## What happened\n\n| time | | |\n",
+        "\n## What happened\n\n| time | | event |\n",
         "\n## Logs\n",
-        "\n## How to repeat it\n",
+        "\n## How to reproduce\n",
         "\n# B\ncurl ",
         "\nharness test ",
         " --bug answer-own-value ",
@@ -121,7 +121,10 @@ fn a_bug_report_for_the_makers_stands_alone() {
         of_file.contains("Decree 1 was decided twice: first as 17, then as 42."),
         "{of_file}"
     );
-    assert!(!of_file.contains("How to repeat"), "nobody knows how: {of_file}");
+    assert!(
+        !of_file.contains("How to reproduce"),
+        "a file has no command: {of_file}"
+    );
 }
 
 #[test]
@@ -142,9 +145,9 @@ fn impossible_exports_are_refused_with_a_reason() {
     refused(&["export"], 254, "<FORMAT>");
     refused(&["export", "csv"], 255, "there are no runs");
     refused(
-        &["export", "csv", &file, "-o", "/no/such/folder/x"],
+        &["export", "csv", &file, "-o", "/no/such/directory/x"],
         255,
-        "write --output /no/such/folder/x",
+        "write --output /no/such/directory/x",
     );
     let legal = place.write("once.jsonl", &LINES.replace("42", "17"));
     refused(

@@ -6,7 +6,7 @@
 mod faults;
 mod lab;
 
-use crate::place::{HARNESS, err, out, wait_until, assert_functions_succeeded};
+use crate::place::{HARNESS, assert_functions_succeeded, err, out, wait_until};
 use lab::{Lab, processes};
 use nix::errno::Errno;
 use nix::sys::signal::Signal;
@@ -109,7 +109,7 @@ fn an_attached_cluster_is_tested_repeatedly_without_a_restart() {
     assert_eq!(services.pids(), before);
     assert!(services.are_running());
     for (fault, reason) in [
-        ("kill", "nothing would start the service again; add `start`"),
+        ("kill", "there is no command to restart the service; add `start`"),
         ("disk", "only for a node that it starts itself"),
         ("clock", "only for a node that it starts itself"),
     ] {
@@ -170,11 +170,11 @@ impl Services<'_> {
     fn start(lab: &Lab) -> Services<'_> {
         let script = lab.path("start-service");
         let text = format!(
-            "#!/bin/sh\nip=$(ip -4 -o addr show dev eth0 | sed 's|.*inet \\([0-9.]*\\)/.*|\\1|')\ncd {folder}\n\
+            "#!/bin/sh\nip=$(ip -4 -o addr show dev eth0 | sed 's|.*inet \\([0-9.]*\\)/.*|\\1|')\ncd {directory}\n\
              mkdir -p service-$ip\n\
              exec setsid {HARNESS} paxos-node --id n${{ip##*.}} --listen $ip:7000 --data service-$ip \
              --peers n1=10.99.0.1:7001,n2=10.99.0.2:7001,n3=10.99.0.3:7001 </dev/null >>service-$ip.log 2>&1\n",
-            folder = lab.folder.path().display()
+            directory = lab.directory.path().display()
         );
         fs::write(&script, text).unwrap();
         fs::set_permissions(&script, fs::Permissions::from_mode(0o755)).unwrap();
@@ -195,7 +195,7 @@ impl Services<'_> {
         pids("paxos-node --id n")
             .into_iter()
             .filter(|pid| {
-                fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|cwd| cwd == self.lab.folder.path())
+                fs::read_link(format!("/proc/{pid}/cwd")).is_ok_and(|cwd| cwd == self.lab.directory.path())
             })
             .collect()
     }
@@ -247,7 +247,7 @@ fn heal_removes_the_leftovers_of_killed_agents() {
     agents.iter().for_each(|pid| signal(*pid, Signal::SIGSTOP));
     agents.iter().copied().for_each(kill);
     run.wait().unwrap();
-    let has_temporary_folder = || {
+    let has_temporary_directory = || {
         let entries = std::fs::read_dir("/tmp").unwrap().flatten();
         let mut names = entries.map(|entry| entry.file_name().to_string_lossy().into_owned());
         names.any(|name| {
@@ -256,16 +256,16 @@ fn heal_removes_the_leftovers_of_killed_agents() {
                 .any(|pid| name.starts_with(&format!("harness-{pid}-")))
         })
     };
-    assert!(has_table() && has_temporary_folder());
+    assert!(has_table() && has_temporary_directory());
     let healed = lab.harness("heal --hosts hosts.toml").output().unwrap();
     assert_eq!(healed.status.code(), Some(0), "{}{}", out(&healed), err(&healed));
     assert!(
-        out(&healed).contains("removed the table harness_"),
+        out(&healed).contains("removed the nftables table harness_"),
         "{}",
         out(&healed)
     );
     lab.wait_until_healed();
-    assert!(!has_temporary_folder());
+    assert!(!has_temporary_directory());
     let again = lab.harness("heal --hosts hosts.toml").output().unwrap();
     assert_eq!(out(&again), "n1: ✓ nothing was left\nn2: ✓ nothing was left\n");
 }
@@ -282,7 +282,8 @@ fn hosts_need_confirmation_and_the_local_machine_is_refused() {
     assert_eq!(refused.status.code(), Some(254));
     let output_text = err(&refused);
     assert!(
-        output_text.contains("2 hosts will be subjected to faults") && output_text.contains("on the ports 7000 and 7001"),
+        output_text.contains("2 hosts will be subjected to faults")
+            && output_text.contains("on the ports 7000 and 7001"),
         "{output_text}"
     );
     assert!(output_text.contains("add --yes"), "{output_text}");
@@ -292,7 +293,8 @@ fn hosts_need_confirmation_and_the_local_machine_is_refused() {
     let output_text = out(&examined);
     assert_eq!(examined.status.code(), Some(0), "{output_text}{}", err(&examined));
     assert!(
-        output_text.contains("✓ n2: 10.99.0.2, its clock is known to") && output_text.contains("  ✓ packets: nftables"),
+        output_text.contains("✓ n2: 10.99.0.2, its clock is known to")
+            && output_text.contains("  ✓ packets: nftables"),
         "{output_text}"
     );
     assert!(output_text.contains("  ✓ delay\n"), "{output_text}");
@@ -310,7 +312,7 @@ fn hosts_need_confirmation_and_the_local_machine_is_refused() {
         ),
         (
             "[[host]]\nname = \"n1\"\naddress = \"10.99.0.2\"",
-            "10.99.0.2 is no address of this host",
+            "10.99.0.2 is not an address of this host",
         ),
         (
             "transport = \"false {host}\"\n[[host]]\nname = \"n1\"\naddress = \"10.99.0.1\"",
@@ -331,7 +333,7 @@ fn hosts_need_confirmation_and_the_local_machine_is_refused() {
     }
     for (arguments, expected) in [
         ("--hosts none.toml", "--hosts none.toml"),
-        ("--hosts n1,-x", "is no name of a host"),
+        ("--hosts n1,-x", "is not a valid host name"),
         ("--hosts n1,n2 --node-count 3", "--hosts has only 2"),
         ("--hosts n1,n2 --nodes n3", "--hosts has no node n3"),
         (
@@ -383,7 +385,10 @@ fn every_host_is_healed_within_ten_seconds_after_any_component_is_killed() {
             assert_eq!(output.status.code(), Some(255), "{victim:?}: {}", err(&output));
             let output_text = out(&output) + &err(&output);
             // The wording differs if some hosts were not connected yet.
-            assert!(output_text.contains("the connection"), "{victim:?}: {output_text}");
+            assert!(
+                output_text.contains("the connection"),
+                "{victim:?}: {output_text}"
+            );
         }
     }
 }
@@ -401,7 +406,7 @@ enum Victim {
 
 /// The process IDs of the agents on the hosts, and of their reapers.
 fn agents(lab: &Lab) -> Vec<u32> {
-    pids(&format!("agent --folder {}", lab.path("remote").display()))
+    pids(&format!("agent --directory {}", lab.path("remote").display()))
 }
 
 /// The process IDs of the ssh connections to the hosts.

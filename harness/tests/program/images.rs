@@ -1,7 +1,7 @@
 //! Systems in container images, without Docker: the same verdicts as for installed programs. The images are
 //! built from this machine's programs, with the layout of the official images.
 
-use crate::place::{HARNESS, Place, err, assert_valid_history, out};
+use crate::place::{HARNESS, Place, assert_valid_history, err, out};
 use images::testing::{Layer, TestImage};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -87,7 +87,7 @@ fn save(archive: &Path, files: &[&str], user: &str, mut config: Value) {
         )
         .file("etc/group", 0o644, &format!("root:x:0:\n{user}:x:999:\n"))
         .file("entrypoint.sh", 0o755, ENTRYPOINT)
-        .folder("data", 0o755, 999);
+        .directory("data", 0o755, 999);
     config["Env"] = json!([
         "PATH=/usr/local/bin:/usr/bin:/bin:/usr/sbin",
         format!("SERVICE={user}")
@@ -108,7 +108,7 @@ fn save_redis(archive: &Path) {
 /// Runs the harness with a separate image cache.
 fn run(place: &Place, arguments: &[&str]) -> Output {
     let mut command = place.command(arguments);
-    command.env("XDG_CACHE_HOME", place.folder.path().join("cache"));
+    command.env("XDG_CACHE_HOME", place.directory.path().join("cache"));
     command.output().unwrap()
 }
 
@@ -124,7 +124,7 @@ fn run_test(place: &Place, arguments: &[&str]) -> (Option<i32>, Value) {
 fn etcd_in_an_image_is_tested_like_an_installed_one_and_replayed() {
     require(&[NAMESPACES, FUSE, ETCD]);
     let place = Place::new();
-    let archive = place.folder.path().join("etcd.tar");
+    let archive = place.directory.path().join("etcd.tar");
     let config = json!({ "Cmd": ["/usr/bin/etcd"], "ExposedPorts": { "2379/tcp": {} } });
     save(&archive, &["/usr/bin/etcd"], "etcd", config);
     let image = archive.display().to_string();
@@ -168,7 +168,7 @@ fn a_node_changes_to_another_image_on_its_old_data() {
     require(&[NAMESPACES, ETCD]);
     let place = Place::new();
     let [old, new] = ["old", "new"].map(|name| {
-        let archive = place.folder.path().join(format!("{name}.tar"));
+        let archive = place.directory.path().join(format!("{name}.tar"));
         let config = json!({ "Cmd": ["/usr/bin/etcd"], "Env": [format!("RELEASE={name}")] });
         save(&archive, &["/usr/bin/etcd"], "etcd", config);
         archive.display().to_string()
@@ -206,7 +206,7 @@ fn a_node_changes_to_another_image_on_its_old_data() {
 fn redis_in_an_image_loses_acknowledged_writes_like_an_installed_one() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let archive = place.folder.path().join("redis.tar");
+    let archive = place.directory.path().join("redis.tar");
     let config = json!({
         "Entrypoint": ["/entrypoint.sh"], "Cmd": ["redis-server"], "WorkingDir": "/data", "Volumes": { "/data": {} },
         "ExposedPorts": { "6379/tcp": {} }, "Healthcheck": { "Test": ["CMD", "redis-cli", "ping"] },
@@ -262,15 +262,15 @@ answers = [ { reply = "+OK", outcome = "ok" }, { reply = ["-MOVED *", "-CLUSTERD
 
 /// Runs a descriptor as user 65534, with a cache and a store in a directory that this user owns.
 fn as_nobody(place: &Place, descriptor: &str) -> Output {
-    let folder = place.folder.path();
+    let directory = place.directory.path();
     let script = "cp \"$1\" harness; chmod 755 . harness; chown -R 65534 .
         exec setpriv --reuid 65534 --regid 65534 --clear-groups --inh-caps=-all ./harness test \"$2\" \
           --node-count 1 --nemesis pause --time-limit 4 --rate 100 --evidence off --progress none";
     let mut command = Command::new("sh");
     command.args(["-ec", script, "sh", HARNESS, descriptor]);
     command
-        .current_dir(folder)
-        .env("HOME", folder)
+        .current_dir(directory)
+        .env("HOME", directory)
         .env_remove("XDG_CACHE_HOME");
     // Root's PATH may contain directories that other users cannot read.
     command
@@ -284,7 +284,7 @@ fn as_nobody(place: &Place, descriptor: &str) -> Output {
 fn an_image_that_changes_its_user_works_for_ordinary_users_who_have_ids_for_it() {
     require(&[NAMESPACES, REDIS, ROOT_USER, UIDMAP]);
     let place = Place::new();
-    save_redis(&place.folder.path().join("redis.tar"));
+    save_redis(&place.directory.path().join("redis.tar"));
     let one_redis = REDIS_CLUSTER.replace(
         "\"--cluster-enabled\", \"yes\", \"--cluster-node-timeout\", \"1000\", ",
         "",
@@ -309,7 +309,7 @@ fn an_image_that_changes_its_user_works_for_ordinary_users_who_have_ids_for_it()
 fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
     require(&[NAMESPACES, REDIS]);
     let place = Place::new();
-    let archive = place.folder.path().join("redis.tar");
+    let archive = place.directory.path().join("redis.tar");
     save_redis(&archive);
     let image = archive.display().to_string();
     let descriptor = place.write("redis-cluster.toml", &REDIS_CLUSTER.replace("IMAGE", &image));
@@ -325,8 +325,8 @@ fn a_redis_cluster_in_an_image_is_set_up_once_and_needs_no_probe() {
 }
 
 /// The path of the newest installed version, where each version is a subdirectory.
-fn newest(folder: &str) -> Option<String> {
-    let versions = std::fs::read_dir(folder).into_iter().flatten().flatten();
+fn newest(directory: &str) -> Option<String> {
+    let versions = std::fs::read_dir(directory).into_iter().flatten().flatten();
     versions.map(|version| version.path().display().to_string()).max()
 }
 
@@ -336,7 +336,7 @@ fn postgresql_in_an_image_is_valid_under_disk_faults_and_kills() {
     require(&[NAMESPACES, FUSE, POSTGRES]);
     let server = newest("/usr/lib/postgresql").unwrap();
     let place = Place::new();
-    let archive = place.folder.path().join("postgres.tar");
+    let archive = place.directory.path().join("postgres.tar");
     let config =
         json!({ "Volumes": { "/data": {} }, "StopSignal": "SIGINT", "ExposedPorts": { "5432/tcp": {} } });
     let programs = ["postgres", "initdb", "pg_basebackup"].map(|name| format!("{server}/bin/{name}"));
@@ -360,7 +360,7 @@ fn postgresql_in_an_image_is_valid_under_disk_faults_and_kills() {
 fn mariadb_in_an_image_forms_a_cluster() {
     require(&[NAMESPACES, MARIADB]);
     let place = Place::new();
-    let archive = place.folder.path().join("mariadb.tar");
+    let archive = place.directory.path().join("mariadb.tar");
     let config = json!({ "Volumes": { "/data": {} }, "ExposedPorts": { "3306/tcp": {} } });
     let commands = "mariadb-install-db my_print_defaults resolveip galera_recovery rsync wsrep_sst_rsync wsrep_sst_common bash awk \
                     tail head cut wc sort expr touch pgrep ps lsof ss timeout date test getent kill uname stat du xargs realpath \

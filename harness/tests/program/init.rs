@@ -15,11 +15,11 @@ fn field<'a>(yaml: &'a Yaml<'a>, path: &[&str]) -> &'a Yaml<'a> {
 #[test]
 fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
     let place = Place::new();
-    let folder = place.folder.path().to_str().unwrap().to_owned();
+    let directory = place.directory.path().to_str().unwrap().to_owned();
     let odd = r#"test ./db.toml --name "a: b" # not a comment"#;
-    let output = place.run(&["init", "--ci", "github", &folder, "--run", odd]);
+    let output = place.run(&["init", "--ci", "github", &directory, "--run", odd]);
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
-    let path = place.folder.path().join(".github/workflows/harness.yml");
+    let path = place.directory.path().join(".github/workflows/harness.yml");
     assert!(out(&output).starts_with(path.to_str().unwrap()));
     let text = fs::read_to_string(&path).unwrap();
     let documents = Yaml::load_from_str(&text).unwrap();
@@ -50,7 +50,7 @@ fn the_job_for_github_always_keeps_the_runs_and_has_a_nightly_campaign() {
     assert!(out(&output).contains("Replace URL"), "{}", out(&output));
     // Existing files are not overwritten.
     fs::write(&path, "mine").unwrap();
-    let again = place.run(&["init", "--ci", "github", &folder]);
+    let again = place.run(&["init", "--ci", "github", &directory]);
     assert_eq!(again.status.code(), Some(255));
     assert!(
         err(&again).contains("exists already; use --print to add the job by hand"),
@@ -90,18 +90,18 @@ fn the_job_for_gitlab_always_keeps_the_run_and_reports_junit() {
 #[test]
 fn a_new_descriptor_is_valid_or_not_written() {
     let place = Place::new();
-    let folder = place.folder.path().join("mydb").display().to_string();
+    let directory = place.directory.path().join("mydb").display().to_string();
     let start = "/usr/bin/mydb --listen {ip}:7000 --dir {data}";
     let init = |start: &str, ready: &str| {
         let arguments = [
-            "init", "--lang", "sh", &folder, "--start", start, "--ready", ready,
+            "init", "--lang", "sh", &directory, "--start", start, "--ready", ready,
         ];
         place.run(&[&arguments[..], &["--clients-do", "queue"]].concat())
     };
     let wrong = init("mydb {prot}", "http://{ip}:7000/up");
     assert_eq!(wrong.status.code(), Some(255));
     assert!(err(&wrong).contains("prot"), "{}", err(&wrong));
-    assert!(!place.folder.path().join("mydb/system.toml").exists());
+    assert!(!place.directory.path().join("mydb/system.toml").exists());
     let right = init(start, "http://{ip}:7000/up");
     assert_eq!(right.status.code(), Some(0), "{}", err(&right));
     assert!(
@@ -109,7 +109,7 @@ fn a_new_descriptor_is_valid_or_not_written() {
         "{}",
         out(&right)
     );
-    let text = fs::read_to_string(place.folder.path().join("mydb/system.toml")).unwrap();
+    let text = fs::read_to_string(place.directory.path().join("mydb/system.toml")).unwrap();
     for line in [
         r#"name = "mydb""#,
         r#"command = ["/usr/bin/mydb", "--listen", "{ip}:7000", "--dir", "{data}"]"#,
@@ -119,7 +119,7 @@ fn a_new_descriptor_is_valid_or_not_written() {
     ] {
         assert!(text.lines().any(|it| it == line), "{line}\n{text}");
     }
-    assert!(!place.folder.path().join("mydb/server.py").exists());
+    assert!(!place.directory.path().join("mydb/server.py").exists());
     let alone = place.run(&["init", "--lang", "python", "--start", "mydb"]);
     assert_eq!(alone.status.code(), Some(254));
     assert!(err(&alone).contains("--ready"), "{}", err(&alone));
@@ -128,28 +128,28 @@ fn a_new_descriptor_is_valid_or_not_written() {
 #[test]
 fn a_list_of_the_nodes_has_a_default() {
     let place = Place::new();
-    let folder = place.folder.path().join("mydb").display().to_string();
+    let directory = place.directory.path().join("mydb").display().to_string();
     let arguments = [
         "init",
         "--lang",
         "http",
-        &folder,
+        &directory,
         "--start",
         "mydb --join {peers}",
     ];
     let output = place.run(&[&arguments[..], &["--ready", "http://{ip}:7000/up"]].concat());
     assert_eq!(output.status.code(), Some(0), "{}", err(&output));
-    let text = fs::read_to_string(place.folder.path().join("mydb/system.toml")).unwrap();
+    let text = fs::read_to_string(place.directory.path().join("mydb/system.toml")).unwrap();
     assert!(text.contains("[node.peers]\neach = \"{ip}:7000\"\n"), "{text}");
 }
 
 #[test]
 fn operations_use_the_port_template_of_the_ready_url() {
     let place = Place::new();
-    let folder = place.folder.path().join("mydb").display().to_string();
+    let directory = place.directory.path().join("mydb").display().to_string();
     let options = "--lang http --clients-do decree --no-check --start mydb --ready http://{ip}:500{index}/up";
-    place.expect(0, &format!("init {folder} {options}"));
-    let text = fs::read_to_string(place.folder.path().join("mydb/system.toml")).unwrap();
+    place.expect(0, &format!("init {directory} {options}"));
+    let text = fs::read_to_string(place.directory.path().join("mydb/system.toml")).unwrap();
     assert!(
         text.contains("ports = [\"500{index}\"]") && !text.contains(":80/"),
         "{text}"
@@ -157,7 +157,7 @@ fn operations_use_the_port_template_of_the_ready_url() {
 }
 
 #[test]
-fn an_unknown_ci_server_and_a_missing_folder_are_refused() {
+fn an_unknown_ci_server_and_a_missing_directory_are_refused() {
     let place = Place::new();
     let unknown = place.run(&["init", "--ci", "gitub"]);
     assert_eq!(unknown.status.code(), Some(254));
@@ -169,9 +169,9 @@ fn an_unknown_ci_server_and_a_missing_folder_are_refused() {
         "{}",
         err(&nothing)
     );
-    let nowhere = place.run(&["init", "--ci", "github", "/no/such/folder"]);
+    let nowhere = place.run(&["init", "--ci", "github", "/no/such/directory"]);
     assert_eq!(nowhere.status.code(), Some(255));
-    assert!(err(&nowhere).contains("the directory /no/such/folder does not exist"));
+    assert!(err(&nowhere).contains("the directory /no/such/directory does not exist"));
 }
 
 #[test]
@@ -193,8 +193,8 @@ fn a_descriptor_without_a_program_has_the_functions_of_its_protocol() {
             ("sql", "mysql://me@{ip}:7000/db", &in_sql[..]),
         ] {
             let scheme = ready.split(':').next().unwrap();
-            let folder = place.folder.path().join(scheme).join(workload);
-            let shown = folder.to_str().unwrap();
+            let directory = place.directory.path().join(scheme).join(workload);
+            let shown = directory.to_str().unwrap();
             let arguments = [
                 "init",
                 "--lang",
@@ -213,15 +213,15 @@ fn a_descriptor_without_a_program_has_the_functions_of_its_protocol() {
                 continue;
             }
             assert_eq!(output.status.code(), Some(0), "{workload}: {}", err(&output));
-            let text = fs::read_to_string(folder.join("system.toml")).unwrap();
+            let text = fs::read_to_string(directory.join("system.toml")).unwrap();
             assert!(text.contains(&format!("[workload.{workload}.")), "{text}");
             let has_level = text.contains("[workload.txn]\nisolation = \"serializable\"\n");
             assert_eq!(has_level, language == "sql" && workload == "txn", "{text}");
             assert!(text.contains("7000") && !text.contains("client ="), "{text}");
         }
     }
-    let folder = place.folder.path().join("portless");
-    let shown = folder.to_str().unwrap();
+    let directory = place.directory.path().join("portless");
+    let shown = directory.to_str().unwrap();
     let portless = place.run(&[
         "init",
         "--lang",
@@ -241,8 +241,8 @@ fn a_descriptor_without_a_program_has_the_functions_of_its_protocol() {
 fn a_new_descriptor_is_checked_at_once_if_its_program_exists() {
     require(&[NAMESPACES, PYTHON]);
     let place = Place::new();
-    let folder = |name: &str| place.folder.path().join(name).display().to_string();
-    let example = place.run(&["init", "--lang", "http", &folder("example")]);
+    let directory = |name: &str| place.directory.path().join(name).display().to_string();
+    let example = place.run(&["init", "--lang", "http", &directory("example")]);
     assert_eq!(
         example.status.code(),
         Some(0),
@@ -259,7 +259,7 @@ fn a_new_descriptor_is_checked_at_once_if_its_program_exists() {
     // The node exits at once. The files remain, and the error is reported.
     let start = |program: &str| {
         let arguments = ["--start", program, "--ready", "http://{ip}:7000/up"];
-        place.run(&[&["init", "--lang", "http", &folder(program)][..], &arguments].concat())
+        place.run(&[&["init", "--lang", "http", &directory(program)][..], &arguments].concat())
     };
     let wrong = start("false");
     assert_eq!(wrong.status.code(), Some(255), "{}{}", out(&wrong), err(&wrong));
@@ -268,13 +268,13 @@ fn a_new_descriptor_is_checked_at_once_if_its_program_exists() {
         "{}",
         out(&wrong)
     );
-    assert!(place.folder.path().join("false/system.toml").is_file());
+    assert!(place.directory.path().join("false/system.toml").is_file());
     // A program that does not exist yet is not an error.
     let later = start("no-such-program-yet");
     assert_eq!(later.status.code(), Some(0), "{}{}", out(&later), err(&later));
     let words = "Not checked yet: the program of the nodes, no-such-program-yet, does not exist";
     assert!(out(&later).contains(words), "{}", out(&later));
-    let files_only = place.run(&["init", "--lang", "http", &folder("files"), "--no-check"]);
+    let files_only = place.run(&["init", "--lang", "http", &directory("files"), "--no-check"]);
     assert_eq!(files_only.status.code(), Some(0), "{}", err(&files_only));
     assert!(
         !out(&files_only).contains("Checking the descriptor"),

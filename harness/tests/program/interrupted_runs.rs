@@ -109,7 +109,7 @@ fn sigterm_ends_a_run_with_143() {
 
 /// Runs a shell script. `$1` is a directory on a separate file system of this size, and `$2` is the harness.
 fn on_a_small_disk(place: &Place, size: &str, script: &str) -> Output {
-    let small = place.folder.path().join("small");
+    let small = place.directory.path().join("small");
     fs::create_dir(&small).unwrap();
     // The shell has its own mount namespace.
     let script = format!("mount -t tmpfs -o size={size} none \"$1\" && {{ {script}\n}}");

@@ -24,7 +24,7 @@ impl DetachedRun {
     fn start(place: &Place, more: &[&str]) -> DetachedRun {
         let what = "test --time-limit 2 --node-count 3 --nemesis kill --evidence off --progress none --leave-db-running";
         let mut command = place.command(&what.split(' ').chain(more.iter().copied()).collect::<Vec<_>>());
-        let stdout = place.folder.path().join("stdout");
+        let stdout = place.directory.path().join("stdout");
         let mut child = command
             .stdout(File::create(&stdout).unwrap())
             .stderr(Stdio::piped())

@@ -11,7 +11,8 @@ fn assert_valid_unless_reads_are_local(system: &str) {
     };
     let (_, results) = run_test("--workload cas-register --nemesis none --op-limit 400");
     assert_valid_history(&results, &["read", "write", "cas"]);
-    let (code, results) = run_test("--workload register/local --nemesis partition --time-limit 60 --fail-fast");
+    let (code, results) =
+        run_test("--workload register/local --nemesis partition --time-limit 60 --fail-fast");
     assert_eq!(code, Some(1), "{results}");
 }
 

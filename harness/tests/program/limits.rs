@@ -9,7 +9,7 @@ use test_support::NAMESPACES;
 fn run_with_limit(place: &Place, limit: &str, arguments: &str) -> Output {
     let mut shell = Command::new("sh");
     shell.args(["-c", &format!("{limit}; exec \"$0\" {arguments}"), HARNESS]);
-    shell.current_dir(place.folder.path()).output().unwrap()
+    shell.current_dir(place.directory.path()).output().unwrap()
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn init_leaves_no_file_that_blocks_the_next_attempt() {
     let complete = Place::new();
     assert!(run_with_limit(&complete, ":", arguments).status.success());
     let descriptor_bytes = complete
-        .folder
+        .directory
         .path()
         .join("mydb/system.toml")
         .metadata()
@@ -74,7 +74,7 @@ fn init_leaves_no_file_that_blocks_the_next_attempt() {
         let place = Place::new();
         let failed = run_with_limit(&place, &format!("trap '' XFSZ; ulimit -f {blocks}"), arguments);
         assert_eq!(failed.status.code(), Some(255), "{}", err(&failed));
-        assert_eq!(place.folder.path().join("mydb").read_dir().unwrap().count(), 0);
+        assert_eq!(place.directory.path().join("mydb").read_dir().unwrap().count(), 0);
         assert!(run_with_limit(&place, ":", arguments).status.success());
     }
 }

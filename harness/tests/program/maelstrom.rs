@@ -333,7 +333,7 @@ fn a_command_for_maelstrom_runs_as_it_was_typed_or_copied() {
     let options = "test -w echo --bin node.sh --node-count 2 --latency 5 –-latency-dist exponential —-nemesis partition \
                    --nemesis-interval fixed:500ms --time-limit 3 --progress none";
     let mut command = place.command(&options.split_whitespace().collect::<Vec<_>>());
-    command.current_dir(place.folder.path());
+    command.current_dir(place.directory.path());
     command.env("GREETING", "hello").env("HARNESS_RATE", "50");
     let output = command.output().unwrap();
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
@@ -463,7 +463,10 @@ fn a_node_that_breaks_the_protocol_is_reported_with_its_output() {
         &place,
         r#"read line; echo '{"src":"n0","dest":"c0","body":{"type":"hi\u001b[2J","in_reply_to":1}}'; read line"#,
     );
-    let words = ["`init` was not answered with `init_ok` but with", r"hi\u001b[2J"];
+    let words = [
+        "expected `init_ok` in response to `init`, but got",
+        r"hi\u001b[2J",
+    ];
     refused(&place, 255, &[&[node.as_str()], &faults[..]].concat(), &words);
     let node = script(
         &place,

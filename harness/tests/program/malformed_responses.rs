@@ -153,7 +153,7 @@ fn expect_with_extra_responses(odd: &str, is_invalid: bool) {
     let (code, results) = over_http(odd, "register", "write");
     assert_eq!(code == Some(1), is_invalid, "{results}");
     let remarks = results["remarks"].to_string();
-    assert!(remarks.contains("had more answers than requests"), "{results}");
+    assert!(remarks.contains("had more responses than requests"), "{results}");
 }
 
 #[test]

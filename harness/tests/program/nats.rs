@@ -1,7 +1,7 @@
 //! NATS with JetStream, through its built-in descriptor and client program. It is valid without faults, and
 //! loses acknowledged writes in a power failure, because it syncs only every two minutes.
 
-use crate::place::{Place, err, assert_valid_history, out, assert_functions_succeeded};
+use crate::place::{Place, assert_functions_succeeded, assert_valid_history, err, out};
 use serde_json::Value;
 use std::process::Command;
 use test_support::{FUSE, NAMESPACES, NATS, PYTHON, require};
@@ -95,7 +95,7 @@ fn a_missing_nats_server_is_reported_with_install_instructions() {
     let place = Place::new();
     let output = place
         .command(&["test", "nats"])
-        .env("PATH", place.folder.path())
+        .env("PATH", place.directory.path())
         .output()
         .unwrap();
     assert_eq!(output.status.code(), Some(254));

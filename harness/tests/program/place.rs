@@ -44,29 +44,31 @@ pub fn assert_functions_succeeded(results: &Value, functions: &[&str]) {
 /// The PATH with Python itself in place of a launcher. pyenv's launcher takes eight times as long as Python
 /// to start, for every client and node.
 static PATH: LazyLock<OsString> = LazyLock::new(|| {
-    let mut folders: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap()).collect();
+    let mut directories: Vec<PathBuf> = std::env::split_paths(&std::env::var_os("PATH").unwrap()).collect();
     let question = ["-c", "import os, sys; print(os.path.dirname(sys.executable))"];
-    let first = folders.iter().position(|folder| folder.join("python3").is_file());
+    let first = directories
+        .iter()
+        .position(|directory| directory.join("python3").is_file());
     if let (Some(first), Ok(answer)) = (first, Command::new("python3").args(question).output()) {
-        folders.insert(first, out(&answer).trim().into());
+        directories.insert(first, out(&answer).trim().into());
     }
-    std::env::join_paths(folders).unwrap()
+    std::env::join_paths(directories).unwrap()
 });
 
 /// The directory of a test.
 pub struct Place {
-    pub folder: tempfile::TempDir,
+    pub directory: tempfile::TempDir,
 }
 
 impl Place {
     pub fn new() -> Place {
         Place {
-            folder: tempfile::tempdir().unwrap(),
+            directory: tempfile::tempdir().unwrap(),
         }
     }
 
     pub fn store(&self) -> PathBuf {
-        self.folder.path().join("store")
+        self.directory.path().join("store")
     }
 
     pub fn command(&self, arguments: &[&str]) -> Command {
@@ -89,6 +91,17 @@ impl Place {
             command.arg("--store").arg(self.store());
         }
         command.stdin(Stdio::null());
+        command
+    }
+
+    /// A shell that runs a script, and stops at the first command that fails.
+    pub fn shell(&self, script: &str) -> Command {
+        let mut command = Command::new("sh");
+        command
+            .args(["-ec", script])
+            .env("PATH", &*PATH)
+            .stdin(Stdio::null());
+        isolate(&mut command);
         command
     }
 
@@ -142,7 +155,7 @@ impl Place {
     }
 
     pub fn write(&self, name: &str, text: &str) -> String {
-        let path = self.folder.path().join(name);
+        let path = self.directory.path().join(name);
         fs::write(&path, text).unwrap();
         path.display().to_string()
     }
@@ -158,7 +171,7 @@ pub fn err(output: &Output) -> String {
 
 /// The command lines that contain this test's directory: the harness, its reaper and its nodes.
 pub fn processes_of(place: &Place) -> Vec<String> {
-    let name = place.folder.path().display().to_string();
+    let name = place.directory.path().display().to_string();
     let entries = fs::read_dir("/proc").unwrap().flatten();
     let lines = entries.filter_map(|entry| fs::read(entry.path().join("cmdline")).ok());
     lines

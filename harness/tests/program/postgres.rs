@@ -1,7 +1,7 @@
 //! Debian's PostgreSQL through its built-in SQL descriptor: the primary is linearizable, and a hot standby is
 //! stale.
 
-use crate::place::{Place, err, assert_valid_history};
+use crate::place::{Place, assert_valid_history, err};
 use serde_json::Value;
 use test_support::{NAMESPACES, POSTGRES, require};
 

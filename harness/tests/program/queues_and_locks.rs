@@ -2,7 +2,7 @@
 //! missing messages are counted.
 
 use crate::objects::descriptor;
-use crate::place::{Place, err, assert_valid_history, out, assert_functions_succeeded};
+use crate::place::{Place, assert_functions_succeeded, assert_valid_history, err, out};
 use std::process::Output;
 use test_support::{ETCD, NAMESPACES, PYTHON, require};
 

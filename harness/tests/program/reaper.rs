@@ -61,7 +61,7 @@ fn the_connection_to_an_agent_ends_after_its_reaper() {
     for is_killed in [false, true] {
         let place = Place::new();
         let mut command = Command::new(HARNESS);
-        command.args(["agent", "--folder"]).arg(place.folder.path());
+        command.args(["agent", "--directory"]).arg(place.directory.path());
         let agent = command.stdin(Stdio::piped()).stdout(Stdio::piped());
         let is_alone = || processes_of(&place).len() == 1;
         let left = left_by_a_slow_reaper(&place, agent.spawn().unwrap(), is_alone, |mut agent| {
@@ -71,6 +71,6 @@ fn the_connection_to_an_agent_ends_after_its_reaper() {
             agent.wait_with_output().unwrap();
         });
         assert_eq!(left, Vec::<String>::new());
-        assert_eq!(fs::read_dir(place.folder.path()).unwrap().count(), 0);
+        assert_eq!(fs::read_dir(place.directory.path()).unwrap().count(), 0);
     }
 }

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 /// The directory of this repository's histories, or the directory in `HARNESS_HISTORIES`, which needs a
 /// `verdicts.tsv`.
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     std::env::var_os("HARNESS_HISTORIES").map_or_else(
         || {
             PathBuf::from(concat!(
@@ -20,7 +20,7 @@ fn folder() -> PathBuf {
 #[test]
 fn every_recorded_history_has_its_known_verdict() {
     let place = Place::new();
-    let table = std::fs::read_to_string(folder().join("verdicts.tsv")).unwrap();
+    let table = std::fs::read_to_string(directory().join("verdicts.tsv")).unwrap();
     let mut checked = 0;
     for line in table.lines().skip(1) {
         let [file, model, verdict] = line.split('\t').collect::<Vec<_>>()[..] else {
@@ -31,7 +31,7 @@ fn every_recorded_history_has_its_known_verdict() {
             "invalid" => 1,
             other => panic!("{file}: {other:?} is no verdict"),
         };
-        let path = folder().join(file).display().to_string();
+        let path = directory().join(file).display().to_string();
         let output = place.run(&["check", &path, "--model", model, "--no-shrink"]);
         assert_eq!(
             output.status.code(),

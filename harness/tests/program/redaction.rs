@@ -17,16 +17,16 @@ fn descriptor_with_secret(place: &Place, then: &str) -> String {
 }
 
 /// All files below a directory that contain the secret.
-fn files_with_secret(folder: &Path) -> Vec<String> {
+fn files_with_secret(directory: &Path) -> Vec<String> {
     let mut found = Vec::new();
-    let mut folders = vec![folder.to_owned()];
-    while let Some(inside) = folders.pop() {
+    let mut directories = vec![directory.to_owned()];
+    while let Some(inside) = directories.pop() {
         for entry in fs::read_dir(&inside).unwrap().map(Result::unwrap) {
             let path = entry.path();
             match entry.file_type().unwrap().is_dir() {
-                true => folders.push(path),
+                true => directories.push(path),
                 false if String::from_utf8_lossy(&fs::read(&path).unwrap_or_default()).contains(SECRET) => {
-                    found.push(path.strip_prefix(folder).unwrap().display().to_string());
+                    found.push(path.strip_prefix(directory).unwrap().display().to_string());
                 }
                 false => {}
             }
@@ -41,8 +41,8 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
     let place = Place::new();
     let descriptor = descriptor_with_secret(&place, "exit 1");
     let test = |redact: &[&str]| {
-        let junit = place.folder.path().join("copy.xml");
-        let summary = place.folder.path().join("copy.md");
+        let junit = place.directory.path().join("copy.xml");
+        let summary = place.directory.path().join("copy.md");
         let files = [
             "--junit",
             junit.to_str().unwrap(),
@@ -59,7 +59,7 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
                 .concat(),
             )
             .env("GITHUB_ACTIONS", "true")
-            .env("GITHUB_STEP_SUMMARY", place.folder.path().join("step.md"))
+            .env("GITHUB_STEP_SUMMARY", place.directory.path().join("step.md"))
             .output()
             .unwrap();
         assert_eq!(
@@ -75,7 +75,7 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
     // Without --redact, the secret is visible.
     assert!(test(&[]).contains(SECRET));
     fs::remove_dir_all(place.store()).unwrap();
-    fs::remove_file(place.folder.path().join("step.md")).unwrap();
+    fs::remove_file(place.directory.path().join("step.md")).unwrap();
     let printed = test(&["--redact", r"token=\S+"]);
     assert!(
         !printed.contains(SECRET) && printed.contains("login ███"),
@@ -89,7 +89,7 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
         );
     }
     assert!(
-        !fs::read_to_string(place.folder.path().join("step.md"))
+        !fs::read_to_string(place.directory.path().join("step.md"))
             .unwrap()
             .contains(SECRET)
     );

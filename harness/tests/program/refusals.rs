@@ -112,8 +112,8 @@ fn the_format_of_a_history_does_not_depend_on_its_name() {
     let place = Place::new();
     let edn = place.write("history.edn", EDN);
     let unnamed = place.write("unnamed", EDN);
-    let folder = Path::new(&edn).parent().unwrap().to_str().unwrap();
-    for what in [&*edn, &unnamed, folder] {
+    let directory = Path::new(&edn).parent().unwrap().to_str().unwrap();
+    for what in [&*edn, &unnamed, directory] {
         let output = place.run(&["check", what, "--model", "decree"]);
         assert_eq!(output.status.code(), Some(1), "{}{}", out(&output), err(&output));
     }

@@ -130,7 +130,7 @@ fn a_violation_that_does_not_come_back_is_reported_as_such() {
     let text = out(&replayed);
     assert_eq!(replayed.status.code(), Some(0), "{text}{}", err(&replayed));
     let page = fs::read_to_string(place.latest().join("report.html")).unwrap();
-    assert!(page.contains("The faults are those of q5-old-proposer: Late proposals."));
+    assert!(page.contains("The faults follow scenario q5-old-proposer: Late proposals."));
     assert!(
         text.contains(" 0 of 1 replay had a violation (95 % interval: 0 to 79 %)."),
         "{text}"
@@ -251,7 +251,7 @@ fn a_run_without_its_files_is_refused_with_the_missing_one() {
     refused("12", "has no verdict yet; check it with: harness check");
     assert_eq!(place.run(&["check", "12"]).status.code(), Some(0));
     refused("12", "it has no schedule.json");
-    let target = place.folder.path().join("written");
+    let target = place.directory.path().join("written");
     let argv = format!(r#"["test","--junit","{}"]"#, target.display());
     put_invalid(&place, &argv);
     refused("11", "--junit is not allowed in a stored run");

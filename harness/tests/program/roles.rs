@@ -1,6 +1,6 @@
 //! Nodes that differ: roles, and ports on a shared localhost.
 
-use crate::place::{Place, err, isolated_nodes, assert_valid_history, out};
+use crate::place::{Place, assert_valid_history, err, isolated_nodes, out};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use test_support::{NAMESPACES, PYTHON};

@@ -1,6 +1,6 @@
 //! Runs of rounds, for systems that decide one value in their lifetime.
 
-use crate::place::{CERTAIN_BUG, Place, ROOT, isolated_nodes, assert_valid_history, out};
+use crate::place::{CERTAIN_BUG, Place, ROOT, assert_valid_history, isolated_nodes, out};
 use history::{History, Outcome};
 use std::collections::{BTreeMap, BTreeSet};
 use test_support::{NAMESPACES, PYTHON};
@@ -106,7 +106,11 @@ fn state_that_survives_the_reset_is_an_error_and_not_a_violation() {
 #[test]
 fn rounds_without_decisions_are_not_valid() {
     let place = Place::new();
-    let header = r#"{"schema":"harness.history/v1","model":"decree","nodes":["n1"],"setup":{"rounds":true}}"#;
+    let header = serde_json::json!({
+        "schema": "harness.history/v1", "run": "r", "system": "s", "workload": "decree", "model": "decree",
+        "seed": 1, "nodes": ["n1"], "clients": 1, "nemesis": [], "client_timeout_ns": 1,
+        "started_at": "2026-01-01T00:00:00Z", "setup": {"rounds": true}
+    });
     let proposal = |key: u32, outcome: &str| {
         let event = |kind: &str| {
             format!(r#"{{"process":1{key},"type":"{kind}","f":"propose","key":{key},"value":1}}"#)

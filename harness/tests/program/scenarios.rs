@@ -26,7 +26,7 @@ fn passes_with_confirmed_faults(name: &str) -> bool {
     let results = place.results();
     assert_eq!(results["run"]["scenario"]["name"], name, "{output_text}");
     assert!(
-        output_text.contains(&format!("The faults are those of {name}: ")),
+        output_text.contains(&format!("The faults follow scenario {name}: ")),
         "{output_text}"
     );
     // On a busy machine, not all faults start in so short a run.

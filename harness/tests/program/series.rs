@@ -9,7 +9,7 @@ const SHORT: [&str; 6] = ["test", "--nemesis", "none", "--time-limit", "1", "--n
 #[test]
 fn a_series_has_a_summary_and_each_run_its_own_directory() {
     let place = Place::new();
-    let file = |name: &str| place.folder.path().join(name);
+    let file = |name: &str| place.directory.path().join(name);
     let series = [
         "3",
         "--rate",

@@ -170,7 +170,7 @@ fn campaigns_are_shown_beside_the_runs_and_compared() {
         put_campaign(&place, id, stale);
     }
     place.write("secret", "s3cret");
-    symlink(place.folder.path(), place.store().join("campaigns/out")).unwrap();
+    symlink(place.directory.path(), place.store().join("campaigns/out")).unwrap();
     let server = Server::start(&place);
     let list = server.get("/").body;
     assert!(
@@ -227,10 +227,10 @@ fn no_path_and_no_link_leads_out_of_a_run() {
     place.put_three();
     let run = place.store().join("paxos/20261123T064512Z-11");
     place.write("secret", "s3cret");
-    symlink(place.folder.path().join("secret"), run.join("link.txt")).unwrap();
-    symlink(place.folder.path(), run.join("out")).unwrap();
+    symlink(place.directory.path().join("secret"), run.join("link.txt")).unwrap();
+    symlink(place.directory.path(), run.join("out")).unwrap();
     symlink(
-        place.folder.path(),
+        place.directory.path(),
         place.store().join("paxos/20990101T000000Z-1"),
     )
     .unwrap();

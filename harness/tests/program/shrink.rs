@@ -112,11 +112,7 @@ fn an_unreproducible_failure_exits_with_2() {
     assert_eq!(place.run(&["check", "11"]).status.code(), Some(1));
     let output = place.run(&["shrink", "11", "--budget", "4s"]);
     assert_eq!(output.status.code(), Some(2), "{}{}", out(&output), err(&output));
-    assert!(
-        out(&output).contains(" did not recur in "),
-        "{}",
-        out(&output)
-    );
+    assert!(out(&output).contains(" did not recur in "), "{}", out(&output));
     assert!(!run.with_file_name("20261123T064512Z-11-shrunk").exists());
 }
 
@@ -136,7 +132,7 @@ fn runs_without_a_failure_and_existing_directories_are_refused() {
     refused(&["12"], 254, "is VALID; choose a run with a violation");
     place.put_run("20261123T064512Z-11", "kill", TWICE);
     assert_eq!(place.run(&["check", "11"]).status.code(), Some(1));
-    let existing = place.folder.path().to_str().unwrap();
+    let existing = place.directory.path().to_str().unwrap();
     refused(
         &["11", "--output", existing],
         254,

@@ -24,7 +24,7 @@ fn has_operations(place: &Place) -> bool {
 
 /// Starts a command in the foreground of a new terminal. Its process ID is written to a file.
 fn on_a_terminal(place: &Place, arguments: &str) -> Terminal {
-    let pid = place.folder.path().join("pid");
+    let pid = place.directory.path().join("pid");
     let store = place.store();
     let line = format!(
         "sh -c 'echo $$ > {pid}; exec {HARNESS} {arguments} --store {store}'",
@@ -35,7 +35,7 @@ fn on_a_terminal(place: &Place, arguments: &str) -> Terminal {
 }
 
 fn signal_first_process(place: &Place, signal: Signal) {
-    let pid = std::fs::read_to_string(place.folder.path().join("pid")).unwrap();
+    let pid = std::fs::read_to_string(place.directory.path().join("pid")).unwrap();
     kill(Pid::from_raw(pid.trim().parse().unwrap()), signal).unwrap();
 }
 
@@ -181,7 +181,7 @@ fn a_hang_up_ends_a_run_except_under_nohup() {
 #[test]
 fn a_closed_pipe_does_not_end_a_run() {
     let place = Place::new();
-    let code = place.folder.path().join("code");
+    let code = place.directory.path().join("code");
     let line = format!(
         "({HARNESS} test --nemesis none --time-limit 1 --rate 300 --evidence off --store {}; echo $? > {}) 2>&1 | head -n 1",
         place.store().display(),

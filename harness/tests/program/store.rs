@@ -122,9 +122,9 @@ fn gc_asks_before_it_deletes_and_keeps_violations() {
     );
     assert!(out(&dry).contains("Kept: 1 with a violation"), "{}", out(&dry));
     // Without a terminal, gc cannot ask, and deletes nothing.
-    let unasked = gc(&["--keep", "1"]);
-    assert_eq!(unasked.status.code(), Some(255));
-    assert!(err(&unasked).contains("--yes"), "{}", err(&unasked));
+    let unsolicited = gc(&["--keep", "1"]);
+    assert_eq!(unsolicited.status.code(), Some(255));
+    assert!(err(&unsolicited).contains("--yes"), "{}", err(&unsolicited));
     assert_eq!(out(&place.run(&["list"])).lines().count(), 4);
     // None of the runs is older than ten years.
     assert!(out(&gc(&["--older-than", "520w", "--yes"])).contains("Nothing to delete"));
@@ -152,7 +152,7 @@ fn gc_deletes_the_leftovers_of_a_killed_command() {
     let gc = |arguments: &[&str]| out(&place.run(&[&["gc", "--keep", "3"], arguments].concat()));
     let dry = gc(&["--dry-run"]);
     assert!(
-        dry.contains("1 scratch folder of killed commands to delete, 3 kB."),
+        dry.contains("1 scratch directory of killed commands to delete, 3 kB."),
         "{dry}"
     );
     assert!(left.exists());
@@ -175,12 +175,12 @@ fn gc_deletes_only_the_disks_of_violations() {
         "{dry}"
     );
     assert!(!dry.contains("Z-12"), "it has no disks: {dry}");
-    let unasked = gc(&[]);
-    assert_eq!(unasked.status.code(), Some(255));
+    let unsolicited = gc(&[]);
+    assert_eq!(unsolicited.status.code(), Some(255));
     assert!(
-        err(&unasked).contains("--yes to delete the disks"),
+        err(&unsolicited).contains("--yes to delete the disks"),
         "{}",
-        err(&unasked)
+        err(&unsolicited)
     );
     assert!(run.join("nodes/n1/data/db").exists());
     assert!(out(&gc(&["--yes"])).contains("Disks of 1 run deleted."));
@@ -211,7 +211,7 @@ fn a_report_can_be_written_again_and_opened() {
     let report = run.join("report.html");
     assert_eq!(out(&output).trim(), report.display().to_string());
     assert!(report.is_file());
-    let opened = place.folder.path().join("opened");
+    let opened = place.directory.path().join("opened");
     while fs::read_to_string(&opened).unwrap_or_default().is_empty() {
         std::thread::sleep(std::time::Duration::from_millis(10));
     }
@@ -273,8 +273,8 @@ fn completions_and_the_manual_have_every_command() {
     }
     assert!(err(&harness(&["completions", "bahs"])).contains("bash"));
     assert!(out(&harness(&["man"])).contains(".TH"));
-    let folder = tempfile::tempdir().unwrap();
-    let pages = folder.path().join("man1");
+    let directory = tempfile::tempdir().unwrap();
+    let pages = directory.path().join("man1");
     assert_eq!(
         harness(&["man", "--output", pages.to_str().unwrap()])
             .status

@@ -21,17 +21,17 @@ pub const TWICE: &str = r#"{"index":0,"time":5000000,"process":0,"type":"invoke"
 impl Place {
     /// Stores a run with this history and no verdict.
     pub fn put_run(&self, id: &str, nemesis: &str, history: &str) -> PathBuf {
-        let folder = self.store().join("paxos").join(id);
-        fs::create_dir_all(&folder).unwrap();
-        fs::write(folder.join("history.jsonl"), history).unwrap();
+        let directory = self.store().join("paxos").join(id);
+        fs::create_dir_all(&directory).unwrap();
+        fs::write(directory.join("history.jsonl"), history).unwrap();
         let seed = id.split_once('-').unwrap().1;
         let info = format!(
             r#"{{"id":"{id}","system":"paxos","workload":"decree","nemesis":["{nemesis}"],"seed":{seed},"argv":["test","--seed","{seed}"],
             "options":{{"rate":{seed},"evidence":"off"}},"started_at":"2026-11-23T06:45:12Z","nodes":["n1","n2"],"clients":2,"command":[],
             "environment":{{"harness":"0.1.0","os":"Linux","cpus":2,"memory_bytes":1,"network":"switch"}}}}"#
         );
-        fs::write(folder.join("options.json"), info).unwrap();
-        folder
+        fs::write(directory.join("options.json"), info).unwrap();
+        directory
     }
 
     /// Stores three runs: an invalid one, a valid one, and the newest without a verdict.

@@ -86,7 +86,10 @@ impl Terminal {
             if what(&screen) {
                 return screen;
             }
-            assert!(Instant::now() < deadline, "timed out; the screen shows:\n{screen}");
+            assert!(
+                Instant::now() < deadline,
+                "timed out; the screen shows:\n{screen}"
+            );
             std::thread::sleep(Duration::from_millis(20));
         }
     }
@@ -220,8 +223,8 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
 #[test]
 fn init_asks_for_missing_options() {
     let place = Place::new();
-    let folder = place.folder.path().join("mydb");
-    let mut terminal = Terminal::start_without_store(&format!("init '{}'", folder.display()));
+    let directory = place.directory.path().join("mydb");
+    let mut terminal = Terminal::start_without_store(&format!("init '{}'", directory.display()));
     for (question, answer) in [
         ("Language of the client program", "\n"),
         ("Command that starts a node of your system?", "mydb {ip}\n"),
@@ -232,10 +235,10 @@ fn init_asks_for_missing_options() {
         terminal.press(answer);
     }
     terminal.wait_for(|screen| screen.contains("code 0"));
-    let text = std::fs::read_to_string(folder.join("system.toml")).unwrap();
+    let text = std::fs::read_to_string(directory.join("system.toml")).unwrap();
     assert!(
         text.contains(r#"command = ["mydb", "{ip}"]"#) && text.contains("[workload.set]"),
         "{text}"
     );
-    assert!(folder.join("client.py").is_file() && !folder.join("server.py").exists());
+    assert!(directory.join("client.py").is_file() && !directory.join("server.py").exists());
 }

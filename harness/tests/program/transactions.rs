@@ -1,7 +1,7 @@
 //! Transactions on the built-in minidb: valid at its isolation level, and invalid at a stronger level or with
 //! a bug.
 
-use crate::place::{Place, err, assert_valid_history};
+use crate::place::{Place, assert_valid_history, err};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, require};
 

@@ -1,6 +1,6 @@
 //! Upgrades: nodes change to other versions during a run.
 
-use crate::place::{LIGHT, Place, err, assert_valid_history, out, two_at_a_time};
+use crate::place::{LIGHT, Place, assert_valid_history, err, out, two_at_a_time};
 use serde_json::Value;
 use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
@@ -45,7 +45,10 @@ fn every_node_is_upgraded_and_rolled_back_during_other_faults() {
         changes.values().all(|versions| versions == &["2", "1"]),
         "{changes:?}"
     );
-    assert!(output_text.contains("The nodes ran 1, then 2, and 1 again."), "{output_text}");
+    assert!(
+        output_text.contains("The nodes ran 1, then 2, and 1 again."),
+        "{output_text}"
+    );
     let mixes = results["versions"]["mixes"].as_array().unwrap();
     assert!(
         mixes
@@ -162,7 +165,8 @@ fn a_step_between_versions_that_the_descriptor_does_not_allow_is_refused() {
     let refused = place.run(&["test", &descriptor, "--upgrade-to", "3"]);
     assert_eq!(refused.status.code(), Some(254));
     assert!(
-        err(&refused).contains("paxos cannot change from 1 to 3: its descriptor allows this version only after 2"),
+        err(&refused)
+            .contains("paxos cannot change from 1 to 3: its descriptor allows this version only after 2"),
         "{}",
         err(&refused)
     );
@@ -192,7 +196,7 @@ fn an_upgrade_runs_the_hooks_and_writes_the_files_of_its_version() {
         .unwrap();
     let output_text = format!("{}{}", out(&output), err(&output));
     assert_valid_history(&place.results(), &["propose", "read"]);
-    let steps = std::fs::read_to_string(place.folder.path().join("steps")).unwrap();
+    let steps = std::fs::read_to_string(place.directory.path().join("steps")).unwrap();
     assert_eq!(steps, "before n1\nafter\n", "{output_text}");
     assert_eq!(place.read("nodes/n2/data/node.conf"), "release 2 of n2");
 }
@@ -239,11 +243,8 @@ fn invalid_upgrade_options_are_refused() {
         assert_eq!(output.status.code(), Some(254), "{}", out(&output));
         assert!(err(&output).contains(expected), "{}", err(&output));
     };
-    refused(
-        &["--and-back"],
-        "--and-back needs an upgrade to roll back",
-    );
-    refused(&["--upgrade-to", "a b=/bin/true"], "invalid name \"a b\"");
+    refused(&["--and-back"], "--and-back needs an upgrade to roll back");
+    refused(&["--upgrade-to", "a b=/bin/true"], "invalid version name \"a b\"");
     refused(
         &["--upgrade-to", "./no-such-program"],
         "--upgrade-to ./no-such-program",

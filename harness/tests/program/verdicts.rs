@@ -1,6 +1,6 @@
 //! The verdict of a run, its exit code, output and files.
 
-use crate::place::{CERTAIN_BUG, LIGHT, Place, err, isolated_nodes, assert_valid_history, out};
+use crate::place::{CERTAIN_BUG, LIGHT, Place, assert_valid_history, err, isolated_nodes, out};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -60,7 +60,7 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
         .collect();
     assert!(problems.is_empty(), "{problems:?}");
     // The history file alone has the same verdict.
-    let moved = place.folder.path().join("moved.jsonl");
+    let moved = place.directory.path().join("moved.jsonl");
     fs::copy(place.latest().join("history.jsonl"), &moved).unwrap();
     let again = place.run(&["check", moved.to_str().unwrap()]);
     assert_eq!(again.status.code(), Some(0), "{}", err(&again));
@@ -206,11 +206,11 @@ fn a_node_that_does_not_start_is_reported_with_its_stderr() {
     );
     assert!(text.contains("No operations were recorded."), "{text}");
     // The report has the same text, which survives regenerating it.
-    let folder = text
+    let directory = text
         .lines()
         .find_map(|line| line.trim().strip_prefix("files "))
         .unwrap();
-    let page = Path::new(folder.trim()).join("report.html");
+    let page = Path::new(directory.trim()).join("report.html");
     for _ in 0..2 {
         let written = fs::read_to_string(&page).unwrap();
         assert!(written.contains("NO VERDICT") && written.contains("it is not among the peers"));

@@ -1,7 +1,7 @@
 //! Watches: etcd, ZooKeeper and PostgreSQL are valid, etcd's known bugs are found, and so is each bug planted
 //! in minidb or in a Redis that publishes its changes.
 
-use crate::place::{Place, err, assert_valid_history, out, two_at_a_time};
+use crate::place::{Place, assert_valid_history, err, out, two_at_a_time};
 use serde_json::Value;
 use test_support::{ETCD, NAMESPACES, POSTGRES, PYTHON, REDIS, ZOOKEEPER, require};
 

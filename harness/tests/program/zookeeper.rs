@@ -1,7 +1,7 @@
 //! Debian's ZooKeeper through its built-in descriptor and client program: reads after `sync` are
 //! linearizable, and local reads are stale.
 
-use crate::place::{Place, err, assert_valid_history};
+use crate::place::{Place, assert_valid_history, err};
 use serde_json::Value;
 use test_support::{NAMESPACES, PYTHON, ZOOKEEPER, require};
 

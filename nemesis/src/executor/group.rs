@@ -123,7 +123,11 @@ impl Task {
     }
 
     /// Begins a later fault of a group, at its planned offset from the first fault.
-    pub(super) async fn follow(&mut self, group: &Group, duration: Duration) -> Option<(Instant, Vec<String>)> {
+    pub(super) async fn follow(
+        &mut self,
+        group: &Group,
+        duration: Duration,
+    ) -> Option<(Instant, Vec<String>)> {
         let begun = tokio::select! {
             biased;
             _ = self.stop.wait_for(|stop| *stop) => return None,

@@ -125,9 +125,10 @@ impl Task {
                     describe_loss(&failure.lost)
                 )
             }
-            StopMethod::Terminate => {
-                describe_termination(cluster.terminate(node, SIGTERM_GRACE_PERIOD).await?, cluster.stop_signal())
-            }
+            StopMethod::Terminate => describe_termination(
+                cluster.terminate(node, SIGTERM_GRACE_PERIOD).await?,
+                cluster.stop_signal(),
+            ),
         })
     }
 

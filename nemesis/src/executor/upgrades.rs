@@ -60,7 +60,10 @@ impl Task {
             let reason = "the run ended during another upgrade".to_owned();
             return self.step(FaultStep::Skipped, fault, None, Some(reason.to_string()));
         };
-        if let Some(node) = coordinator.nodes_that_failed_with(to).or_else(|| self.crashed_with(to)) {
+        if let Some(node) = coordinator
+            .nodes_that_failed_with(to)
+            .or_else(|| self.crashed_with(to))
+        {
             let reason = format!("{node} does not run with {to}");
             return self.step(FaultStep::Skipped, fault, None, Some(reason.to_string()));
         }
@@ -85,7 +88,9 @@ impl Task {
                 Some(reason.to_string()),
             );
         }
-        let stops = claimed.iter().map(|node| self.cluster.terminate(node, STOP_GRACE_PERIOD));
+        let stops = claimed
+            .iter()
+            .map(|node| self.cluster.terminate(node, STOP_GRACE_PERIOD));
         let mut stopped = Vec::new();
         for (node, outcome) in claimed.iter().zip(join_all(stops).await) {
             match outcome {
@@ -133,12 +138,7 @@ impl Task {
     }
 
     /// Rolls back the nodes that are down to their previous version, and starts them.
-    async fn roll_back(
-        &self,
-        nodes: &[String],
-        from: Option<String>,
-        to: &str,
-    ) -> Result<String, StepError> {
+    async fn roll_back(&self, nodes: &[String], from: Option<String>, to: &str) -> Result<String, StepError> {
         let from = from.ok_or_else(|| step_error!("the old version is not known"))?;
         let down = down(&self.cluster, nodes);
         if down.is_empty() {

@@ -21,9 +21,11 @@ pub const FORMS: &[Form] = &[
             draw(DiskEffect::Slow { mean_ms }, nodes, rng)
         },
     ),
-    Form::new("full", "ENOSPC for requests that need more space", |nodes, rng| {
-        draw(DiskEffect::Full, nodes, rng)
-    }),
+    Form::new(
+        "full",
+        "ENOSPC for requests that need more space",
+        |nodes, rng| draw(DiskEffect::Full, nodes, rng),
+    ),
     Form::new(
         "sync-error",
         "EIO for syncs; later syncs do not save the lost data",

@@ -47,10 +47,14 @@ pub const FORMS: &[Form] = &[
             draw(PacketEffect::Loss { percent, burst }, nodes, rng)
         },
     ),
-    Form::new("duplicate", "delivers 5 to 50 % of packets twice", |nodes, rng| {
-        let percent = percent(rng, 5.0, 50.0);
-        draw(PacketEffect::Duplicate { percent }, nodes, rng)
-    }),
+    Form::new(
+        "duplicate",
+        "delivers 5 to 50 % of packets twice",
+        |nodes, rng| {
+            let percent = percent(rng, 5.0, 50.0);
+            draw(PacketEffect::Duplicate { percent }, nodes, rng)
+        },
+    ),
     Form::new(
         "reorder",
         "lets 1 to 10 later packets overtake 5 to 60 % of packets",

@@ -47,7 +47,9 @@ impl Mode {
     fn summary(self) -> &'static str {
         match self {
             Mode::SlowStart => "one node, and SIGSTOP interrupts its next start; opt-in",
-            Mode::Steady => "keeps nodes down or paused for the whole interval; alone or with targets; opt-in",
+            Mode::Steady => {
+                "keeps nodes down or paused for the whole interval; alone or with targets; opt-in"
+            }
         }
     }
 }

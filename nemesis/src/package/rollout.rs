@@ -53,9 +53,7 @@ impl Rollout {
             Rollout::PrimaryFirst => "one node after another, the primary first; opt-in",
             Rollout::PrimaryLast => "one node after another, the primary last; opt-in",
             Rollout::Retreat => "upgrades some nodes, rolls them back, then upgrades all; opt-in",
-            Rollout::Killed => {
-                "one node after another; SIGKILL interrupts the first start of each; opt-in"
-            }
+            Rollout::Killed => "one node after another; SIGKILL interrupts the first start of each; opt-in",
             Rollout::AtOnce => "all nodes at the same time; opt-in",
             Rollout::Replace => "new members with empty disks replace one node after another; opt-in",
         }

@@ -128,7 +128,8 @@ fn round(start_ms: u64, end_ms: u64, pauses: bool, rng: &mut ChaCha8Rng) -> Vec<
     let reset_ms = start_ms + log_uniform(rng, SLOW_MS);
     // Leave the primary time to respond to its pending requests.
     let kept_ms = reset_ms + 2 * delay_ms + 20;
-    let (new_primary_ms, old_primary_ms) = (log_uniform(rng, NEW_PRIMARY_MS), log_uniform(rng, OLD_PRIMARY_MS));
+    let (new_primary_ms, old_primary_ms) =
+        (log_uniform(rng, NEW_PRIMARY_MS), log_uniform(rng, OLD_PRIMARY_MS));
     let apart_ms = delay_ms + log_uniform(rng, BEYOND_DELAY_MS);
     let silent_ms = kept_ms + 2 * apart_ms;
     let paused_ms = silent_ms + log_uniform(rng, PAUSED_AFTER_MS);

@@ -52,7 +52,7 @@ pub fn page(
         ("Started", visible(&row.started_at, 40)),
         ("Operations", count(row.operations)),
         ("Main phase", format!("{:.1} s", row.duration_s)),
-        ("Folder", visible(&row.path.display().to_string(), 300)),
+        ("Directory", visible(&row.path.display().to_string(), 300)),
     ];
     let file = |file: &RunFile| {
         (

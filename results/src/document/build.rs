@@ -347,7 +347,11 @@ pub(super) fn bounded(history: &History, value: Value) -> serde_json::Value {
     }
     let text = value.as_str().unwrap_or(json);
     let start: String = text.chars().take(CHARS_SHOWN).collect();
-    format!("{start}… ({} bytes, full value in history.jsonl)", count(json.len())).into()
+    format!(
+        "{start}… ({} bytes, full value in history.jsonl)",
+        count(json.len())
+    )
+    .into()
 }
 
 const WITNESS_FILE: &str = "witness.jsonl";

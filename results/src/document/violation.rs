@@ -5,6 +5,7 @@
 
 use super::build::bounded;
 use super::context::answers_by_node;
+use super::sources::{failed_source_reason, sources};
 use super::spans::{SpanRow, spans};
 use super::stream::{StreamRow, stream_row};
 use super::weaker::still;
@@ -42,6 +43,11 @@ pub struct ViolationRow {
     pub window_s: [f64; 2],
     /// Operations of the counterexample, ordered by start time.
     pub core: Vec<CoreRow>,
+    /// Updates outside the counterexample that wrote the values it returned. They have no letter. Absent if there
+    /// are none, or too many.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub sources: Vec<CoreRow>,
+
     /// Reasons why one operation must come before another. Together they form a cycle.
     pub edges: Vec<EdgeRow>,
     /// Every order of the operations, and where it becomes illegal; empty if there are too many orders.
@@ -75,8 +81,23 @@ pub struct ViolationRow {
 /// Maximum number of operations listed in reports. A larger counterexample shows its last operations, because
 /// the search failed there.
 const SHOWN_MAX: usize = 26;
+const ERROR_CHARS_MAX: usize = 300;
 
 impl ViolationRow {
+    /// The operations of [`ViolationRow::shown`] and the updates that wrote their values, ordered by invocation.
+    pub fn shown_with_sources(&self) -> Vec<&CoreRow> {
+        let mut rows: Vec<&CoreRow> = self.shown().iter().chain(&self.sources).collect();
+        rows.sort_by_key(|row| row.index);
+        rows
+    }
+
+    /// The rows of a short summary, which includes an update outside the counterexample only if it failed.
+    pub(crate) fn shown_with_failed_sources(&self) -> Vec<&CoreRow> {
+        let mut rows = self.shown_with_sources();
+        rows.retain(|row| !row.label.is_empty() || row.kind == "fail");
+        rows
+    }
+
     /// The operations to list in reports: all of them, or the last ones of a large counterexample.
     pub fn shown(&self) -> &[CoreRow] {
         &self.core[self.core.len().saturating_sub(SHOWN_MAX)..]
@@ -205,6 +226,9 @@ pub struct CoreRow {
     /// Outcome: `ok`, `fail` or `info` (unknown).
     #[serde(rename = "type")]
     pub kind: String,
+    /// Error text of an operation that failed or has an unknown outcome.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub error: Option<String>,
     /// Whether the contradiction depends on the result. If not, only the start of the operation
     /// matters.
     pub answer_counts: bool,
@@ -373,7 +397,14 @@ pub(super) fn violation_row(
     let window_s = [start_ns, end_ns].map(|time_ns| text::seconds(time_ns.unwrap_or(0)));
     let sentence = text::line(&violation.sentence);
     let key = history.keys[violation.key as usize];
+    let sources = sources(history, violation);
+    let mut edges: Vec<EdgeRow> = violation.reasons.iter().map(edge).collect();
+    if let ([edge], Some(reason)) = (edges.as_mut_slice(), failed_source_reason(&core, &sources)) {
+        edge.sentence = reason;
+        edge.spans.clear();
+    }
     ViolationRow {
+        sources,
         nothing: model.null_meaning().to_owned(),
         still: still(history, violation),
         key: bounded(history, key),
@@ -382,7 +413,7 @@ pub(super) fn violation_row(
         sentence,
         detail: violation.detail.clone(),
         window_s,
-        edges: violation.reasons.iter().map(edge).collect(),
+        edges,
         orders: violation.orders.iter().map(order).collect(),
         frontier: violation.frontier.as_ref().map(|frontier| FrontierRow {
             order: labels(&frontier.order),
@@ -428,9 +459,20 @@ pub(crate) fn core_operations<'a>(
 }
 
 fn core_row(history: &History, member: &checker::CoreOperation) -> CoreRow {
-    let operation: &Operation = &history.operations[member.operation as usize];
     CoreRow {
         label: member.label.to_string(),
+        answer_counts: member.answer_counts,
+        ..operation_row(history, member.operation)
+    }
+}
+
+/// The row of an operation, without a letter.
+pub(super) fn operation_row(history: &History, number: u32) -> CoreRow {
+    let operation: &Operation = &history.operations[number as usize];
+    let error = history.errors.get(&number);
+    CoreRow {
+        label: String::new(),
+        error: error.map(|error| text::visible(error, ERROR_CHARS_MAX)),
         index: operation.invoke,
         client: history.client(operation),
         process: operation.process,
@@ -439,7 +481,7 @@ fn core_row(history: &History, member: &checker::CoreOperation) -> CoreRow {
         input: bounded(history, operation.input),
         output: bounded(history, operation.output),
         kind: operation.outcome.name().to_owned(),
-        answer_counts: member.answer_counts,
+        answer_counts: true,
         start_ns: operation.start_ns,
         end_ns: (operation.end_ns != u64::MAX).then_some(operation.end_ns),
     }

@@ -4,7 +4,7 @@
 //! compressed individually, so that `gunzip -r nodes/n1/data` restores a disk. `retention` deletes disks on
 //! request.
 
-use super::{RunDir, Store, folders, is_folder, walk};
+use super::{RunDir, Store, directories, is_directory, walk};
 use flate2::Compression;
 use flate2::write::GzEncoder;
 use std::fs::{self, File, Metadata};
@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 /// The subdirectories of a node's directory that make up its disk: its files, and removed files that a power
 /// failure could bring back.
-const FOLDERS: [&str; 2] = ["data", "removed"];
+const DIRECTORIES: [&str; 2] = ["data", "removed"];
 
 /// Minimum size of a file to compress.
 const LARGE_BYTES: u64 = 64 << 10;
@@ -53,9 +53,9 @@ impl Store {
 impl RunDir {
     /// Deletes the disk contents of all nodes, but keeps their logs.
     pub fn clear_disks(&self) {
-        for folder in self.disks() {
+        for directory in self.disks() {
             // Ignore errors: leftover files only take up space.
-            let _ = fs::remove_dir_all(folder);
+            let _ = fs::remove_dir_all(directory);
         }
     }
 
@@ -81,11 +81,11 @@ impl RunDir {
     pub(super) fn disks(&self) -> Vec<PathBuf> {
         let nodes = self.file("nodes");
         // A symbolic link could point outside the run.
-        if !is_folder(&nodes) {
+        if !is_directory(&nodes) {
             return Vec::new();
         }
-        let disks = folders(&nodes).flat_map(|node| FOLDERS.map(|folder| node.join(folder)));
-        disks.filter(|folder| is_folder(folder)).collect()
+        let disks = directories(&nodes).flat_map(|node| DIRECTORIES.map(|directory| node.join(directory)));
+        disks.filter(|directory| is_directory(directory)).collect()
     }
 }
 

@@ -10,7 +10,7 @@ use std::fs::{File, TryLockError};
 #[derive(Debug)]
 pub struct RunLock {
     /// The lock belongs to this open directory handle.
-    _folder: File,
+    _directory: File,
 }
 
 impl RunDir {
@@ -18,16 +18,20 @@ impl RunDir {
     ///
     /// Blocks while other processes briefly hold the lock to test it.
     pub fn lock(&self) -> Result<RunLock, StoreError> {
-        let folder = File::open(self.path()).map_err(io_error("open", self.path()))?;
-        folder.lock().map_err(io_error("lock", self.path()))?;
-        Ok(RunLock { _folder: folder })
+        let directory = File::open(self.path()).map_err(io_error("open", self.path()))?;
+        directory.lock().map_err(io_error("lock", self.path()))?;
+        Ok(RunLock {
+            _directory: directory,
+        })
     }
 
     /// Locks this run without waiting. `None` if it is in progress.
     pub(super) fn try_lock(&self) -> Option<RunLock> {
-        let folder = File::open(self.path()).ok()?;
-        folder.try_lock().ok()?;
-        Some(RunLock { _folder: folder })
+        let directory = File::open(self.path()).ok()?;
+        directory.try_lock().ok()?;
+        Some(RunLock {
+            _directory: directory,
+        })
     }
 
     /// Whether the run is still writing its history, for the evidence rules.
@@ -43,9 +47,9 @@ impl RunDir {
 
     /// Whether the run is in progress.
     pub fn is_in_progress(&self) -> bool {
-        let Ok(folder) = File::open(self.path()) else {
+        let Ok(directory) = File::open(self.path()) else {
             return false;
         };
-        matches!(folder.try_lock_shared(), Err(TryLockError::WouldBlock))
+        matches!(directory.try_lock_shared(), Err(TryLockError::WouldBlock))
     }
 }

@@ -30,10 +30,10 @@ impl Store {
             StoreError::Name(format!("cannot find the run `{spec}` in {root}: {problem}"))
         };
         if is_path(spec) {
-            return match named_folder(self.root(), spec) {
+            return match named_directory(self.root(), spec) {
                 Some(path) if is_run(&path) => Ok(RunDir::at(&path)),
-                Some(_) => Err(fail("this folder is not a run, since it has no history.jsonl")),
-                None => Err(fail("there is no such file or folder")),
+                Some(_) => Err(fail("this directory is not a run, since it has no history.jsonl")),
+                None => Err(fail("there is no such file or directory")),
             };
         }
         let runs = self.runs();
@@ -134,11 +134,11 @@ fn is_path(spec: &str) -> bool {
 }
 
 /// Finds a directory relative to the working directory, or else relative to the store, as in `paxos/latest`.
-fn named_folder(root: &Path, spec: &str) -> Option<PathBuf> {
+fn named_directory(root: &Path, spec: &str) -> Option<PathBuf> {
     let candidates = [PathBuf::from(spec), root.join(spec)];
-    let folder = candidates.into_iter().find(|path| path.is_dir())?;
+    let directory = candidates.into_iter().find(|path| path.is_dir())?;
     // Drop the trailing slash that shell completion adds, or file paths would be shown with a double slash.
-    Some(folder.components().collect())
+    Some(directory.components().collect())
 }
 
 fn is_run(path: &Path) -> bool {

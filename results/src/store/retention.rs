@@ -5,7 +5,7 @@
 //! invalid runs and all other files in the store are always kept, although the disks of invalid runs may be
 //! deleted.
 
-use super::{RunDir, RunRow, Store, StoreError, folders, id_of, io_error, is_folder, size};
+use super::{RunDir, RunRow, Store, StoreError, directories, id_of, io_error, is_directory, size};
 use crate::document::Outcome;
 use std::fs;
 use std::path::Path;
@@ -133,7 +133,7 @@ impl Store {
         for name in ["latest", "current"] {
             repair(&self.root().join(name), target.as_deref())?;
         }
-        for group in folders(self.root()) {
+        for group in directories(self.root()) {
             let name = id_of(&group);
             let newest = rows.iter().filter(|row| row.name == name).find(has_results);
             repair(&group.join("latest"), newest.map(|row| Path::new(&row.id)))?;
@@ -154,7 +154,7 @@ fn repair(link: &Path, target: Option<&Path>) -> Result<(), StoreError> {
 /// Whether this directory is certainly a run.
 fn is_run(run: &RunDir) -> bool {
     let id = id_of(run.path());
-    is_folder(run.path()) && is_id(&id) && run.info().is_some_and(|info| info.id == id)
+    is_directory(run.path()) && is_id(&id) && run.info().is_some_and(|info| info.id == id)
 }
 
 /// Whether a name has the form `20261123T064512Z-8412907`.

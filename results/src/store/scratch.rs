@@ -6,7 +6,7 @@
 //! deleted by the next run, the next scratch directory or `harness gc`.
 
 use super::retention::is_start_time;
-use super::{RunDir, RunLock, Store, StoreError, entries, id_of, io_error, is_folder, size, start_time};
+use super::{RunDir, RunLock, Store, StoreError, entries, id_of, io_error, is_directory, size, start_time};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -23,31 +23,37 @@ const EMPTY_MAX: Duration = Duration::from_secs(60);
 #[derive(Debug)]
 pub struct Scratch {
     // Fields are dropped in declaration order, so the lock is held until the directory is gone.
-    folder: TempDir,
+    directory: TempDir,
     _lock: RunLock,
 }
 
 impl Scratch {
     /// Path of the directory.
     pub fn path(&self) -> &Path {
-        self.folder.path()
+        self.directory.path()
     }
 }
 
 impl Store {
     /// Creates a scratch directory for a command: `shrink` or `bench`.
     pub fn create_scratch(&self, command: &str) -> Result<Scratch, StoreError> {
-        assert!(COMMANDS.contains(&command), "its folders would never be deleted");
+        assert!(
+            COMMANDS.contains(&command),
+            "its directories would never be deleted"
+        );
         self.delete_abandoned();
         fs::create_dir_all(self.root()).map_err(io_error("create", self.root()))?;
         let prefix = format!("{command}-");
-        let folder = Builder::new()
+        let directory = Builder::new()
             .prefix(&prefix)
             .rand_bytes(RANDOM_CHARS)
             .tempdir_in(self.root())
-            .map_err(io_error("create a folder in", self.root()))?;
-        let lock = RunDir::at(folder.path()).lock()?;
-        Ok(Scratch { folder, _lock: lock })
+            .map_err(io_error("create a directory in", self.root()))?;
+        let lock = RunDir::at(directory.path()).lock()?;
+        Ok(Scratch {
+            directory,
+            _lock: lock,
+        })
     }
 
     /// The scratch directories of killed commands, with their sizes in bytes.
@@ -77,7 +83,7 @@ pub(super) fn is_scratch(path: &Path) -> bool {
     let has_name = name
         .split_once('-')
         .is_some_and(|(command, end)| COMMANDS.contains(&command) && is_random(end));
-    has_name && is_folder(path) && !entries(path).any(|entry| is_start_time(start_time(&id_of(&entry))))
+    has_name && is_directory(path) && !entries(path).any(|entry| is_start_time(start_time(&id_of(&entry))))
 }
 
 /// Whether `path` is certainly a scratch directory that no process uses.

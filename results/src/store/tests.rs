@@ -57,8 +57,8 @@ fn found(store: &Store, spec: &str) -> String {
 
 #[test]
 fn a_run_is_found_by_each_of_its_names() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(&folder.path().join("store"));
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(&directory.path().join("store"));
     let ids = [
         "20261123T064512Z-11",
         "20261123T064612Z-12",
@@ -95,9 +95,9 @@ fn a_run_is_found_by_each_of_its_names() {
     assert!(fail("nonsense").contains("no such run; the newest are\n  20261124T064512Z-13  VALID"));
     assert!(fail("").contains("no such run"));
     assert!(fail("-0").contains("-1 is the newest"));
-    assert!(fail("./nowhere").contains("there is no such file or folder"));
-    let elsewhere = folder.path().display().to_string();
-    assert!(fail(&elsewhere).contains("this folder is not a run"));
+    assert!(fail("./nowhere").contains("there is no such file or directory"));
+    let elsewhere = directory.path().display().to_string();
+    assert!(fail(&elsewhere).contains("this directory is not a run"));
     let slash = store.find("paxos/latest/").unwrap();
     assert!(slash.path().ends_with("paxos/latest") && !slash.path().to_string_lossy().ends_with('/'));
     // Links are relative to the store.
@@ -117,11 +117,11 @@ fn a_run_is_found_by_each_of_its_names() {
 
 #[test]
 fn latest_also_finds_a_killed_run_but_its_link_does_not() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     finished(&store, "20261123T064512Z-11", Outcome::Valid);
-    assert!(folder.path().join("latest/results.json").is_file());
-    assert!(folder.path().join("paxos/latest/results.json").is_file());
+    assert!(directory.path().join("latest/results.json").is_file());
+    assert!(directory.path().join("paxos/latest/results.json").is_file());
     // A killed run has a history but no results.
     let run = store
         .create_run_named("paxos", &info("20261123T070000Z-12"))
@@ -129,14 +129,14 @@ fn latest_also_finds_a_killed_run_but_its_link_does_not() {
     fs::write(run.file("history.jsonl"), "").unwrap();
     assert_eq!(found(&store, "latest"), "20261123T070000Z-12");
     assert_eq!(store.list()[0].verdict, None);
-    let current = fs::read_link(folder.path().join("current")).unwrap();
+    let current = fs::read_link(directory.path().join("current")).unwrap();
     assert_eq!(current, Path::new("paxos/20261123T070000Z-12"));
 }
 
 #[test]
 fn checking_an_old_run_again_does_not_make_it_the_latest() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     let (old, new) = ("20261123T064512Z-11", "20261123T064612Z-12");
     finished(&store, old, Outcome::Valid);
     finished(&store, new, Outcome::Valid);
@@ -144,11 +144,11 @@ fn checking_an_old_run_again_does_not_make_it_the_latest() {
     let mut results = run.results().unwrap();
     store.finish(&run, &info(old), &results).unwrap();
     for link in ["latest", "paxos/latest"] {
-        let target = fs::read_link(folder.path().join(link)).unwrap();
+        let target = fs::read_link(directory.path().join(link)).unwrap();
         assert!(target.ends_with(new), "{link} -> {}", target.display());
     }
     let lines = || {
-        let index = fs::read_to_string(folder.path().join("index.jsonl")).unwrap();
+        let index = fs::read_to_string(directory.path().join("index.jsonl")).unwrap();
         index.lines().count()
     };
     assert_eq!(lines(), 2, "the result is the same");
@@ -159,8 +159,8 @@ fn checking_an_old_run_again_does_not_make_it_the_latest() {
 
 #[test]
 fn names_that_escape_the_store_are_rejected() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     for bad in ["", "..", "a/b", "a\0b", "../x"] {
         let error = store.create_run_named(bad, &info("1")).unwrap_err();
         assert!(matches!(error, StoreError::Name(_)), "{error}");
@@ -169,8 +169,8 @@ fn names_that_escape_the_store_are_rejected() {
 
 #[test]
 fn a_run_cannot_be_created_twice() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     store.create_run_named("paxos", &info("1")).unwrap();
     assert!(
         store
@@ -182,8 +182,8 @@ fn a_run_cannot_be_created_twice() {
 
 #[test]
 fn a_seed_takes_precedence_over_a_prefix_and_may_be_ambiguous() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     for id in [
         "20261123T064512Z-2026",
         "20261123T064513Z-5",
@@ -203,14 +203,14 @@ fn a_seed_takes_precedence_over_a_prefix_and_may_be_ambiguous() {
 
 #[test]
 fn a_list_does_not_depend_on_the_index_and_can_be_filtered() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     finished(&store, "20261123T064512Z-11", Outcome::Valid);
     finished(&store, "20261123T064612Z-12", Outcome::Invalid);
     let with = store.list();
-    fs::write(folder.path().join("index.jsonl"), "rubbish\n{\"id\":1}\n").unwrap();
+    fs::write(directory.path().join("index.jsonl"), "rubbish\n{\"id\":1}\n").unwrap();
     assert_eq!(store.list(), with);
-    fs::remove_file(folder.path().join("index.jsonl")).unwrap();
+    fs::remove_file(directory.path().join("index.jsonl")).unwrap();
     assert_eq!(store.list(), with);
     let filtered = |filter: RunFilter| store.list().into_iter().filter(|row| filter.matches(row)).count();
     let verdict = Some(Outcome::Invalid);
@@ -244,8 +244,8 @@ fn a_list_does_not_depend_on_the_index_and_can_be_filtered() {
 
 #[test]
 fn an_outdated_index_is_ignored() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     finished(&store, "20261123T064512Z-11", Outcome::Valid);
     fs::remove_file(store.find("11").unwrap().file("results.json")).unwrap();
     assert_eq!(store.list()[0].verdict, None);
@@ -253,8 +253,8 @@ fn an_outdated_index_is_ignored() {
 
 #[test]
 fn a_run_is_in_progress_while_it_is_locked() {
-    let folder = tempfile::tempdir().unwrap();
-    let run = Store::at(folder.path())
+    let directory = tempfile::tempdir().unwrap();
+    let run = Store::at(directory.path())
         .create_run_named("paxos", &info("20261123T064512Z-11"))
         .unwrap();
     assert!(!run.is_in_progress());
@@ -270,8 +270,8 @@ fn remaining(store: &Store) -> Vec<String> {
 
 #[test]
 fn only_old_valid_runs_are_deleted() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     let id = |n: u32| format!("2026112{n}T064512Z-1{n}");
     for n in 0..6 {
         let verdict = if n == 1 { Outcome::Invalid } else { Outcome::Valid };
@@ -282,12 +282,16 @@ fn only_old_valid_runs_are_deleted() {
     // These only look like runs: a link, a directory with another run's identifier, and other files.
     let elsewhere = tempfile::tempdir().unwrap();
     fs::write(elsewhere.path().join("history.jsonl"), "precious").unwrap();
-    std::os::unix::fs::symlink(elsewhere.path(), folder.path().join("paxos/20200101T000000Z-1")).unwrap();
-    let copied = folder.path().join("paxos/20200101T000000Z-2");
+    std::os::unix::fs::symlink(
+        elsewhere.path(),
+        directory.path().join("paxos/20200101T000000Z-1"),
+    )
+    .unwrap();
+    let copied = directory.path().join("paxos/20200101T000000Z-2");
     fs::create_dir(&copied).unwrap();
     fs::write(copied.join("history.jsonl"), "").unwrap();
     fs::copy(busy.file("options.json"), copied.join("options.json")).unwrap();
-    fs::create_dir_all(folder.path().join("paxos/notes/20200101T000000Z-3")).unwrap();
+    fs::create_dir_all(directory.path().join("paxos/notes/20200101T000000Z-3")).unwrap();
     let keep = |keep| Retention {
         keep: Some(keep),
         since: None,
@@ -304,14 +308,14 @@ fn only_old_valid_runs_are_deleted() {
         [id(5), id(4), id(2), id(1), "20200101T000000Z-2".to_owned()]
     );
     assert!(elsewhere.path().join("history.jsonl").is_file());
-    let index = fs::read_to_string(folder.path().join("index.jsonl")).unwrap();
+    let index = fs::read_to_string(directory.path().join("index.jsonl")).unwrap();
     assert_eq!(index.lines().count(), 4, "{index}");
 }
 
 #[test]
 fn links_point_to_the_newest_run_after_a_deletion() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     finished(&store, "20261123T064512Z-11", Outcome::Invalid);
     finished(&store, "20261124T064512Z-12", Outcome::Valid);
     let since = |moment: &str| Retention {
@@ -326,7 +330,7 @@ fn links_point_to_the_newest_run_after_a_deletion() {
         ("paxos/latest", "20261123T064512Z-11"),
     ] {
         assert_eq!(
-            fs::read_link(folder.path().join(link)).unwrap(),
+            fs::read_link(directory.path().join(link)).unwrap(),
             Path::new(target)
         );
     }
@@ -334,8 +338,8 @@ fn links_point_to_the_newest_run_after_a_deletion() {
 
 #[test]
 fn a_run_that_became_invalid_after_the_plan_is_kept() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     finished(&store, "20261123T064512Z-11", Outcome::Unknown);
     let plan = store.plan_deletion(&Retention {
         keep: Some(0),
@@ -351,8 +355,8 @@ fn a_run_that_became_invalid_after_the_plan_is_kept() {
 
 #[test]
 fn a_run_can_be_grouped_under_another_name() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     let info = info("20261123T064512Z-11");
     let run = store.create_run_named("nightly", &info).unwrap();
     let results = Results::error(
@@ -365,14 +369,14 @@ fn a_run_can_be_grouped_under_another_name() {
     store.finish(&run, &info, &results).unwrap();
     let row = &store.list()[0];
     assert_eq!((row.name.as_str(), row.system.as_str()), ("nightly", "paxos"));
-    assert!(folder.path().join("nightly/latest/results.json").is_file());
+    assert!(directory.path().join("nightly/latest/results.json").is_file());
     assert!(store.create_run_named("../out", &info).is_err());
 }
 
 #[test]
 fn runs_of_the_same_second_are_ordered_by_modification_time() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     let (first, second) = ("20261123T064512Z-90", "20261123T064512Z-10");
     finished(&store, first, Outcome::Valid);
     finished(&store, second, Outcome::Valid);
@@ -388,7 +392,7 @@ fn runs_of_the_same_second_are_ordered_by_modification_time() {
     written(second, 2);
     assert_eq!(found(&store, "latest"), second);
     assert_eq!(found(&store, "-2"), first);
-    let target = fs::read_link(folder.path().join("latest")).unwrap();
+    let target = fs::read_link(directory.path().join("latest")).unwrap();
     assert!(target.ends_with(second), "{}", target.display());
 }
 
@@ -411,8 +415,8 @@ fn deleting_the_disks_of_nodes_keeps_their_logs() {
 
 #[test]
 fn disk_deletion_keeps_the_runs_and_includes_invalid_runs() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     let ids = [
         "20261123T064512Z-11",
         "20261124T064512Z-12",
@@ -452,8 +456,8 @@ fn disk_deletion_keeps_the_runs_and_includes_invalid_runs() {
 
 #[test]
 fn a_run_of_a_newer_version_is_rejected_and_listed_with_the_reason() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = Store::at(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = Store::at(directory.path());
     let id = "20261123T064512Z-11";
     finished(&store, id, Outcome::Valid);
     let run = store.find(id).unwrap();

@@ -7,9 +7,9 @@
 mod accessibility;
 mod chrome;
 mod data;
-mod publishing;
 mod keys;
 mod pictures;
+mod publishing;
 mod robustness;
 mod runs;
 mod search;

@@ -486,7 +486,10 @@ fn no_success_is_required_under_faults_shorter_than_a_failover() {
         "{value}"
     );
     let (_, ok, value) = render(&["kill"], None, 4_000);
-    assert!(!ok, "without a failover time, the rule applies immediately: {value}");
+    assert!(
+        !ok,
+        "without a failover time, the rule applies immediately: {value}"
+    );
 }
 
 #[test]

@@ -8,23 +8,23 @@ use history::History;
 use results::{Results, report_html};
 use std::path::Path;
 
-fn page(history: &History, folder: Option<&Path>) -> String {
+fn page(history: &History, directory: Option<&Path>) -> String {
     let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     // Only runs store a witness file.
-    let run = folder.map(|_| crate::ci::info());
+    let run = directory.map(|_| crate::ci::info());
     let results = Results::new(run.as_ref(), history, &analysis, &coverage);
-    report_html(&results, history, Some(&analysis), &coverage, folder).unwrap()
+    report_html(&results, history, Some(&analysis), &coverage, directory).unwrap()
 }
 
 #[test]
 fn the_witness_file_is_linked_only_if_it_exists() {
     let link = "<a href=\"witness.jsonl\"><code>witness.jsonl</code></a></p>";
-    let folder = tempfile::tempdir().unwrap();
-    assert!(!page(&passing(), Some(folder.path())).contains(link));
+    let directory = tempfile::tempdir().unwrap();
+    assert!(!page(&passing(), Some(directory.path())).contains(link));
     assert!(!page(&passing(), None).contains(link));
-    std::fs::write(folder.path().join("witness.jsonl"), "{}\n").unwrap();
-    let page = page(&passing(), Some(folder.path()));
+    std::fs::write(directory.path().join("witness.jsonl"), "{}\n").unwrap();
+    let page = page(&passing(), Some(directory.path()));
     assert!(page.contains(&format!("verified by the second checker: {link}")));
 }
 

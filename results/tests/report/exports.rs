@@ -134,9 +134,9 @@ fn csv_has_a_row_per_operation_and_values_round_trip() {
 fn perfetto(history: &History) -> Value {
     let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir_all(folder.path().join("nodes/n3")).unwrap();
-    let log = folder.path().join("nodes/n3/stderr.log");
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(directory.path().join("nodes/n3")).unwrap();
+    let log = directory.path().join("nodes/n3/stderr.log");
     std::fs::write(
         log,
         "31.418000 [harness] killed\n31.655000 started\u{1b}[31m</script>\n",
@@ -147,7 +147,7 @@ fn perfetto(history: &History) -> Value {
         history,
         coverage: &coverage,
         analysis: Some(&analysis),
-        directory: Some(folder.path()),
+        directory: Some(directory.path()),
         redaction: &results::Redaction::default(),
     };
     write_perfetto(&run, &mut out).unwrap();
@@ -286,11 +286,7 @@ fn overlapping_slices_get_separate_threads() {
     }
     let file = script.lines.join("\n") + "\n";
     let trace = perfetto(&history::read_bytes(file.as_bytes()).unwrap());
-    assert_eq!(
-        problems(&trace),
-        Vec::<String>::new(),
-        "impossible timestamps"
-    );
+    assert_eq!(problems(&trace), Vec::<String>::new(), "impossible timestamps");
 }
 
 #[test]
@@ -375,7 +371,11 @@ fn operations_round_trip_through_edn() {
         let text = edn(&history);
         let again =
             history::read_bytes(text.as_bytes()).unwrap_or_else(|error| panic!("{what}: {error}\n{text}"));
-        assert_eq!(describe_operations(&again), describe_operations(&history), "{what}:\n{text}");
+        assert_eq!(
+            describe_operations(&again),
+            describe_operations(&history),
+            "{what}:\n{text}"
+        );
         assert_eq!(edn(&again), text, "{what}");
     }
 }

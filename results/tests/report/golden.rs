@@ -175,7 +175,11 @@ fn system_limits_and_witness_are_present_where_they_apply() {
         document["system"],
         json!({"name": "paxos", "version": "mydb 3", "program": "/usr/bin/mydb", "bytes": 9, "sha256": "9f41", "command": []})
     );
-    assert_eq!(document["run"].get("program_file"), None, "it appears only under `system`");
+    assert_eq!(
+        document["run"].get("program_file"),
+        None,
+        "it appears only under `system`"
+    );
     // A history file is not a run, so it has no system and no witness file.
     let of_file = render(None);
     assert_eq!((of_file.get("system"), of_file.get("witness")), (None, None));

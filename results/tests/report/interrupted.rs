@@ -116,7 +116,8 @@ fn a_finished_run_is_valid() {
     // With `leave_db_running` there is no tear-down phase, so only `options.json` shows whether the final
     // reads finished.
     let left = run(&["heal", "recover", "final"]);
-    let verdict = |info: Option<&RunInfo>| check_script(&left, info, Strictness::Strict, Writer::Gone).verdict;
+    let verdict =
+        |info: Option<&RunInfo>| check_script(&left, info, Strictness::Strict, Writer::Gone).verdict;
     let leaves = json!({"leave_db_running": true});
     assert_eq!(
         verdict(Some(&self::info(leaves.clone(), Some(1.5)))),

@@ -37,7 +37,8 @@ fn only_the_end_of_an_unshrunk_counterexample_is_shown() {
         shrink: ShrinkBudget::Nothing,
         ..Options::default()
     };
-    let (results, block, page) = render_with(&history_with_stale_last_read(400), Model::CasRegister, &options);
+    let (results, block, page) =
+        render_with(&history_with_stale_last_read(400), Model::CasRegister, &options);
     let violation = &results.violations[0];
     assert_eq!(violation.core.len(), 800);
     let labels = [0, 25, 26, 799].map(|place| violation.core[place].label.as_str());

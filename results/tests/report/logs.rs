@@ -8,15 +8,15 @@ use results::{Results, RunInfo, report_html};
 use serde_json::json;
 use std::path::Path;
 
-fn page(history: &History, folder: &Path) -> String {
-    page_of(None, history, folder)
+fn page(history: &History, directory: &Path) -> String {
+    page_of(None, history, directory)
 }
 
-fn page_of(info: Option<&RunInfo>, history: &History, folder: &Path) -> String {
+fn page_of(info: Option<&RunInfo>, history: &History, directory: &Path) -> String {
     let analysis = checker::check(history, Model::Decree).unwrap();
     let coverage = Coverage::new(history);
     let results = Results::new(info, history, &analysis, &coverage);
-    report_html(&results, history, Some(&analysis), &coverage, Some(folder)).unwrap()
+    report_html(&results, history, Some(&analysis), &coverage, Some(directory)).unwrap()
 }
 
 #[test]
@@ -32,15 +32,15 @@ fn log_excerpts_are_escaped_and_include_the_relevant_lines() {
     );
     script.op(5, "read", &null, &null, 5_000, 5_010);
     let history = script.history();
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir_all(folder.path().join("nodes/n1")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(directory.path().join("nodes/n1")).unwrap();
     let mut log = b"1.005 accepted decree=147 value=17\n2.0 [harness] ended: signal 9 (SIGKILL)\n".to_vec();
     log.extend(b"2.5 [harness] started, pid 9\n2.6 recovered 0 records\n2.7 b\n2.8 c\n3.5 of no interest\n");
     log.extend(b"5.005 \x1b[31m</span><script>alert(1)</script>\xff\0 decree=147 ");
     log.extend(vec![b'x'; 1_000_000]);
     log.push(b'\n');
-    std::fs::write(folder.path().join("nodes/n1/stderr.log"), log).unwrap();
-    let page = page(&history, folder.path());
+    std::fs::write(directory.path().join("nodes/n1/stderr.log"), log).unwrap();
+    let page = page(&history, directory.path());
     for words in [
         "killed in between",
         "ended: signal 9 (SIGKILL)",
@@ -71,10 +71,10 @@ fn page_with_primary_lines(notes: &[(u64, &str)], log: &str) -> String {
         script.line(*at_ms, note);
     }
     script.op(5, "read", &null, &null, 5_000, 5_010);
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir_all(folder.path().join("nodes/n1")).unwrap();
-    std::fs::write(folder.path().join("nodes/n1/stderr.log"), log).unwrap();
-    page(&script.history(), folder.path())
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(directory.path().join("nodes/n1")).unwrap();
+    std::fs::write(directory.path().join("nodes/n1/stderr.log"), log).unwrap();
+    page(&script.history(), directory.path())
 }
 
 #[test]
@@ -109,12 +109,12 @@ fn a_coloured_line_about_the_primary_is_shown_as_often_as_a_plain_one() {
 #[test]
 fn redaction_applies_to_the_report_but_not_to_the_log_file() {
     let history = Script::decided_twice().history();
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir_all(folder.path().join("nodes/n1")).unwrap();
-    let log = folder.path().join("nodes/n1/stderr.log");
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(directory.path().join("nodes/n1")).unwrap();
+    let log = directory.path().join("nodes/n1/stderr.log");
     std::fs::write(&log, "1.002 accepted decree=147 for alice with token=s3cret\n").unwrap();
     let mut info = crate::ci::info();
-    assert!(page_of(Some(&info), &history, folder.path()).contains("s3cret"));
+    assert!(page_of(Some(&info), &history, directory.path()).contains("s3cret"));
     info.options
         .insert("redact".to_owned(), json!("token=\\S+|alice"));
     // The command line has `--redact` too, and a second `--redact` that belongs to the nodes.
@@ -128,7 +128,7 @@ fn redaction_applies_to_the_report_but_not_to_the_log_file() {
         "x",
     ];
     info.argv.extend(typed.map(str::to_owned));
-    let black = page_of(Some(&info), &history, folder.path());
+    let black = page_of(Some(&info), &history, directory.path());
     assert!(!black.contains("s3cret") && black.contains(" for ███ with ███"));
     assert!(!black.contains("alice") && black.contains(" --seed 7 -- --redact x"));
     assert!(std::fs::read_to_string(&log).unwrap().contains("s3cret"));
@@ -137,11 +137,11 @@ fn redaction_applies_to_the_report_but_not_to_the_log_file() {
 #[test]
 fn results_json_has_the_line_ranges_of_the_log_excerpts() {
     let history = Script::decided_twice().history();
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |node: &str, log: &str| {
-        let folder = folder.path().join("nodes").join(node);
-        std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join("stderr.log"), log).unwrap();
+        let directory = directory.path().join("nodes").join(node);
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join("stderr.log"), log).unwrap();
     };
     write(
         "n1",
@@ -154,7 +154,7 @@ fn results_json_has_the_line_ranges_of_the_log_excerpts() {
     let coverage = Coverage::new(&history);
     let mut results = Results::new(None, &history, &analysis, &coverage);
     assert_eq!(results.violations[0].logs, []);
-    results.add_log_excerpts(&history, &analysis, &coverage, folder.path());
+    results.add_log_excerpts(&history, &analysis, &coverage, directory.path());
     let logs = &results.violations[0].logs;
     let excerpts: Vec<(&str, &str, usize, usize)> = logs
         .iter()
@@ -176,11 +176,11 @@ fn every_node_that_names_the_object_is_shown_and_the_silent_ones_are_named() {
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_010);
     script.op(1, "propose", &json!(42), &json!(42), 1_020, 1_030);
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |node: &str, log: &str| {
-        let folder = folder.path().join("nodes").join(node);
-        std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join("stderr.log"), log).unwrap();
+        let directory = directory.path().join("nodes").join(node);
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join("stderr.log"), log).unwrap();
     };
     write("n1", "1.001 prepare decree=147\n");
     write("n2", "1.021 prepare decree=147\n");
@@ -193,7 +193,7 @@ fn every_node_that_names_the_object_is_shown_and_the_silent_ones_are_named() {
     let last = "1.0410 accepted decree=147 value=42\n".to_owned();
     write("n4", &busy.chain([last]).collect::<String>());
     write("n5", "1.007 accepted decree=148 value=17\n");
-    let page = page(&script.history(), folder.path());
+    let page = page(&script.history(), directory.path());
     let head = |node: &str, why: &str| {
         page.contains(&format!("<div class=\"head\"><h3>{node}</h3><span>{why}</span>"))
     };
@@ -217,15 +217,15 @@ fn a_busy_log_keeps_the_restart_and_the_lines_near_operations() {
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_010);
     script.kill(1, "n1", 2_000, 3_000);
     script.op(5, "read", &null, &null, 5_000, 5_010);
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::create_dir_all(folder.path().join("nodes/n1")).unwrap();
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::create_dir_all(directory.path().join("nodes/n1")).unwrap();
     let busy = (1_100..1_900).step_by(2);
     let mut log: Vec<String> = busy.map(|ms| format!("1.{ms} promised decree=147\n")).collect();
     log.push("2.000 [harness] ended: signal 9 (SIGKILL)\n".to_owned());
     log.push("2.900 [harness] started, pid 9\n2.950 recovered 0 records\n".to_owned());
     log.push("5.005 nothing accepted decree=147\n".to_owned());
-    std::fs::write(folder.path().join("nodes/n1/stderr.log"), log.concat()).unwrap();
-    let page = page(&script.history(), folder.path());
+    std::fs::write(directory.path().join("nodes/n1/stderr.log"), log.concat()).unwrap();
+    let page = page(&script.history(), directory.path());
     let text = page.replace(r#"<span class="found key">147</span>"#, "147");
     for words in [
         "ended: signal 9",
@@ -247,18 +247,18 @@ fn a_companion_log_shows_all_its_lines_in_the_window() {
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_010);
     script.op(1, "propose", &json!(42), &json!(42), 3_000, 3_010);
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let write = |node: &str, log: &str, text: &str| {
-        let folder = folder.path().join("nodes").join(node);
-        std::fs::create_dir_all(&folder).unwrap();
-        std::fs::write(folder.join(log), text).unwrap();
+        let directory = directory.path().join("nodes").join(node);
+        std::fs::create_dir_all(&directory).unwrap();
+        std::fs::write(directory.join(log), text).unwrap();
     };
     write("n1", "stderr.log", "1.001 prepare decree=147\n");
     let failover = "0.2 long before\n2.0 +sdown <master>\n2.1 +switch-master\n9.0 long after\n";
     write("n1", "sentinel.stdout.log", failover);
     write("n2", "sentinel.stderr.log", "0.1 [harness] started, pid 9\n");
     let history = script.history();
-    let page = page(&history, folder.path());
+    let page = page(&history, directory.path());
     assert!(
         page.contains("<h3>n1 · sentinel</h3><span>2 lines</span>"),
         "{page}"

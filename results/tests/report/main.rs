@@ -3,23 +3,23 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
-mod standalone_svg;
-mod evidence_links;
 mod browser;
 mod ci;
 mod crashes;
-mod interrupted;
 mod drawing;
 mod evidence;
+mod evidence_links;
 mod exports;
 mod findings;
 mod golden;
 mod hostile;
+mod interrupted;
 mod large;
 mod logs;
 mod messages;
 mod script;
 mod sentences;
 mod several;
+mod standalone_svg;
 mod transactions;
 mod undecided;

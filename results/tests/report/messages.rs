@@ -57,7 +57,10 @@ fn segment(at_ms: u64, from: ([u8; 4], u16), to: ([u8; 4], u16), payload: &[u8],
         .unwrap();
     let is_dropped = comment.contains("dropped");
     let here = if is_dropped { from.0 } else { to.0 };
-    let interface = ENDPOINTS.iter().position(|(_, address)| *address == here).unwrap() as u32;
+    let interface = ENDPOINTS
+        .iter()
+        .position(|(_, address)| *address == here)
+        .unwrap() as u32;
     let time = ZERO_NS + at_ms * 1_000_000;
     let length = bytes.len() as u32;
     let mut body = interface.to_le_bytes().to_vec();
@@ -75,13 +78,13 @@ fn segment(at_ms: u64, from: ([u8; 4], u16), to: ([u8; 4], u16), payload: &[u8],
 
 /// The report of a decree that was decided twice, from a run directory with this capture.
 fn page(capture: &[u8], about: &str) -> String {
-    let folder = tempfile::tempdir().unwrap();
-    std::fs::write(folder.path().join("capture.pcapng"), capture).unwrap();
-    std::fs::write(folder.path().join("capture.json"), about).unwrap();
-    drawn(folder.path())
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("capture.pcapng"), capture).unwrap();
+    std::fs::write(directory.path().join("capture.json"), about).unwrap();
+    drawn(directory.path())
 }
 
-fn drawn(folder: &Path) -> String {
+fn drawn(directory: &Path) -> String {
     let mut script = Script::new(&["packet"]);
     script.phase(0, "run");
     script.op(0, "propose", &json!(17), &json!(17), 1_000, 1_010);
@@ -90,7 +93,7 @@ fn drawn(folder: &Path) -> String {
     let analysis = checker::check(&history, Model::Decree).unwrap();
     let coverage = Coverage::new(&history);
     let results = Results::new(None, &history, &analysis, &coverage);
-    report_html(&results, &history, Some(&analysis), &coverage, Some(folder)).unwrap()
+    report_html(&results, &history, Some(&analysis), &coverage, Some(directory)).unwrap()
 }
 
 fn about() -> String {
@@ -198,7 +201,10 @@ fn large_torn_missing_and_invalid_captures_are_handled() {
         page(&whole[..whole.len() - 30], &about()).contains(section),
         "a torn end"
     );
-    assert!(!page(&whole, "{}").contains(section), "capture.json has no start time");
+    assert!(
+        !page(&whole, "{}").contains(section),
+        "capture.json has no start time"
+    );
     assert!(!page(b"\x0a\x0d\x0d\x0anonsense", &about()).contains(section));
     assert!(!page(&[0; 5000], &about()).contains(section));
     assert!(!page(&beginning(), &about()).contains(section), "no messages");

@@ -84,7 +84,9 @@ fn has_quorum(nodes: &[String], setup: &Setup, active_faults: &[&Fault], primary
 
 /// Members of the largest quorum.
 pub fn members<'a>(nodes: &'a [String], setup: &Setup, active_faults: &[&Fault]) -> Option<Vec<&'a String>> {
-    quorums(nodes, setup, active_faults).into_iter().max_by_key(Vec::len)
+    quorums(nodes, setup, active_faults)
+        .into_iter()
+        .max_by_key(Vec::len)
 }
 
 /// All quorums: for each running node, the running nodes that it reaches, if they are enough.
@@ -196,7 +198,8 @@ mod tests {
 
     #[test]
     fn a_quorum_is_a_running_node_that_reaches_a_majority_both_ways() {
-        let has_quorum = |active_faults: &[&Fault]| has_quorum(&nodes(), &Setup::default(), active_faults, None);
+        let has_quorum =
+            |active_faults: &[&Fault]| has_quorum(&nodes(), &Setup::default(), active_faults, None);
         assert!(has_quorum(&[]));
         assert!(has_quorum(&[&kill(&["n1", "n2"])]));
         assert!(!has_quorum(&[&kill(&["n1", "n2"]), &kill(&["n5"])]));
@@ -212,7 +215,8 @@ mod tests {
     #[test]
     fn a_quorum_needs_the_fixed_primary() {
         let nodes = nodes();
-        let has_quorum = |active_faults: &[&Fault]| has_quorum(&nodes, &Setup::default(), active_faults, nodes.first());
+        let has_quorum =
+            |active_faults: &[&Fault]| has_quorum(&nodes, &Setup::default(), active_faults, nodes.first());
         assert!(has_quorum(&[&kill(&["n2", "n3"])]));
         assert!(!has_quorum(&[&kill(&["n1"])]));
         assert!(!has_quorum(&[&one_way(&["n1", "n2"], &["n3", "n4", "n5"])]));

@@ -12,8 +12,8 @@ fn lines(events: &[(u32, &str, &str, &str, u64)]) -> String {
 }
 
 fn import(text: &str, import: &Import) -> Result<Imported, String> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history");
     std::fs::write(&path, text).unwrap();
     import.read(&path).map_err(|error| error.to_string())
 }

@@ -74,8 +74,8 @@ mod tests {
     use super::*;
 
     fn decode(text: &str) -> Result<Decoded, ReadError> {
-        let folder = tempfile::tempdir().unwrap();
-        let path = folder.path().join("history.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let path = directory.path().join("history.jsonl");
         std::fs::write(&path, text).unwrap();
         decode_file(&path)
     }

@@ -20,7 +20,7 @@ pub enum Format {
 const UNSUPPORTED: [(&[u8], &str); 5] = [
     (
         b"JEPSEN",
-        "this is Jepsen's binary test.jepsen; pass history.edn or history.txt from the same folder",
+        "this is Jepsen's binary test.jepsen; pass history.edn or history.txt from the same directory",
     ),
     (b"\x1f\x8b", "the file is compressed; run gunzip first"),
     (b"\x28\xb5\x2f\xfd", "the file is compressed; run unzstd first"),

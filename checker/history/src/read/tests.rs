@@ -169,8 +169,8 @@ fn reading_in_chunks_gives_the_same_history() {
         &format!("\"{}\"", "x".repeat(3 * super::chunks::CHUNK_BYTES)),
     );
     text += "\n{\"index\":";
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     std::fs::write(&path, &text).unwrap();
     let (from_file, from_memory) = (read_file(&path).unwrap(), read_bytes(text.as_bytes()).unwrap());
     assert_eq!(from_file.operations, from_memory.operations);
@@ -480,8 +480,8 @@ fn long_file() -> String {
 }
 
 fn read_as_file(text: &str) -> Result<crate::History, ReadError> {
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     std::fs::write(&path, text).unwrap();
     read_file(&path)
 }
@@ -489,8 +489,8 @@ fn read_as_file(text: &str) -> Result<crate::History, ReadError> {
 #[test]
 fn reading_in_sections_gives_the_same_history() {
     let text = long_file() + "{\"index\":120000,\"ti";
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("history.jsonl");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("history.jsonl");
     std::fs::write(&path, &text).unwrap();
     let whole = read_bytes(text.as_bytes()).unwrap();
     for count in [2, 3, 8] {

@@ -77,7 +77,10 @@ impl Unit {
     /// The range of plausible Unix times in this unit.
     fn since_1970(self) -> (u64, u64) {
         let per_second = 1_000_000_000 / self.nanoseconds();
-        (UNIX_TIME_RANGE.0 * per_second, (UNIX_TIME_RANGE.1 + 1) * per_second - 1)
+        (
+            UNIX_TIME_RANGE.0 * per_second,
+            (UNIX_TIME_RANGE.1 + 1) * per_second - 1,
+        )
     }
 
     /// The unit that makes a number a plausible Unix time.

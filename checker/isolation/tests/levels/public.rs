@@ -14,7 +14,7 @@ const DIFFERENCES: [(&str, &str); 1] = [(
     "strong-read-uncommitted",
 )];
 
-fn folder() -> PathBuf {
+fn directory() -> PathBuf {
     let given = std::env::var_os("TRANSACTION_HISTORIES");
     given.map_or_else(
         || concat!(env!("CARGO_MANIFEST_DIR"), "/tests/histories").into(),
@@ -24,8 +24,8 @@ fn folder() -> PathBuf {
 
 #[test]
 fn public_histories_get_their_known_verdicts() {
-    let folder = folder();
-    let table = std::fs::read_to_string(folder.join("verdicts.tsv")).unwrap();
+    let directory = directory();
+    let table = std::fs::read_to_string(directory.join("verdicts.tsv")).unwrap();
     let mut lines = table.lines().filter(|line| !line.is_empty());
     let columns: Vec<&str> = lines.next().unwrap().split('\t').collect();
     let mut checked = 0;
@@ -42,7 +42,7 @@ fn public_histories_get_their_known_verdicts() {
             _ => DataType::Registers,
         };
         let history =
-            history::read_file(&folder.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
+            history::read_file(&directory.join(file)).unwrap_or_else(|error| panic!("{file}: {error}"));
         let levels = row["level asked for"]
             .split(',')
             .map(|name| Level::from_name(name).unwrap());

@@ -57,12 +57,12 @@ fn recorded() -> Row {
             "/../../history/tests/histories"
         ))
     };
-    let folder = std::env::var_os("HARNESS_HISTORIES").map_or_else(default, PathBuf::from);
-    let table = std::fs::read_to_string(folder.join("verdicts.tsv")).unwrap();
+    let directory = std::env::var_os("HARNESS_HISTORIES").map_or_else(default, PathBuf::from);
+    let table = std::fs::read_to_string(directory.join("verdicts.tsv")).unwrap();
     let read = |line: &str| {
         let mut fields = line.split('\t');
         let file = fields.next()?;
-        (fields.next()? == "cas-register").then(|| history::read_file(&folder.join(file)).unwrap())
+        (fields.next()? == "cas-register").then(|| history::read_file(&directory.join(file)).unwrap())
     };
     let histories: Vec<History> = table.lines().filter_map(read).collect();
     Row {

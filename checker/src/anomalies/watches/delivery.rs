@@ -109,7 +109,10 @@ fn delivery_deadline(history: &History) -> Option<DeliveryDeadline> {
         end_ns.saturating_sub(fault.installed_ns.unwrap_or(end_ns))
     });
     let within_ns = DELIVERED_WITHIN_NS + lengths.max().unwrap_or(0);
-    Some(DeliveryDeadline { faults_end_ns, within_ns })
+    Some(DeliveryDeadline {
+        faults_end_ns,
+        within_ns,
+    })
 }
 
 #[derive(Clone, Copy)]
@@ -204,8 +207,8 @@ impl Pass<'_> {
             return self.add(BEFORE_START, Some(EventPromise::Resumable), event);
         }
         let key = (event.revision, event.key);
-        let goes_back =
-            event.revision < self.last || event.revision == self.last && self.last_revision_keys.contains(&event.key);
+        let goes_back = event.revision < self.last
+            || event.revision == self.last && self.last_revision_keys.contains(&event.key);
         if goes_back || self.seen.is_some() {
             let watch_events = &self.history.watch_events;
             let seen = self.seen.get_or_insert_with(|| {

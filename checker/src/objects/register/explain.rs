@@ -99,7 +99,13 @@ impl Case<'_> {
         }
         let completed = self.operation(reader).complete;
         if writes().any(|write| write.invoke < completed) {
-            let failed = format!("{found}, but the write of {shown} failed");
+            let is_cas = |write: &history::Operation| self.register.history.function_name(write) == "cas";
+            let update = if writes().all(is_cas) {
+                "compare-and-set to"
+            } else {
+                "write of"
+            };
+            let failed = format!("{found}, but the {update} {shown} failed");
             let (code, sentence) = match self.value_after(reader, read) {
                 Some(older) if self.is_rolled_back(reader, read, older) => (
                     "register.dirty-read",

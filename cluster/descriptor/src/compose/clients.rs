@@ -47,7 +47,9 @@ impl Guess {
                 value(&["MYSQL_ROOT_PASSWORD", "MARIADB_ROOT_PASSWORD"]),
                 value(&["MYSQL_DATABASE", "MARIADB_DATABASE"]).unwrap_or_else(|| "mysql".to_owned()),
             ),
-            _ if node.name_matches("cockroach") => ("postgres", "root".to_owned(), None, "defaultdb".to_owned()),
+            _ if node.name_matches("cockroach") => {
+                ("postgres", "root".to_owned(), None, "defaultdb".to_owned())
+            }
             _ => {
                 let user = value(&[
                     "POSTGRES_USER",

@@ -18,7 +18,7 @@ const VALUES_BYTES_MAX: usize = 1 << 20;
 pub struct Variables {
     values: BTreeMap<String, String>,
     /// The value of `PWD`. Compose files that use it assume that Compose runs in their directory.
-    folder: Option<String>,
+    directory: Option<String>,
 }
 
 /// A variable's name and value.
@@ -27,20 +27,20 @@ type Entry = (String, String);
 impl Variables {
     /// Reads the file `.env` in this directory, if it exists. Some projects have a directory named `.env`,
     /// which is ignored.
-    pub fn from_directory(folder: &Path) -> Result<Variables> {
-        let path = folder.join(".env");
+    pub fn from_directory(directory: &Path) -> Result<Variables> {
+        let path = directory.join(".env");
         let mut variables = Variables::default();
         if path.is_file() {
             variables.values = variables.read_file(&path)?;
         }
-        let folder = std::path::absolute(folder.join("."))?;
-        variables.folder = Some(folder.display().to_string());
+        let directory = std::path::absolute(directory.join("."))?;
+        variables.directory = Some(directory.display().to_string());
         Ok(variables)
     }
 
     pub fn get(&self, name: &str) -> Option<String> {
-        let folder = self.folder.clone().filter(|_| name == "PWD");
-        let value = folder.or_else(|| std::env::var(name).ok());
+        let directory = self.directory.clone().filter(|_| name == "PWD");
+        let value = directory.or_else(|| std::env::var(name).ok());
         value.or_else(|| self.values.get(name).cloned())
     }
 
@@ -145,9 +145,9 @@ mod tests {
     use super::*;
 
     fn read(text: &str) -> Result<Variables> {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join(".env"), text).unwrap();
-        Variables::from_directory(folder.path())
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join(".env"), text).unwrap();
+        Variables::from_directory(directory.path())
     }
 
     #[test]
@@ -179,8 +179,13 @@ mod tests {
         let text = format!("A0=ha\n{}", (1..60).map(doubled).collect::<String>());
         let error = read(&text).unwrap_err();
         assert!(format!("{error:#}").contains("more than 1 MiB"), "{error:#}");
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::create_dir(folder.path().join(".env")).unwrap();
-        assert!(Variables::from_directory(folder.path()).unwrap().values.is_empty());
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir(directory.path().join(".env")).unwrap();
+        assert!(
+            Variables::from_directory(directory.path())
+                .unwrap()
+                .values
+                .is_empty()
+        );
     }
 }

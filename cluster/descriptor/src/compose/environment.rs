@@ -44,7 +44,7 @@ impl Reader<'_> {
             let path = file.text().or_else(|| file.get_text("path"));
             let path = path.ok_or_else(|| at(file.line, "env_file needs a path"))?;
             let is_optional = file.get_text("required") == Some("false");
-            let path = self.folder.join(path);
+            let path = self.directory.join(path);
             if !is_optional || path.exists() {
                 let found = self.variables.read_file(&path);
                 env.extend(found.with_context(|| format!("line {}: env_file", file.line))?);

@@ -15,13 +15,13 @@ pub struct Image {
 }
 
 impl Image {
-    /// Reads `build`. `folder` is the directory of the Compose file.
-    pub fn read_build(&mut self, build: &Yaml, folder: &Path) -> Result<()> {
+    /// Reads `build`. `directory` is the directory of the Compose file.
+    pub fn read_build(&mut self, build: &Yaml, directory: &Path) -> Result<()> {
         let context = build.text().or_else(|| build.get_text("context")).unwrap_or(".");
         let is_remote = context.contains("://") || context.starts_with("git@");
         let context = match is_remote {
             true => PathBuf::from(context),
-            false => folder.join(context).components().collect(),
+            false => directory.join(context).components().collect(),
         };
         let mut words = Vec::new();
         let mut add = |option: &str, value: String| words.extend([option.to_owned(), value]);

@@ -5,7 +5,7 @@ use super::file::{Yaml, at};
 use super::quote::template;
 use super::service::{Mount, Reader, Service};
 use crate::text_file::read_text;
-use crate::{FILES_MAX, check_folder, check_not_reserved};
+use crate::{FILES_MAX, check_directory, check_not_reserved};
 use anyhow::{Result, anyhow, bail};
 use std::path::{Path, PathBuf};
 
@@ -58,7 +58,7 @@ impl Reader<'_> {
             service.remark(line, format!("the mount of {target} is left out"));
             return Ok(());
         }
-        check_folder(target)?;
+        check_directory(target)?;
         check_not_reserved(target).map_err(|reason| anyhow!("{reason}; remove the mount"))?;
         let mut shared_as = source.map(str::to_owned);
         if let Some(source) =
@@ -119,7 +119,7 @@ impl Reader<'_> {
     fn path(&self, source: &str) -> PathBuf {
         let path = match source.strip_prefix("~/") {
             Some(below) => std::env::home_dir().unwrap_or_default().join(below),
-            None => self.folder.join(source),
+            None => self.directory.join(source),
         };
         path.components().collect()
     }

@@ -12,7 +12,7 @@ use super::image::Image;
 use super::ports::{self, Published};
 use super::program::Program;
 use super::unsupported;
-use crate::{StopSignal, check_folder};
+use crate::{StopSignal, check_directory};
 use anyhow::Result;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -77,7 +77,7 @@ pub struct Service {
 /// The context that services refer to: the Compose file, its directory and its variables.
 pub struct Reader<'a> {
     pub file: &'a Yaml,
-    pub folder: &'a Path,
+    pub directory: &'a Path,
     pub variables: &'a Variables,
 }
 
@@ -150,7 +150,10 @@ impl Reader<'_> {
             .chain(health.map(String::as_str))
             .any(|text| text.contains('\0'))
         {
-            errors.push(at(name.line, "commands, variables and files cannot contain a zero byte; remove it"));
+            errors.push(at(
+                name.line,
+                "commands, variables and files cannot contain a zero byte; remove it",
+            ));
         }
         service.program = Program::of(&service);
         service.error = errors.first().map(|error| format!("{error:#}"));
@@ -161,7 +164,7 @@ impl Reader<'_> {
         let (line, text) = (key.line, value.text().unwrap_or_default());
         match key.text.as_str() {
             "image" => service.image.name = text.to_owned(),
-            "build" => service.image.read_build(value, self.folder)?,
+            "build" => service.image.read_build(value, self.directory)?,
             "profiles" => service.has_profile = !value.elements().is_empty(),
             "entrypoint" => service.entrypoint = words(value)?,
             "command" => service.command = words(value)?,
@@ -250,7 +253,7 @@ fn directory(path: &str, line: usize) -> Result<String> {
             line,
             "working_dir cannot contain a brace; rename the directory",
         )),
-        path => check_folder(path)
+        path => check_directory(path)
             .map(|()| path.to_owned())
             .map_err(|reason| at(line, reason)),
     }

@@ -171,8 +171,8 @@ impl RawNode {
         if working_dir.as_ref().is_some_and(|dir| dir.contains('{')) {
             return Err(invalid!("`working_dir` in an image has no variables"));
         }
-        for folder in self.volumes.iter().chain(&working_dir) {
-            image::check_folder(folder)?;
+        for directory in self.volumes.iter().chain(&working_dir) {
+            image::check_directory(directory)?;
         }
         for name in self.aliases.keys() {
             image::check_host_name(name)?;
@@ -184,9 +184,9 @@ impl RawNode {
             ));
         }
         match &self.user {
-            Some(user) if user.is_empty() || user.contains('\0') => {
-                Err(invalid!("`user` is not a valid user name; an example is postgres"))
-            }
+            Some(user) if user.is_empty() || user.contains('\0') => Err(invalid!(
+                "`user` is not a valid user name; an example is postgres"
+            )),
             _ => Ok(()),
         }
     }

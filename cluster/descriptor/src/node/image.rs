@@ -17,11 +17,11 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// The mount point of the descriptor's directory, `{dir}`, inside an image.
-const DESCRIPTOR_FOLDER: &str = "/harness";
+const DESCRIPTOR_DIRECTORY: &str = "/harness";
 /// The default `PATH`, for images that do not set one.
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Directories that a descriptor's volumes and files cannot replace.
-const RESERVED: [&str; 5] = ["/proc", "/sys", "/dev", DESCRIPTOR_FOLDER, "/harness-clock"];
+const RESERVED: [&str; 5] = ["/proc", "/sys", "/dev", DESCRIPTOR_DIRECTORY, "/harness-clock"];
 /// `{data}` in an image without a volume.
 const DATA: &str = "/data";
 
@@ -80,7 +80,7 @@ pub struct HealthCheck {
 
 /// A host directory that is mounted into a node's image.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct SharedFolder {
+pub struct SharedDirectory {
     /// The path on the host.
     pub machine: PathBuf,
     /// The path in the image.
@@ -89,10 +89,10 @@ pub struct SharedFolder {
     pub read_only: bool,
 }
 
-impl SharedFolder {
+impl SharedDirectory {
     /// A read-only mount.
-    pub fn read_only(machine: impl Into<PathBuf>, image: &str) -> SharedFolder {
-        SharedFolder {
+    pub fn read_only(machine: impl Into<PathBuf>, image: &str) -> SharedDirectory {
+        SharedDirectory {
             machine: machine.into(),
             image: image.into(),
             read_only: true,
@@ -105,14 +105,14 @@ impl Image {
     pub fn variables<'a>(&'a self, variables: &NodeVariables<'a>) -> NodeVariables<'a> {
         NodeVariables {
             data: self.volumes.first().map_or(DATA, String::as_str),
-            dir: DESCRIPTOR_FOLDER,
+            dir: DESCRIPTOR_DIRECTORY,
             ..*variables
         }
     }
 
     /// The mounts for a node's volumes, given the node's data directory on the host.
-    pub fn volumes(&self, data: &Path) -> Vec<SharedFolder> {
-        let shared = |machine: PathBuf, image: &str| SharedFolder {
+    pub fn volumes(&self, data: &Path) -> Vec<SharedDirectory> {
+        let shared = |machine: PathBuf, image: &str| SharedDirectory {
             machine,
             image: image.into(),
             read_only: false,
@@ -128,16 +128,16 @@ impl Image {
     }
 
     /// A read-only mount of the descriptor's directory.
-    pub fn descriptor_folder(dir: &str) -> SharedFolder {
-        SharedFolder::read_only(dir, DESCRIPTOR_FOLDER)
+    pub fn descriptor_directory(dir: &str) -> SharedDirectory {
+        SharedDirectory::read_only(dir, DESCRIPTOR_DIRECTORY)
     }
 
     /// Finds the volume that contains `file`. Returns the volume's directory on the host and the file's path
     /// relative to it, or `None` if the file is not in a volume.
     pub fn in_volume(&self, file: &Path, data: &Path) -> Option<(PathBuf, PathBuf)> {
-        self.volumes(data).into_iter().find_map(|folder| {
-            let below = file.strip_prefix(&folder.image).ok()?;
-            Some((folder.machine, below.to_owned()))
+        self.volumes(data).into_iter().find_map(|directory| {
+            let below = file.strip_prefix(&directory.image).ok()?;
+            Some((directory.machine, below.to_owned()))
         })
     }
 
@@ -185,12 +185,12 @@ pub fn check_not_reserved(path: &str) -> Result<(), Invalid> {
 ///
 /// # Errors
 /// If the path is not absolute and normalized.
-pub fn check_folder(path: &str) -> Result<(), Invalid> {
+pub fn check_directory(path: &str) -> Result<(), Invalid> {
     let is_plain = |part: &str| !part.is_empty() && part != "." && part != "..";
     match path.strip_prefix('/') {
         Some(below) if below.split('/').all(is_plain) && !path.contains('\0') => Ok(()),
         _ => Err(invalid!(
-            "invalid folder {path:?}; write its absolute path in the image, such as /var/lib/mydb"
+            "invalid directory {path:?}; write its absolute path in the image, such as /var/lib/mydb"
         )),
     }
 }

@@ -236,9 +236,8 @@ impl PrimaryRecipe {
     /// If the probe uses SQL and there is no database.
     pub(crate) fn set_database(&mut self, found: Option<&Database>) -> Result<(), Invalid> {
         if let ProbeTemplate::Sql { database, .. } = &mut self.template {
-            let found = found.ok_or_else(|| {
-                invalid!("primary.sql needs [node.database], with the `url` to connect to")
-            })?;
+            let found = found
+                .ok_or_else(|| invalid!("primary.sql needs [node.database], with the `url` to connect to"))?;
             *database = Some(found.clone());
         }
         Ok(())

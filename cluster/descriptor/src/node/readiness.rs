@@ -314,9 +314,8 @@ impl Readiness {
     /// If the probe uses SQL and there is no database.
     pub(crate) fn set_database(&mut self, found: Option<&Database>) -> Result<(), Invalid> {
         if let ProbeTemplate::Sql { database, .. } = &mut self.template {
-            let found = found.ok_or_else(|| {
-                invalid!("ready.sql needs [node.database], with the `url` to connect to")
-            })?;
+            let found = found
+                .ok_or_else(|| invalid!("ready.sql needs [node.database], with the `url` to connect to"))?;
             *database = Some(found.clone());
         }
         Ok(())

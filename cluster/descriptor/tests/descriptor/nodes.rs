@@ -61,7 +61,7 @@ fn a_descriptor_may_name_its_nodes() {
     );
 }
 
-fn image(folder: &str, volume: &str) -> Image {
+fn image(directory: &str, volume: &str) -> Image {
     Image {
         name: "x".to_owned(),
         pinned: "x".to_owned(),
@@ -75,7 +75,7 @@ fn image(folder: &str, volume: &str) -> Image {
             group: 1,
             home: "/".to_owned(),
         },
-        working_dir: folder.into(),
+        working_dir: directory.into(),
         volumes: vec![volume.to_owned()],
         stop_signal: None,
         health: None,

@@ -121,7 +121,10 @@ fn transaction_steps_are_expanded_and_reads_are_filled_in() {
     );
     assert_eq!(answer(range(json!([{"value": 5}]))), (CompletionKind::Info, None));
     // If the argument is not a transaction, the outcome is unknown.
-    assert_eq!(outcome(&txn, &Value::Null, json!({})), (CompletionKind::Info, None));
+    assert_eq!(
+        outcome(&txn, &Value::Null, json!({})),
+        (CompletionKind::Info, None)
+    );
 }
 
 const QUEUE: &str = r#"name = "queue"

@@ -385,7 +385,8 @@ fn node_ports_must_be_valid_and_unique() {
     assert!(ports(System::parse(VALID, "kv.toml").unwrap()).is_empty());
     let with = |list: &str| {
         let text = VALID.replace("[node]\n", &format!("[node]\nports = {list}\n"));
-        System::parse(&text, "kv.toml").map_or_else(|error| error.to_string(), |it| format!("{:?}", ports(it)))
+        System::parse(&text, "kv.toml")
+            .map_or_else(|error| error.to_string(), |it| format!("{:?}", ports(it)))
     };
     assert_eq!(with("[80]"), "[80]");
     assert!(

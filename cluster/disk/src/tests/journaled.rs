@@ -5,7 +5,11 @@ use super::*;
 
 fn fixture() -> Fixture {
     let mut fixture = Fixture::new(UndoLimits::default());
-    fixture.volume = volume(fixture.dir.path(), UndoLimits::default(), DirectorySync::Journaled);
+    fixture.volume = volume(
+        fixture.dir.path(),
+        UndoLimits::default(),
+        DirectorySync::Journaled,
+    );
     fixture
 }
 
@@ -37,7 +41,11 @@ impl Fixture {
 #[test]
 fn a_sync_of_a_new_file_makes_every_directory_durable() {
     let mut fixture = Fixture::new(UndoLimits::default());
-    fixture.volume = volume(fixture.dir.path(), UndoLimits::default(), DirectorySync::Journaled);
+    fixture.volume = volume(
+        fixture.dir.path(),
+        UndoLimits::default(),
+        DirectorySync::Journaled,
+    );
     let dir = fixture
         .volume
         .create(ROOT, name("d"), Kind::Directory(0o755), owner())

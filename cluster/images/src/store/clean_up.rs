@@ -43,7 +43,7 @@ impl Store {
         let names = self.names()?;
         let mut images = Vec::new();
         for (id, record) in self.images()? {
-            let lock = self.image_folder(&id).with_extension("lock");
+            let lock = self.image_directory(&id).with_extension("lock");
             let size = |blob: &Digest| fs::metadata(self.blob_file(blob)).map_or(0, |file| file.len());
             let own = names.iter().map(|(_, name)| name).filter(|name| name.id == id);
             let (pinned, mut own): (Vec<_>, Vec<_>) = own.partition(|name| name.name == name.pinned);
@@ -66,13 +66,16 @@ impl Store {
     }
 
     fn delete(&self, id: &Digest) -> Result<(), Problem> {
-        if !self.folder.exists() {
+        if !self.directory.exists() {
             return Ok(());
         }
-        let folder = self.image_folder(id);
-        let (fetches, users) = (self.folder.join("fetches.lock"), folder.with_extension("lock"));
+        let directory = self.image_directory(id);
+        let (fetches, users) = (
+            self.directory.join("fetches.lock"),
+            directory.with_extension("lock"),
+        );
         let _fetches = lock::unused(&fetches)?;
-        if folder.exists() {
+        if directory.exists() {
             let _users = lock::unused(&users)?;
             for (file, name) in self.names()? {
                 if name.id == *id {
@@ -81,8 +84,8 @@ impl Store {
             }
             // Delete the record first, so that the image counts as missing even if the deletion is
             // interrupted.
-            delete(&folder.join("image.json"))?;
-            delete(&folder)?;
+            delete(&directory.join("image.json"))?;
+            delete(&directory)?;
             delete(&users)?;
         }
         self.sweep()
@@ -94,18 +97,18 @@ impl Store {
         let needed: HashSet<PathBuf> = images
             .iter()
             .flat_map(|(id, record)| {
-                let folder = self.image_folder(id);
+                let directory = self.image_directory(id);
                 let blobs = record.blobs.iter().map(|blob| self.blob_file(blob));
-                blobs.chain([folder.with_extension("lock"), folder])
+                blobs.chain([directory.with_extension("lock"), directory])
             })
             .collect();
-        for folder in ["blobs", "images", "unfinished"] {
-            for path in files(&self.folder.join(folder))? {
+        for directory in ["blobs", "images", "unfinished"] {
+            for path in files(&self.directory.join(directory))? {
                 if needed.contains(&path) {
                     continue;
                 }
                 // Another version of the harness may be using an image whose record this version cannot read.
-                let is_image = folder == "images" && path.is_dir();
+                let is_image = directory == "images" && path.is_dir();
                 let users = path.with_extension("lock");
                 let _users = match is_image {
                     true => match lock::try_exclusive(&users).map_err(Problem::at(&users))? {
@@ -122,10 +125,10 @@ impl Store {
 
     fn images(&self) -> Result<Vec<(Digest, ImageRecord)>, Problem> {
         let mut images = Vec::new();
-        for folder in files(&self.folder.join("images"))? {
-            let name = folder.file_name().unwrap_or_default().to_string_lossy();
+        for directory in files(&self.directory.join("images"))? {
+            let name = directory.file_name().unwrap_or_default().to_string_lossy();
             if let Ok(id) = Digest::try_from(format!("sha256:{name}"))
-                && let Some(record) = records::read(&folder.join("image.json"))?
+                && let Some(record) = records::read(&directory.join("image.json"))?
             {
                 images.push((id, record));
             }
@@ -134,12 +137,12 @@ impl Store {
     }
 
     fn blob_file(&self, blob: &Digest) -> PathBuf {
-        self.folder.join("blobs").join(blob.hex())
+        self.directory.join("blobs").join(blob.hex())
     }
 
     fn names(&self) -> Result<Vec<(PathBuf, NameRecord)>, Problem> {
         let mut names = Vec::new();
-        for file in files(&self.folder.join("names"))? {
+        for file in files(&self.directory.join("names"))? {
             names.extend(records::read(&file)?.map(|name| (file, name)));
         }
         Ok(names)
@@ -147,13 +150,13 @@ impl Store {
 }
 
 /// The paths in a directory. Empty if the directory does not exist.
-fn files(folder: &Path) -> Result<Vec<PathBuf>, Problem> {
-    let entries = match fs::read_dir(folder) {
+fn files(directory: &Path) -> Result<Vec<PathBuf>, Problem> {
+    let entries = match fs::read_dir(directory) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
-        entries => entries.map_err(Problem::at(folder))?,
+        entries => entries.map_err(Problem::at(directory))?,
     };
     let paths: io::Result<Vec<PathBuf>> = entries.map(|entry| Ok(entry?.path())).collect();
-    paths.map_err(Problem::at(folder))
+    paths.map_err(Problem::at(directory))
 }
 
 fn delete(path: &Path) -> Result<(), Problem> {

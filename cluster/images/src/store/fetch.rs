@@ -110,7 +110,7 @@ impl Store {
         if !wanted.accepts(&file.platform) {
             return Err(wanted.mismatch(&file.platform));
         }
-        let blobs = self.folder.join("blobs");
+        let blobs = self.directory.join("blobs");
         let layers: Vec<Digest> = remote.layers.iter().map(|layer| layer.digest.clone()).collect();
         let download = || registry::download(&client, &remote.layers, &blobs, self.options.limits);
         let installed = self.install(&remote.id, &file, layers.clone(), download, progress);
@@ -141,9 +141,9 @@ impl Store {
         layers: impl FnOnce() -> Result<Vec<PathBuf>, Problem>,
         progress: &dyn Progress,
     ) -> Result<(), Problem> {
-        let folder = self.image_folder(id);
+        let directory = self.image_directory(id);
         // Use a separate lock, because users of the image hold theirs for as long as their tests run.
-        let lock_file = self.folder.join("unfinished").join(id.hex());
+        let lock_file = self.directory.join("unfinished").join(id.hex());
         let waiting = || progress.begin(Step::Waiting, None);
         let _lock = lock::exclusive(&lock_file, waiting)?;
         if self.has(id)? {
@@ -175,20 +175,20 @@ impl Store {
             blobs,
         };
         records::write(&unfinished.join("image.json"), &record)?;
-        if folder.exists() {
+        if directory.exists() {
             // The directory was written by another version, or was partly deleted.
-            let users = folder.with_extension("lock");
+            let users = directory.with_extension("lock");
             let _users = lock::unused(&users)?;
-            fs::remove_dir_all(&folder).map_err(Problem::at(&folder))?;
+            fs::remove_dir_all(&directory).map_err(Problem::at(&directory))?;
         }
         // Sync before the rename, so that no partial image is visible after a power failure.
-        let synced = File::open(&unfinished).and_then(|folder| Ok(nix::unistd::syncfs(&folder)?));
+        let synced = File::open(&unfinished).and_then(|directory| Ok(nix::unistd::syncfs(&directory)?));
         synced.map_err(Problem::at(&unfinished))?;
-        fs::rename(&unfinished, &folder).map_err(Problem::at(&folder))
+        fs::rename(&unfinished, &directory).map_err(Problem::at(&directory))
     }
 
     fn has(&self, id: &Digest) -> Result<bool, Problem> {
-        let record: Option<ImageRecord> = records::read(&self.image_folder(id).join("image.json"))?;
+        let record: Option<ImageRecord> = records::read(&self.image_directory(id).join("image.json"))?;
         Ok(record.is_some())
     }
 
@@ -204,7 +204,7 @@ impl Store {
     }
 
     fn temporary(&self) -> Result<TempDir, Problem> {
-        let folder = self.folder.join("unfinished");
-        TempDir::new_in(&folder).map_err(Problem::at(&folder))
+        let directory = self.directory.join("unfinished");
+        TempDir::new_in(&directory).map_err(Problem::at(&directory))
     }
 }

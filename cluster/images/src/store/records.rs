@@ -72,9 +72,9 @@ pub fn read<T: DeserializeOwned>(path: &Path) -> Result<Option<T>, Problem> {
 
 /// Replaces a record atomically, so that no reader sees a partial record.
 pub fn write(path: &Path, record: &impl Serialize) -> Result<(), Problem> {
-    let folder = path.parent().unwrap_or(path);
+    let directory = path.parent().unwrap_or(path);
     let write = || {
-        let file = tempfile::NamedTempFile::new_in(folder)?;
+        let file = tempfile::NamedTempFile::new_in(directory)?;
         serde_json::to_writer(&file, record)?;
         file.persist(path)?;
         Ok(())

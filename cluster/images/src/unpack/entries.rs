@@ -36,12 +36,12 @@ pub fn each_entry<R: Read>(
 
 /// Copies the content of an entry to a file. Distinguishes damaged content from write errors, such as a full
 /// disk.
-pub fn copy(content: &mut impl Read, file: &mut File, folder: &Path) -> Result<(), Problem> {
+pub fn copy(content: &mut impl Read, file: &mut File, directory: &Path) -> Result<(), Problem> {
     let mut buffer = vec![0; 64 << 10];
     loop {
         match content.read(&mut buffer) {
             Ok(0) => return Ok(()),
-            Ok(read) => file.write_all(&buffer[..read]).map_err(Problem::at(folder))?,
+            Ok(read) => file.write_all(&buffer[..read]).map_err(Problem::at(directory))?,
             Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
             Err(error) => return Err(Problem::damaged(error)),
         }

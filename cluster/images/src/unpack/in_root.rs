@@ -10,7 +10,7 @@ use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open, openat2};
 use nix::sys::stat::Mode;
 
 /// Flags to open a directory for use with `openat` and similar calls.
-pub const FOLDER: OFlag = OFlag::O_RDONLY.union(OFlag::O_DIRECTORY).union(OFlag::O_CLOEXEC);
+pub const DIRECTORY: OFlag = OFlag::O_RDONLY.union(OFlag::O_DIRECTORY).union(OFlag::O_CLOEXEC);
 
 /// Opens `path` relative to the directory `root`. An empty path opens `root` itself.
 pub fn open_at(root: impl AsFd, path: &Path, flags: OFlag) -> nix::Result<OwnedFd> {
@@ -32,7 +32,7 @@ pub fn open_at(root: impl AsFd, path: &Path, flags: OFlag) -> nix::Result<OwnedF
 
 /// Opens a file of an unpacked image for reading, if it exists.
 pub fn open_file(root: &Path, path: &Path) -> io::Result<Option<File>> {
-    let root = open(root, FOLDER, Mode::empty())?;
+    let root = open(root, DIRECTORY, Mode::empty())?;
     match open_at(root, path, OFlag::O_RDONLY) {
         Ok(file) => Ok(Some(file.into())),
         Err(Errno::ENOENT | Errno::ENOTDIR) => Ok(None),

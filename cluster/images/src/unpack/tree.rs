@@ -17,7 +17,7 @@ use nix::fcntl::{AtFlags, OFlag, open, openat, readlinkat};
 use nix::sys::stat::{Mode, SFlag, fchmod, fstat, fstatat, mkdirat};
 use nix::unistd::{UnlinkatFlags, linkat, symlinkat, unlinkat};
 
-use super::in_root::{FOLDER, open_at};
+use super::in_root::{DIRECTORY, open_at};
 
 /// Maximum directory depth. Recursive deletion keeps one file descriptor open per level.
 const DEPTH_MAX: usize = 200;
@@ -28,14 +28,14 @@ const LINKS_MAX: usize = 40;
 pub struct Tree {
     root: OwnedFd,
     /// All directories, by inode.
-    folders: HashMap<u64, Folder>,
+    directories: HashMap<u64, Directory>,
     /// The inodes of the current layer's directories. A layer's whiteouts do not apply to its own entries.
-    layer_folders: HashSet<u64>,
+    layer_directories: HashSet<u64>,
     /// The current layer's other files, by parent inode and name, because an inode can have several names.
     layer_files: HashSet<(u64, OsString)>,
 }
 
-struct Folder {
+struct Directory {
     depth: usize,
     /// The user ID and group ID in the image.
     owner: (u32, u32),
@@ -49,46 +49,46 @@ enum Delete {
 }
 
 impl Tree {
-    pub fn new(folder: &Path) -> io::Result<Tree> {
-        let root = open(folder, FOLDER, Mode::empty())?;
+    pub fn new(directory: &Path) -> io::Result<Tree> {
+        let root = open(directory, DIRECTORY, Mode::empty())?;
         fchmod(&root, Mode::from_bits_truncate(0o755))?;
-        let top = Folder {
+        let top = Directory {
             depth: 0,
             owner: (0, 0),
         };
         Ok(Tree {
-            folders: HashMap::from([(inode(&root)?, top)]),
+            directories: HashMap::from([(inode(&root)?, top)]),
             root,
-            layer_folders: HashSet::new(),
+            layer_directories: HashSet::new(),
             layer_files: HashSet::new(),
         })
     }
 
     pub fn begin_layer(&mut self) {
-        self.layer_folders.clear();
+        self.layer_directories.clear();
         self.layer_files.clear();
     }
 
     /// Creates a directory, or updates an existing directory. Any other kind of file at the path is replaced.
-    pub fn folder(&mut self, path: &Path, mode: u32, owner: (u32, u32)) -> io::Result<()> {
-        let folder = if path.as_os_str().is_empty() {
+    pub fn directory(&mut self, path: &Path, mode: u32, owner: (u32, u32)) -> io::Result<()> {
+        let directory = if path.as_os_str().is_empty() {
             self.root.try_clone()?
         } else {
             let (parent, name) = self.parent(path)?;
-            match openat(&parent, name, FOLDER | OFlag::O_NOFOLLOW, Mode::empty()) {
-                Ok(folder) => folder,
+            match openat(&parent, name, DIRECTORY | OFlag::O_NOFOLLOW, Mode::empty()) {
+                Ok(directory) => directory,
                 Err(_) => {
                     self.delete(&parent, name, Delete::All)?;
-                    self.create_folder(&parent, name)?
+                    self.create_directory(&parent, name)?
                 }
             }
         };
         // The owner must be able to delete the content. Of the special bits, keep only the sticky bit.
-        fchmod(&folder, Mode::from_bits_truncate(mode & 0o1777 | 0o700))?;
-        let inode = inode(&folder)?;
-        self.layer_folders.insert(inode);
-        if let Some(folder) = self.folders.get_mut(&inode) {
-            folder.owner = owner;
+        fchmod(&directory, Mode::from_bits_truncate(mode & 0o1777 | 0o700))?;
+        let inode = inode(&directory)?;
+        self.layer_directories.insert(inode);
+        if let Some(directory) = self.directories.get_mut(&inode) {
+            directory.owner = owner;
         }
         Ok(())
     }
@@ -109,9 +109,9 @@ impl Tree {
     /// Creates a hard link to `target`.
     pub fn hard_link(&mut self, path: &Path, target: &Path) -> io::Result<()> {
         let target_name = target.file_name().ok_or(Errno::EISDIR)?;
-        let target_parent = open_at(&self.root, target.parent().unwrap_or(target), FOLDER)?;
+        let target_parent = open_at(&self.root, target.parent().unwrap_or(target), DIRECTORY)?;
         let existing = fstatat(&target_parent, target_name, AtFlags::AT_SYMLINK_NOFOLLOW)?;
-        if is_folder(existing.st_mode) {
+        if is_directory(existing.st_mode) {
             return Err(Errno::EISDIR.into());
         }
         let (parent, name) = self.parent(path)?;
@@ -136,7 +136,7 @@ impl Tree {
     /// Applies a whiteout: deletes the entries of earlier layers at a path.
     pub fn hide(&mut self, path: &Path) -> io::Result<()> {
         let name = path.file_name().ok_or(Errno::EINVAL)?;
-        match open_at(&self.root, path.parent().unwrap_or(path), FOLDER) {
+        match open_at(&self.root, path.parent().unwrap_or(path), DIRECTORY) {
             Ok(parent) => self.delete(&parent, name, Delete::Earlier),
             Err(Errno::ENOENT | Errno::ENOTDIR) => Ok(()),
             Err(error) => Err(error.into()),
@@ -144,9 +144,9 @@ impl Tree {
     }
 
     /// Applies an opaque whiteout: deletes the entries of earlier layers in a directory.
-    pub fn hide_content(&mut self, folder: &Path) -> io::Result<()> {
-        match open_at(&self.root, folder, FOLDER) {
-            Ok(folder) => self.delete_content(&folder, Delete::Earlier),
+    pub fn hide_content(&mut self, directory: &Path) -> io::Result<()> {
+        match open_at(&self.root, directory, DIRECTORY) {
+            Ok(directory) => self.delete_content(&directory, Delete::Earlier),
             Err(Errno::ENOENT | Errno::ENOTDIR) => Ok(()),
             Err(error) => Err(error.into()),
         }
@@ -154,11 +154,11 @@ impl Tree {
 
     /// The recorded owner of a directory. Creates the directory if it is missing.
     pub fn owner(&mut self, path: &Path) -> io::Result<(u32, u32)> {
-        let folder = self.existing(path)?;
+        let directory = self.existing(path)?;
         Ok(self
-            .folders
-            .get(&inode(&folder)?)
-            .map_or((0, 0), |folder| folder.owner))
+            .directories
+            .get(&inode(&directory)?)
+            .map_or((0, 0), |directory| directory.owner))
     }
 
     /// Removes any existing entry at `path`, and returns the parent directory and the name for the new file.
@@ -177,18 +177,18 @@ impl Tree {
     /// Opens a directory. Creates any missing directories on the path, including the targets of dangling
     /// links.
     fn existing(&mut self, path: &Path) -> io::Result<OwnedFd> {
-        match open_at(&self.root, path, FOLDER) {
+        match open_at(&self.root, path, DIRECTORY) {
             Err(Errno::ENOENT) => {}
             result => return Ok(result?),
         }
         let mut links = 0;
         let mut done = PathBuf::new();
         let mut rest: VecDeque<OsString> = path.iter().map(OsStr::to_owned).collect();
-        let mut folder = self.root.try_clone()?;
+        let mut directory = self.root.try_clone()?;
         while let Some(name) = rest.pop_front() {
             let next = done.join(&name);
-            folder = match open_at(&self.root, &next, FOLDER) {
-                Err(Errno::ENOENT) => match readlinkat(&folder, name.as_os_str()) {
+            directory = match open_at(&self.root, &next, DIRECTORY) {
+                Err(Errno::ENOENT) => match readlinkat(&directory, name.as_os_str()) {
                     Ok(target) if links < LINKS_MAX => {
                         links += 1;
                         let target = super::clean(&done.join(target)).map_err(io::Error::other)?;
@@ -202,7 +202,7 @@ impl Tree {
                     Ok(_) => return Err(Errno::ELOOP.into()),
                     Err(_) => {
                         done = next;
-                        self.create_folder(&folder, &name)?
+                        self.create_directory(&directory, &name)?
                     }
                 },
                 opened => {
@@ -211,20 +211,24 @@ impl Tree {
                 }
             };
         }
-        Ok(folder)
+        Ok(directory)
     }
 
-    fn create_folder(&mut self, parent: &OwnedFd, name: &OsStr) -> io::Result<OwnedFd> {
-        let depth = self.folders.get(&inode(parent)?).map_or(0, |parent| parent.depth) + 1;
+    fn create_directory(&mut self, parent: &OwnedFd, name: &OsStr) -> io::Result<OwnedFd> {
+        let depth = self
+            .directories
+            .get(&inode(parent)?)
+            .map_or(0, |parent| parent.depth)
+            + 1;
         if depth > DEPTH_MAX {
             return Err(io::Error::other("more than 200 levels of nested directories"));
         }
         mkdirat(parent, name, Mode::from_bits_truncate(0o700))?;
-        let folder = openat(parent, name, FOLDER | OFlag::O_NOFOLLOW, Mode::empty())?;
-        fchmod(&folder, Mode::from_bits_truncate(0o755))?;
-        self.folders
-            .insert(inode(&folder)?, Folder { depth, owner: (0, 0) });
-        Ok(folder)
+        let directory = openat(parent, name, DIRECTORY | OFlag::O_NOFOLLOW, Mode::empty())?;
+        fchmod(&directory, Mode::from_bits_truncate(0o755))?;
+        self.directories
+            .insert(inode(&directory)?, Directory { depth, owner: (0, 0) });
+        Ok(directory)
     }
 
     /// Deletes a file, or a directory with its content. Recurses at most [`DEPTH_MAX`] levels.
@@ -234,15 +238,15 @@ impl Tree {
             found => found?,
         };
         let earlier = which == Delete::Earlier;
-        if !is_folder(found.st_mode) {
+        if !is_directory(found.st_mode) {
             if earlier && self.layer_files.contains(&(inode(parent)?, name.to_owned())) {
                 return Ok(());
             }
             return Ok(unlinkat(parent, name, UnlinkatFlags::NoRemoveDir)?);
         }
-        let folder = openat(parent, name, FOLDER | OFlag::O_NOFOLLOW, Mode::empty())?;
-        self.delete_content(&folder, which)?;
-        if earlier && self.layer_folders.contains(&found.st_ino) {
+        let directory = openat(parent, name, DIRECTORY | OFlag::O_NOFOLLOW, Mode::empty())?;
+        self.delete_content(&directory, which)?;
+        if earlier && self.layer_directories.contains(&found.st_ino) {
             return Ok(());
         }
         match unlinkat(parent, name, UnlinkatFlags::RemoveDir) {
@@ -252,22 +256,24 @@ impl Tree {
         }
     }
 
-    fn delete_content(&mut self, folder: &OwnedFd, which: Delete) -> io::Result<()> {
+    fn delete_content(&mut self, directory: &OwnedFd, which: Delete) -> io::Result<()> {
         let mut names = Vec::new();
-        for entry in Dir::openat(folder, ".", FOLDER, Mode::empty())?.iter() {
+        for entry in Dir::openat(directory, ".", DIRECTORY, Mode::empty())?.iter() {
             let entry = entry?;
             if !matches!(entry.file_name().to_bytes(), b"." | b"..") {
                 names.push(OsStr::from_bytes(entry.file_name().to_bytes()).to_owned());
             }
         }
-        names.iter().try_for_each(|name| self.delete(folder, name, which))
+        names
+            .iter()
+            .try_for_each(|name| self.delete(directory, name, which))
     }
 }
 
-fn inode(folder: impl AsFd) -> nix::Result<u64> {
-    Ok(fstat(folder)?.st_ino)
+fn inode(directory: impl AsFd) -> nix::Result<u64> {
+    Ok(fstat(directory)?.st_ino)
 }
 
-fn is_folder(mode: u32) -> bool {
+fn is_directory(mode: u32) -> bool {
     SFlag::from_bits_truncate(mode) & SFlag::S_IFMT == SFlag::S_IFDIR
 }

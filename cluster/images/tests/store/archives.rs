@@ -19,15 +19,15 @@ fn image(command: &str) -> TestImage {
 
 #[test]
 fn all_layouts_have_the_same_image() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = image("run");
-    let [plain, compressed, layout] = ["a.tar", "a.tar.gz", "a"].map(|name| folder.path().join(name));
+    let [plain, compressed, layout] = ["a.tar", "a.tar.gz", "a"].map(|name| directory.path().join(name));
     image.save(&plain).unwrap();
     fs::write(&compressed, gzip(&fs::read(&plain).unwrap())).unwrap();
     image.save_oci(&layout).unwrap();
     for (number, path) in [plain, compressed, layout].iter().enumerate() {
         // Use a separate store each time, because a stored image is not unpacked again.
-        let fetched = store(&folder.path().join(number.to_string()))
+        let fetched = store(&directory.path().join(number.to_string()))
             .fetch(&source(path), None, &())
             .unwrap();
         assert_eq!(fetched.id, image.id());
@@ -39,9 +39,9 @@ fn all_layouts_have_the_same_image() {
 
 #[test]
 fn a_stored_image_is_found_until_its_archive_changes() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = store(folder.path());
-    let archive = folder.path().join("a.tar");
+    let directory = tempfile::tempdir().unwrap();
+    let store = store(directory.path());
+    let archive = directory.path().join("a.tar");
     image("old").save(&archive).unwrap();
     let source = source(&archive);
     assert!(store.find(&source).unwrap().is_none());
@@ -63,10 +63,10 @@ fn a_stored_image_is_found_until_its_archive_changes() {
 
 #[test]
 fn images_are_listed_and_deleted() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = store(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = store(directory.path());
     assert!(store.list().unwrap().is_empty());
-    let archive = folder.path().join("a.tar");
+    let archive = directory.path().join("a.tar");
     image("run").save(&archive).unwrap();
     let fetched = store.fetch(&source(&archive), None, &()).unwrap();
 
@@ -89,11 +89,15 @@ fn images_are_listed_and_deleted() {
 
 #[test]
 fn non_image_files_are_reported_as_such() {
-    let folder = tempfile::tempdir().unwrap();
-    let fetch = |path: &std::path::Path| store(folder.path()).fetch(&source(path), None, &()).unwrap_err();
-    let text = folder.path().join("text.tar");
+    let directory = tempfile::tempdir().unwrap();
+    let fetch = |path: &std::path::Path| {
+        store(directory.path())
+            .fetch(&source(path), None, &())
+            .unwrap_err()
+    };
+    let text = directory.path().join("text.tar");
     fs::write(&text, "no archive").unwrap();
-    let empty = folder.path().join("empty");
+    let empty = directory.path().join("empty");
     fs::create_dir(&empty).unwrap();
     for path in [&text, &empty] {
         let error = fetch(path);
@@ -103,16 +107,16 @@ fn non_image_files_are_reported_as_such() {
             "{error}"
         );
     }
-    let error = fetch(&folder.path().join("missing"));
+    let error = fetch(&directory.path().join("missing"));
     assert!(error.to_string().contains("there is no such file"), "{error}");
 
     let mut other = image("run");
     other.platform = "linux/s390x".parse().unwrap();
-    let archive = folder.path().join("other.tar");
+    let archive = directory.path().join("other.tar");
     other.save(&archive).unwrap();
     let error = fetch(&archive);
     assert!(error.to_string().contains("build or pull it for"), "{error}");
-    let asked = store(folder.path())
+    let asked = store(directory.path())
         .fetch(&source(&archive), Some(&other.platform), &())
         .unwrap();
     assert_eq!(asked.platform, other.platform);
@@ -120,12 +124,12 @@ fn non_image_files_are_reported_as_such() {
 
 #[test]
 fn a_damaged_layer_is_noticed() {
-    let folder = tempfile::tempdir().unwrap();
-    let layout = folder.path().join("image");
+    let directory = tempfile::tempdir().unwrap();
+    let layout = directory.path().join("image");
     let image = image("run");
     image.save_oci(&layout).unwrap();
     let other = TestImage::new(json!({})).layer(Layer::new().file("etc/passwd", 0o644, "changed"));
-    let other_layout = folder.path().join("other");
+    let other_layout = directory.path().join("other");
     other.save_oci(&other_layout).unwrap();
     let layer = images::testing::descriptor(&image.layers()[0]);
     let name = layer["digest"]
@@ -133,7 +137,7 @@ fn a_damaged_layer_is_noticed() {
         .unwrap()
         .replace("sha256:", "blobs/sha256/");
     fs::write(layout.join(name), &other.layers()[0]).unwrap();
-    let error = store(folder.path())
+    let error = store(directory.path())
         .fetch(&source(&layout), None, &())
         .unwrap_err();
     assert!(matches!(error.problem, Problem::WrongDigest { .. }), "{error}");

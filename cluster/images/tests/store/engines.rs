@@ -11,9 +11,9 @@ use serde_json::json;
 use super::{options, store};
 
 /// Writes a fake engine that has one image and logs its subcommands to the file `calls`.
-fn engine(folder: &Path, inspect: &str, save: &str) -> PathBuf {
-    let program = folder.join("docker");
-    let calls = folder.join("calls");
+fn engine(directory: &Path, inspect: &str, save: &str) -> PathBuf {
+    let program = directory.join("docker");
+    let calls = directory.join("calls");
     let script = format!(
         "#!/bin/sh\necho \"$1\" >> {}\ncase \"$1\" in\nimage) {inspect} ;;\nsave) {save} ;;\nesac\n",
         calls.display()
@@ -23,8 +23,8 @@ fn engine(folder: &Path, inspect: &str, save: &str) -> PathBuf {
     program
 }
 
-fn with_engine(folder: &Path, program: PathBuf) -> Store {
-    store(folder).with(Options {
+fn with_engine(directory: &Path, program: PathBuf) -> Store {
+    store(directory).with(Options {
         engines: vec!["/no/such/engine".into(), program],
         ..options()
     })
@@ -32,17 +32,17 @@ fn with_engine(folder: &Path, program: PathBuf) -> Store {
 
 #[test]
 fn an_image_of_the_engine_is_saved_once() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = TestImage::new(json!({ "Cmd": ["run"] })).layer(Layer::new().file("a", 0o644, ""));
-    let archive = folder.path().join("image.tar");
+    let archive = directory.path().join("image.tar");
     image.save(&archive).unwrap();
     let inspect = format!("echo {} {}", image.id(), image.platform);
-    let program = engine(folder.path(), &inspect, &format!("cat {}", archive.display()));
-    let store = with_engine(folder.path(), program);
+    let program = engine(directory.path(), &inspect, &format!("cat {}", archive.display()));
+    let store = with_engine(directory.path(), program);
 
     let source: Source = "myapp".parse().unwrap();
     assert!(store.find(&source).unwrap().is_none());
-    assert!(!folder.path().join("calls").exists());
+    assert!(!directory.path().join("calls").exists());
     let fetched = store.fetch(&source, None, &()).unwrap();
     assert_eq!(
         (fetched.id.as_str(), fetched.name.as_str()),
@@ -51,7 +51,7 @@ fn an_image_of_the_engine_is_saved_once() {
     assert_eq!(fetched.pinned, format!("docker.io/library/myapp@{}", image.id()));
     store.fetch(&source, None, &()).unwrap();
     assert_eq!(
-        fs::read_to_string(folder.path().join("calls")).unwrap(),
+        fs::read_to_string(directory.path().join("calls")).unwrap(),
         "image\nsave\nimage\n"
     );
     assert!(store.find(&fetched.pinned.parse().unwrap()).unwrap().is_some());
@@ -59,11 +59,15 @@ fn an_image_of_the_engine_is_saved_once() {
 
 #[test]
 fn the_error_of_the_engine_is_shown() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let platform = images::Platform::of_machine();
     let inspect = format!("echo {} {platform}", "a1".repeat(32));
-    let program = engine(folder.path(), &inspect, "printf 'no space\\033[2J' >&2; exit 1");
-    let error = with_engine(folder.path(), program)
+    let program = engine(
+        directory.path(),
+        &inspect,
+        "printf 'no space\\033[2J' >&2; exit 1",
+    );
+    let error = with_engine(directory.path(), program)
         .fetch(&"myapp".parse().unwrap(), None, &())
         .unwrap_err();
     assert_eq!(

@@ -22,12 +22,12 @@ fn paths_and_links_that_escape_the_image_are_errors() {
         Layer::new().symlink("loop", "loop").file("loop/file", 0o644, ""),
         Layer::new().symlink("", "/etc"),
     ] {
-        let (folder, image) = unpack([layer]);
+        let (directory, image) = unpack([layer]);
         let error = image.unwrap_err();
         assert!(matches!(error.problem, Problem::Damaged { .. }), "{error}");
         // No partial image is left.
         for place in ["images", "unfinished"] {
-            let mut left = fs::read_dir(folder.path().join("store").join(place)).unwrap();
+            let mut left = fs::read_dir(directory.path().join("store").join(place)).unwrap();
             assert!(left.all(|entry| entry.unwrap().path().is_file()));
         }
     }
@@ -43,7 +43,7 @@ fn absolute_paths_and_links_stay_inside() {
         .file("top/tmp/through-top", 0o644, "")
         .symlink("proc", "/proc/self/cwd")
         .device("dev/null");
-    let (_folder, image) = unpack([layer]);
+    let (_directory, image) = unpack([layer]);
     let root = image.unwrap().root;
     for file in ["absolute", "through-up", "tmp/through-top"] {
         assert!(root.join(file).is_file(), "{file}");
@@ -53,7 +53,7 @@ fn absolute_paths_and_links_stay_inside() {
 
 #[test]
 fn bombs_are_refused_before_they_are_unpacked() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let large = TestImage::new(json!({})).layer(Layer::new().file("large", 0o644, &"0".repeat(20_000)));
     let many = Layer::new()
         .file("1", 0o644, "")
@@ -68,10 +68,10 @@ fn bombs_are_refused_before_they_are_unpacked() {
         ("large", large, limits(19_999, 10), limits(30_000, 10)),
         ("many", many, limits(100_000, 2), limits(100_000, 3)),
     ] {
-        let layout = folder.path().join(name);
+        let layout = directory.path().join(name);
         image.save_oci(&layout).unwrap();
         let fetch = |options| {
-            store(folder.path())
+            store(directory.path())
                 .with(options)
                 .fetch(&source(&layout), None, &())
         };

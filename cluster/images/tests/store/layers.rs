@@ -12,12 +12,12 @@ use super::{source, store, unpack};
 /// All files below a directory, sorted.
 fn files(root: &Path) -> Vec<String> {
     let mut files = Vec::new();
-    let mut folders = vec![root.to_owned()];
-    while let Some(folder) = folders.pop() {
-        for entry in fs::read_dir(folder).unwrap() {
+    let mut directories = vec![root.to_owned()];
+    while let Some(directory) = directories.pop() {
+        for entry in fs::read_dir(directory).unwrap() {
             let path = entry.unwrap().path();
             if path.is_dir() && !path.is_symlink() {
-                folders.push(path);
+                directories.push(path);
             } else {
                 files.push(path.strip_prefix(root).unwrap().display().to_string());
             }
@@ -45,7 +45,7 @@ fn whiteouts_hide_only_files_of_earlier_layers() {
         .file(".wh.c", 0o644, "")
         .file(".wh.missing", 0o644, "")
         .file(".wh..wh.plnk", 0o644, "");
-    let (_folder, image) = unpack([lower, upper]);
+    let (_directory, image) = unpack([lower, upper]);
     assert_eq!(
         files(&image.unwrap().root),
         ["a/three", "a/two", "b/new", "b/sub/new"]
@@ -55,35 +55,35 @@ fn whiteouts_hide_only_files_of_earlier_layers() {
 #[test]
 fn later_layers_replace_files_and_follow_links() {
     let lower = Layer::new()
-        .folder("run", 0o755, 0)
+        .directory("run", 0o755, 0)
         .symlink("var/run", "/run")
         .symlink("var/lock", "../run/lock")
         .file("file", 0o644, "old")
-        .file("was-folder/x", 0o644, "")
+        .file("was-directory/x", 0o644, "")
         .file("was-file", 0o644, "");
     let upper = Layer::new()
         .file("var/run/pid", 0o644, "1")
         .file("var/lock/held", 0o644, "")
         .file("file", 0o600, "new")
         .hard_link("same", "file")
-        .file("was-folder", 0o644, "")
-        .folder("was-file", 0o755, 0);
-    let (_folder, image) = unpack([lower, upper]);
+        .file("was-directory", 0o644, "")
+        .directory("was-file", 0o755, 0);
+    let (_directory, image) = unpack([lower, upper]);
     let root = image.unwrap().root;
     assert_eq!(fs::read_to_string(root.join("run/pid")).unwrap(), "1");
     assert!(root.join("run/lock/held").is_file());
-    assert!(root.join("was-folder").is_file() && root.join("was-file").is_dir());
+    assert!(root.join("was-directory").is_file() && root.join("was-file").is_dir());
     assert_eq!(fs::read_to_string(root.join("same")).unwrap(), "new");
 }
 
 #[test]
 fn files_are_accessible_to_the_owner_and_setuid_is_dropped() {
     let layer = Layer::new()
-        .folder("closed", 0o000, 0)
+        .directory("closed", 0o000, 0)
         .file("closed/secret", 0o000, "")
-        .folder("tmp", 0o1777, 0)
+        .directory("tmp", 0o1777, 0)
         .file("su", 0o4755, "");
-    let (_folder, image) = unpack([layer]);
+    let (_directory, image) = unpack([layer]);
     let root = image.unwrap().root;
     let mode = |path: &str| fs::metadata(root.join(path)).unwrap().permissions().mode() & 0o7777;
     assert_eq!(
@@ -99,19 +99,21 @@ fn files_are_accessible_to_the_owner_and_setuid_is_dropped() {
 
 #[test]
 fn volumes_exist_and_have_their_recorded_owner() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let config = json!({ "Volumes": { "/data": {}, "/var/lib/new": {}, "/link/data": {} } });
     let image = TestImage::new(config)
         .layer(
             Layer::new()
-                .folder("data", 0o755, 0)
-                .folder("srv/data", 0o755, 7)
+                .directory("data", 0o755, 0)
+                .directory("srv/data", 0o755, 7)
                 .symlink("link", "/srv"),
         )
-        .layer(Layer::new().folder("data", 0o755, 999));
-    let archive = folder.path().join("image.tar");
+        .layer(Layer::new().directory("data", 0o755, 999));
+    let archive = directory.path().join("image.tar");
     image.save(&archive).unwrap();
-    let image = store(folder.path()).fetch(&source(&archive), None, &()).unwrap();
+    let image = store(directory.path())
+        .fetch(&source(&archive), None, &())
+        .unwrap();
     let owners: Vec<(&str, u32)> = image
         .config
         .volumes

@@ -19,8 +19,8 @@ use serde_json::json;
 use tempfile::TempDir;
 
 /// A store without engines or credentials, and with minimal retry delays.
-fn store(folder: &Path) -> Store {
-    Store::at(&folder.join("store")).with(options())
+fn store(directory: &Path) -> Store {
+    Store::at(&directory.join("store")).with(options())
 }
 
 fn options() -> Options {
@@ -50,12 +50,12 @@ fn source(path: &Path) -> Source {
 
 /// Unpacks an image with these layers.
 fn unpack(layers: impl IntoIterator<Item = Layer>) -> (TempDir, Result<Image, ImageError>) {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = layers
         .into_iter()
         .fold(TestImage::new(json!({})), TestImage::layer);
-    let archive = folder.path().join("image.tar");
+    let archive = directory.path().join("image.tar");
     image.save(&archive).unwrap();
-    let result = store(folder.path()).fetch(&source(&archive), None, &());
-    (folder, result)
+    let result = store(directory.path()).fetch(&source(&archive), None, &());
+    (directory, result)
 }

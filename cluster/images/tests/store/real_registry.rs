@@ -26,7 +26,7 @@ impl Drop for Registry {
     }
 }
 
-fn start(folder: &Path) -> Registry {
+fn start(directory: &Path) -> Registry {
     let address = TcpListener::bind("127.0.0.1:0")
         .unwrap()
         .local_addr()
@@ -34,13 +34,13 @@ fn start(folder: &Path) -> Registry {
         .to_string();
     let config = json!({
         "version": 0.1,
-        "storage": { "filesystem": { "rootdirectory": folder.join("registry") } },
+        "storage": { "filesystem": { "rootdirectory": directory.join("registry") } },
         "http": { "addr": address },
     });
     // JSON is valid YAML.
-    let file = folder.join("config.yml");
+    let file = directory.join("config.yml");
     fs::write(&file, config.to_string()).unwrap();
-    let log = File::create(folder.join("log")).unwrap();
+    let log = File::create(directory.join("log")).unwrap();
     let mut command = Command::new("docker-registry");
     let process = command
         .arg("serve")
@@ -52,7 +52,7 @@ fn start(folder: &Path) -> Registry {
     let registry = Registry { process, address };
     let deadline = Instant::now() + Duration::from_secs(60);
     while TcpStream::connect(&registry.address).is_err() {
-        let log = || fs::read_to_string(folder.join("log")).unwrap_or_default();
+        let log = || fs::read_to_string(directory.join("log")).unwrap_or_default();
         assert!(
             Instant::now() < deadline,
             "the registry does not answer: {}",
@@ -98,16 +98,16 @@ fn push(registry: &Registry, image: &TestImage, layers: &[Vec<u8>]) {
 #[ignore = "needs docker-registry"]
 fn an_image_of_a_real_registry_is_fetched() {
     require(&[DOCKER_REGISTRY]);
-    let folder = tempfile::tempdir().unwrap();
-    let registry = start(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let registry = start(directory.path());
     let layer = Layer::new()
-        .folder("data", 0o755, 999)
+        .directory("data", 0o755, 999)
         .file("run", 0o755, "#!/bin/sh\n");
     let image = TestImage::new(json!({ "Entrypoint": ["/run"], "Volumes": { "/data": {} } })).layer(layer);
     let layers = [gzip(&image.layers()[0])];
     push(&registry, &image, &layers);
 
-    let store = store(folder.path());
+    let store = store(directory.path());
     let source: Source = format!("{}/some/image:1.0", registry.address).parse().unwrap();
     let fetched = store.fetch(&source, None, &()).unwrap();
     assert_eq!((fetched.id, fetched.config.volumes[0].user), (image.id(), 999));

@@ -8,7 +8,7 @@ use images::testing::{Layer, TestImage, descriptor, gzip};
 use images::{ImageError, Options, Problem, Source};
 use serde_json::json;
 
-use super::server::{Response, Request, Server, part, parts};
+use super::server::{Request, Response, Server, part, parts};
 use super::{options, remove, store};
 
 fn image() -> TestImage {
@@ -27,21 +27,21 @@ fn source(server: &Server) -> Source {
 
 /// The error of a fetch into an empty store from a server with these responses.
 fn error(response: impl Fn(&Request) -> Response + Send + Sync + 'static) -> ImageError {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let server = Server::start(response);
-    store(folder.path())
+    store(directory.path())
         .fetch(&source(&server), None, &())
         .unwrap_err()
 }
 
 #[test]
 fn a_fetched_image_is_found_by_name_and_digest() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = image();
     let layers = [gzip(&image.layers()[0]), image.layers()[1].clone()];
     let parts = parts(&image, &layers);
     let server = Server::start(move |request| part(&parts, request));
-    let (store, source) = (store(folder.path()), source(&server));
+    let (store, source) = (store(directory.path()), source(&server));
     assert!(store.find(&source).unwrap().is_none());
     assert!(server.requests("").is_empty());
 
@@ -67,8 +67,8 @@ fn a_fetched_image_is_found_by_name_and_digest() {
 
 #[test]
 fn images_share_layers() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = store(folder.path());
+    let directory = tempfile::tempdir().unwrap();
+    let store = store(directory.path());
     let first = image();
     let second = image().layer(Layer::new().file("c", 0o644, "c"));
     let mut served = Vec::new();
@@ -84,12 +84,16 @@ fn images_share_layers() {
     // The layers of the second image are kept.
     remove(&store, &first.id());
     assert_eq!(
-        fs::read_dir(folder.path().join("store/blobs")).unwrap().count(),
+        fs::read_dir(directory.path().join("store/blobs"))
+            .unwrap()
+            .count(),
         3
     );
     remove(&store, &second.id());
     assert_eq!(
-        fs::read_dir(folder.path().join("store/blobs")).unwrap().count(),
+        fs::read_dir(directory.path().join("store/blobs"))
+            .unwrap()
+            .count(),
         0
     );
 }
@@ -114,7 +118,7 @@ fn an_interrupted_download_continues() {
         |_, _| Response::new(416, b""),
     ];
     for continued in wrongly {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let (parts, path, whole) = (
             parts(&image, image.layers()),
             large.clone(),
@@ -134,7 +138,7 @@ fn an_interrupted_download_continues() {
                 _ => response,
             }
         });
-        let store = store(folder.path());
+        let store = store(directory.path());
         let error = store.fetch(&source(&server), None, &()).unwrap_err();
         assert!(error.to_string().contains("responded with status 503"), "{error}");
         store.fetch(&source(&server), None, &()).unwrap();
@@ -146,7 +150,7 @@ fn an_interrupted_download_continues() {
 
 #[test]
 fn a_login_is_exchanged_for_a_token() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = image();
     let parts = parts(&image, image.layers());
     let server = Server::start(move |request| {
@@ -169,7 +173,7 @@ fn a_login_is_exchanged_for_a_token() {
             }
         }
     });
-    let error = store(folder.path())
+    let error = store(directory.path())
         .fetch(&source(&server), None, &())
         .unwrap_err();
     assert!(matches!(error.problem, Problem::LoginNeeded { .. }), "{error}");
@@ -180,13 +184,13 @@ fn a_login_is_exchanged_for_a_token() {
         "{error}"
     );
 
-    let logins = folder.path().join("config.json");
+    let logins = directory.path().join("config.json");
     fs::write(
         &logins,
         json!({ "auths": { &server.address: { "auth": "bWU6c2VjcmV0" } } }).to_string(),
     )
     .unwrap();
-    let store = store(folder.path()).with(Options {
+    let store = store(directory.path()).with(Options {
         logins: vec![logins],
         ..options()
     });
@@ -226,9 +230,9 @@ fn errors_suggest_a_remedy() {
         .unwrap()
         .local_addr()
         .unwrap();
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let source = format!("{free}/test").parse().unwrap();
-    let offline = store(folder.path()).fetch(&source, None, &()).unwrap_err();
+    let offline = store(directory.path()).fetch(&source, None, &()).unwrap_err();
     assert!(
         matches!(offline.problem, Problem::Unreachable { .. }),
         "{offline}"
@@ -237,7 +241,7 @@ fn errors_suggest_a_remedy() {
 
 #[test]
 fn temporary_server_errors_are_retried() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = image();
     let parts = parts(&image, image.layers());
     let requests = AtomicUsize::new(0);
@@ -247,14 +251,16 @@ fn temporary_server_errors_are_retried() {
         2 => part(&parts, request).cut(10),
         _ => part(&parts, request),
     });
-    store(folder.path()).fetch(&source(&server), None, &()).unwrap();
+    store(directory.path())
+        .fetch(&source(&server), None, &())
+        .unwrap();
 }
 
 #[test]
 fn parts_with_a_wrong_digest_are_rejected() {
     let image = image();
     for changed in ["manifests/sha256", "config", "layer"] {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let mut parts = parts(&image, image.layers());
         let manifest = descriptor(&image.manifest(image.layers()))["digest"]
             .as_str()
@@ -276,7 +282,7 @@ fn parts_with_a_wrong_digest_are_rejected() {
         } else {
             format!("{}/test", server.address)
         };
-        let error = store(folder.path())
+        let error = store(directory.path())
             .fetch(&source.parse().unwrap(), None, &())
             .unwrap_err();
         assert!(
@@ -288,7 +294,7 @@ fn parts_with_a_wrong_digest_are_rejected() {
 
 #[test]
 fn the_image_for_the_platform_is_chosen() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let [here, mut there] = [image(), image()];
     there.platform = "linux/s390x".parse().unwrap();
     let mut all = parts(&there, there.layers());
@@ -301,7 +307,7 @@ fn the_image_for_the_platform_is_chosen() {
     let index = json!({ "manifests": [listed(&there), listed(&here)] });
     all.insert("manifests/latest".to_owned(), index.to_string().into_bytes());
     let server = Server::start(move |request| part(&all, request));
-    let (store, source) = (store(folder.path()), source(&server));
+    let (store, source) = (store(directory.path()), source(&server));
     assert_eq!(store.fetch(&source, None, &()).unwrap().id, here.id());
     assert_eq!(
         store.fetch(&source, Some(&there.platform), &()).unwrap().id,
@@ -318,12 +324,13 @@ fn the_image_for_the_platform_is_chosen() {
 
 #[test]
 fn concurrent_fetches_share_the_download() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let image = image();
     let parts = parts(&image, image.layers());
     let server = Server::start(move |request| part(&parts, request));
     thread::scope(|scope| {
-        let fetches = [0; 4].map(|_| scope.spawn(|| store(folder.path()).fetch(&source(&server), None, &())));
+        let fetches =
+            [0; 4].map(|_| scope.spawn(|| store(directory.path()).fetch(&source(&server), None, &())));
         for fetch in fetches {
             assert_eq!(fetch.join().unwrap().unwrap().id, image.id());
         }

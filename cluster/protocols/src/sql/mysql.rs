@@ -34,8 +34,8 @@ impl Connection {
     }
 
     /// Polls for unsolicited data since the last response, waiting up to `wait`.
-    pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
-        self.0.unasked(wait).await
+    pub async fn unsolicited(&mut self, wait: Duration) -> Unsolicited {
+        self.0.unsolicited(wait).await
     }
 
     pub async fn query(&mut self, statement: &str) -> Result<Response, SqlError> {

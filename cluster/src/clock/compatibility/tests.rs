@@ -122,7 +122,11 @@ fn another_architecture_or_c_library_is_refused() {
     };
     assert_eq!(check(&musl, &of_musl), Ok(()));
     let glibc = program(X86_64, Some(GLIBC_LINKER), &[]);
-    assert!(check(&glibc, &of_musl).unwrap_err().contains("different C library"));
+    assert!(
+        check(&glibc, &of_musl)
+            .unwrap_err()
+            .contains("different C library")
+    );
 }
 
 #[test]
@@ -207,7 +211,10 @@ fn a_script_is_checked_through_its_interpreter() {
         ..fitting.clone()
     };
     let reason = check(b"#!/bin/sh\n", &unfit).unwrap_err();
-    assert!(reason.starts_with("/bin/sh uses a different C library"), "{reason}");
+    assert!(
+        reason.starts_with("/bin/sh uses a different C library"),
+        "{reason}"
+    );
     let reason = check(b"#!/usr/bin/env no-such-program\n", &fitting).unwrap_err();
     assert_eq!(reason, "there is no program no-such-program");
     assert!(

@@ -10,7 +10,7 @@
 use crate::error::{Error, failure};
 use crate::hosts::protocol::{Membership, PacketCounts, PacketFault};
 use crate::network::Traffic;
-use crate::network::userspace_path::{UserspacePath, REINJECTED_MARK};
+use crate::network::userspace_path::{REINJECTED_MARK, UserspacePath};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;

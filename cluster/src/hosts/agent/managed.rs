@@ -1,7 +1,7 @@
 //! Controls the processes of a pre-existing service while it serves as a node of a run.
 
 use super::service::wait_until_gone;
-use crate::process::{Control, End, Exit, ProcessScope, Process, ProcessId, ProcessTree};
+use crate::process::{Control, End, Exit, Process, ProcessId, ProcessScope, ProcessTree};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use std::os::unix::process::ExitStatusExt;

@@ -2,7 +2,7 @@
 
 use crate::error::{Context, Error, failure};
 use crate::hosts::protocol::{FoundBy, Service};
-use crate::process::{ProcessScope, ProcessId, ProcessTree, listening, marked};
+use crate::process::{ProcessId, ProcessScope, ProcessTree, listening, marked};
 use crate::procfs::Stat;
 use history::text::visible;
 use nix::unistd::Pid;
@@ -199,6 +199,9 @@ mod tests {
         let file = dir.path().join("pid");
         std::fs::write(&file, Pid::parent().to_string()).unwrap();
         let refused = find(&by(FoundBy::PidFile(file.to_str().unwrap().to_owned()))).unwrap_err();
-        assert!(refused.to_string().contains("would disconnect the harness"), "{refused}");
+        assert!(
+            refused.to_string().contains("would disconnect the harness"),
+            "{refused}"
+        );
     }
 }

@@ -6,7 +6,7 @@
 
 use super::{firewall, service};
 use crate::hosts::protocol::{Healed, Service};
-use crate::process::{ProcessScope, ProcessId, ProcessTree, pause, reaper};
+use crate::process::{ProcessId, ProcessScope, ProcessTree, pause, reaper};
 use nix::sys::signal::Signal;
 use nix::unistd::Pid;
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use std::{fs, io};
 
-const FOLDER_PREFIX: &str = "harness-run-";
+const DIRECTORY_PREFIX: &str = "harness-run-";
 const FILE: &str = "undo.json";
 /// How long to wait for the reaper of a killed agent to clean up.
 const REAPER_MAX: Duration = Duration::from_secs(3);
@@ -40,42 +40,46 @@ impl Record {
     ///
     /// # Errors
     /// If the file cannot be written. The effect must not begin then.
-    pub fn save(&self, folder: &Path) -> io::Result<()> {
-        let new = folder.join("undo.new");
+    pub fn save(&self, directory: &Path) -> io::Result<()> {
+        let new = directory.join("undo.new");
         fs::write(&new, serde_json::to_vec(self).expect("it is plain JSON"))?;
-        fs::rename(new, folder.join(FILE))
+        fs::rename(new, directory.join(FILE))
     }
 }
 
-pub fn create_folder(parent: &Path) -> io::Result<PathBuf> {
+pub fn create_directory(parent: &Path) -> io::Result<PathBuf> {
     let since_epoch = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
-    let name = format!("{FOLDER_PREFIX}{}-{}", std::process::id(), since_epoch.as_nanos());
-    let folder = parent.join(name);
-    fs::create_dir(&folder)?;
-    Ok(folder)
+    let name = format!(
+        "{DIRECTORY_PREFIX}{}-{}",
+        std::process::id(),
+        since_epoch.as_nanos()
+    );
+    let directory = parent.join(name);
+    fs::create_dir(&directory)?;
+    Ok(directory)
 }
 
 /// Undoes the effects recorded in a run's directory and removes the directory. Returns the undone and the
 /// remaining effects.
-pub fn undo(folder: &Path) -> Healed {
+pub fn undo(directory: &Path) -> Healed {
     let mut healed = Healed::default();
-    if let Some(record) = read(folder) {
+    if let Some(record) = read(directory) {
         undo_effects(&record, &mut healed);
     }
     // Keep the directory, and with it the record, while anything is left to undo.
     if healed.left.is_empty()
-        && let Err(error) = fs::remove_dir_all(folder)
+        && let Err(error) = fs::remove_dir_all(directory)
         && error.kind() != io::ErrorKind::NotFound
     {
         healed
             .left
-            .push(format!("the folder {}: {error}", folder.display()));
+            .push(format!("the directory {}: {error}", directory.display()));
     }
     healed
 }
 
-fn read(folder: &Path) -> Option<Record> {
-    serde_json::from_slice(&fs::read(folder.join(FILE)).ok()?).ok()
+fn read(directory: &Path) -> Option<Record> {
+    serde_json::from_slice(&fs::read(directory.join(FILE)).ok()?).ok()
 }
 
 fn undo_effects(record: &Record, healed: &mut Healed) {
@@ -83,9 +87,7 @@ fn undo_effects(record: &Record, healed: &mut Healed) {
         firewall::delete(&record.table);
         match firewall::tables() {
             Ok(tables) if tables.contains(&record.table) => {
-                healed
-                    .left
-                    .push(format!("the nftables table {}", record.table));
+                healed.left.push(format!("the nftables table {}", record.table));
             }
             Ok(_) => healed
                 .removed
@@ -129,7 +131,7 @@ fn undo_effects(record: &Record, healed: &mut Healed) {
 /// unrelated files.
 fn is_run(name: &str) -> bool {
     let numbers = name
-        .strip_prefix(FOLDER_PREFIX)
+        .strip_prefix(DIRECTORY_PREFIX)
         .and_then(|rest| rest.split_once('-'));
     let is_number = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     numbers.is_some_and(|(pid, time)| is_number(pid) && is_number(time))
@@ -146,12 +148,12 @@ fn is_program(name: &str) -> bool {
 pub fn undo_all(parent: &Path, machine: &str, own: &Path) -> Healed {
     let mut healed = Healed::default();
     let entries = fs::read_dir(parent).into_iter().flatten().flatten();
-    for folder in entries.map(|entry| entry.path()) {
-        let name = folder.file_name().unwrap_or_default().to_string_lossy();
-        if !is_run(&name) || folder == own {
+    for directory in entries.map(|entry| entry.path()) {
+        let name = directory.file_name().unwrap_or_default().to_string_lossy();
+        if !is_run(&name) || directory == own {
             continue;
         }
-        let record = read(&folder);
+        let record = read(&directory);
         // The directory may be shared with other hosts. Their processes and rules cannot be cleaned up from
         // here.
         if record.as_ref().is_some_and(|record| record.machine != machine) {
@@ -165,14 +167,14 @@ pub fn undo_all(parent: &Path, machine: &str, own: &Path) -> Healed {
                 .removed
                 .push(format!("the agent with process ID {}", record.agent.pid));
             let deadline = Instant::now() + REAPER_MAX;
-            while folder.exists() && Instant::now() < deadline {
+            while directory.exists() && Instant::now() < deadline {
                 std::thread::sleep(Duration::from_millis(5));
             }
         }
-        if folder.exists() {
-            let of_folder = undo(&folder);
-            healed.removed.extend(of_folder.removed);
-            healed.left.extend(of_folder.left);
+        if directory.exists() {
+            let of_directory = undo(&directory);
+            healed.removed.extend(of_directory.removed);
+            healed.left.extend(of_directory.left);
         }
     }
     // Remove all copies of the harness, including the running one.
@@ -205,7 +207,7 @@ mod tests {
         fs::write(path("notes"), "mine").unwrap();
         let program = "0123456789abcdef".repeat(4);
         fs::write(path(&program), "").unwrap();
-        let run = create_folder(parent.path()).unwrap();
+        let run = create_directory(parent.path()).unwrap();
         undo_all(parent.path(), "another machine", &path("own"));
         assert!(!run.exists() && !path(&program).exists());
         assert!(others.iter().chain(&["notes"]).all(|name| path(name).exists()));
@@ -214,7 +216,7 @@ mod tests {
     #[test]
     fn cleanup_skips_the_records_of_other_machines() {
         let parent = tempfile::tempdir().unwrap();
-        let run = create_folder(parent.path()).unwrap();
+        let run = create_directory(parent.path()).unwrap();
         let record = Record {
             machine: "another".to_owned(),
             agent: ProcessId::of(Pid::this()).unwrap(),

@@ -45,14 +45,14 @@ impl NodeFiles {
 
 impl Drop for NodeFiles {
     fn drop(&mut self) {
-        let warn = |folder: &Path, cleaned: io::Result<()>| match cleaned {
+        let warn = |directory: &Path, cleaned: io::Result<()>| match cleaned {
             Err(error) if error.kind() != io::ErrorKind::NotFound => {
-                tracing::warn!("cannot clean up {}: {error}", folder.display());
+                tracing::warn!("cannot clean up {}: {error}", directory.display());
             }
             _ => {}
         };
-        for folder in (1..=self.containers).map(|number| self.changes(number)) {
-            warn(&folder, fs::remove_dir_all(&folder));
+        for directory in (1..=self.containers).map(|number| self.changes(number)) {
+            warn(&directory, fs::remove_dir_all(&directory));
         }
         warn(&self.data, chown_to_harness_user(&self.data));
     }
@@ -60,17 +60,17 @@ impl Drop for NodeFiles {
 
 /// Recursively chowns files to the harness's user. Files have other owners only if a program changed its
 /// user.
-fn chown_to_harness_user(folder: &Path) -> io::Result<()> {
-    let own = fs::metadata(folder.parent().unwrap_or(folder))?.uid();
-    let mut folders = vec![folder.to_owned()];
-    while let Some(folder) = folders.pop() {
-        if fs::symlink_metadata(&folder)?.uid() != own {
-            lchown(&folder, Some(own), Some(own))?;
+fn chown_to_harness_user(directory: &Path) -> io::Result<()> {
+    let own = fs::metadata(directory.parent().unwrap_or(directory))?.uid();
+    let mut directories = vec![directory.to_owned()];
+    while let Some(directory) = directories.pop() {
+        if fs::symlink_metadata(&directory)?.uid() != own {
+            lchown(&directory, Some(own), Some(own))?;
         }
-        for entry in fs::read_dir(&folder)? {
+        for entry in fs::read_dir(&directory)? {
             let entry = entry?;
             if entry.file_type()?.is_dir() {
-                folders.push(entry.path());
+                directories.push(entry.path());
             } else if entry.metadata()?.uid() != own {
                 lchown(entry.path(), Some(own), Some(own))?;
             }
@@ -87,22 +87,22 @@ pub fn fill_volumes(image: &Image, data: &Path) -> io::Result<()> {
         let of_image = sandbox::path_in_image(&image.root, &volume.image);
         if let Some(of_image) = of_image.filter(|found| found.is_dir()) {
             fs::set_permissions(&volume.machine, fs::metadata(&of_image)?.permissions())?;
-            copy_folder(&of_image, &volume.machine)?;
+            copy_directory(&of_image, &volume.machine)?;
         }
     }
     Ok(())
 }
 
-fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
-    let mut folders = vec![(from.to_owned(), to.to_owned())];
-    while let Some((from, to)) = folders.pop() {
+fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
+    let mut directories = vec![(from.to_owned(), to.to_owned())];
+    while let Some((from, to)) = directories.pop() {
         for entry in fs::read_dir(&from)? {
             let entry = entry?;
             let (kind, copy) = (entry.file_type()?, to.join(entry.file_name()));
             if kind.is_dir() {
                 fs::create_dir(&copy)?;
                 fs::set_permissions(&copy, entry.metadata()?.permissions())?;
-                folders.push((entry.path(), copy));
+                directories.push((entry.path(), copy));
             } else if kind.is_symlink() {
                 symlink(fs::read_link(entry.path())?, &copy)?;
             } else if kind.is_file() {

@@ -28,7 +28,7 @@ pub fn check_descriptor(recipe: &NodeRecipe) -> Result<(), Error> {
     let program = recipe.command_words().into_iter().next().unwrap_or_default();
     if program.contains('/') && !program.starts_with(['/', '{']) {
         return Err(failure!(
-            "{program} is relative to a folder of this machine; write {{dir}}/… in `command` of the descriptor to copy \
+            "{program} is relative to a directory of this machine; write {{dir}}/… in `command` of the descriptor to copy \
              the program to the hosts, or its absolute path there"
         ));
     }

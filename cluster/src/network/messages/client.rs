@@ -23,15 +23,15 @@ pub struct NoResponse(Duration);
 
 /// A named client that sends requests as Maelstrom messages.
 #[derive(Debug)]
-pub struct Asking {
+pub struct MaelstromClient {
     messages: Arc<Messages>,
     name: String,
 }
 
-impl Asking {
+impl MaelstromClient {
     /// Client 1 has the name `c1`, and so on.
-    pub(in crate::network) fn new(messages: Arc<Messages>, number: u64) -> Asking {
-        Asking {
+    pub(in crate::network) fn new(messages: Arc<Messages>, number: u64) -> MaelstromClient {
+        MaelstromClient {
             messages,
             name: format!("c{number}"),
         }
@@ -60,7 +60,7 @@ impl Asking {
             .await
     }
 
-    /// Like [`Asking::ask`], but bypasses all links and rules. Used to initialise nodes.
+    /// Like [`MaelstromClient::ask`], but bypasses all links and rules. Used to initialise nodes.
     pub(crate) async fn ask_directly(
         &self,
         node: EndpointId,

@@ -116,7 +116,9 @@ impl MessageSink {
         };
         self.messages.count(&answer);
         match self.messages.endpoint_of(&answer.dest) {
-            Some(to) if to != endpoint => self.answers.push_back((Link { from: endpoint, to }, answer.write())),
+            Some(to) if to != endpoint => self
+                .answers
+                .push_back((Link { from: endpoint, to }, answer.write())),
             _ => self.messages.requests.answer(answer),
         }
     }

@@ -128,12 +128,12 @@ fn a_held_message_of_any_size_arrives_when_the_rule_is_healed() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_client_receives_only_the_response_to_its_request() {
     let mut test = TestNetwork::new(&["n1"]);
-    let asking = test.network.asking(3).unwrap();
+    let client = test.network.maelstrom_client(3).unwrap();
     let request = protocols::maelstrom::object(json!({"type": "read", "key": 1}));
     let body = request.clone();
     let exchange = tokio::spawn(async move {
-        let answer = asking.ask("n1", body, Duration::from_secs(60)).await;
-        (asking, answer)
+        let answer = client.ask("n1", body, Duration::from_secs(60)).await;
+        (client, answer)
     });
     let received = tokio::task::block_in_place(|| test.receive(0));
     assert_eq!(received["src"], "c3");
@@ -157,12 +157,12 @@ async fn a_client_receives_only_the_response_to_its_request() {
         "c3",
         &json!({"type": "read_ok", "value": 4, "in_reply_to": number}),
     );
-    let (asking, answer) = exchange.await.unwrap();
+    let (client, answer) = exchange.await.unwrap();
     assert_eq!(answer.unwrap()["value"], 4);
-    let unanswered = asking.ask("n1", request.clone(), Duration::from_millis(20)).await;
+    let unanswered = client.ask("n1", request.clone(), Duration::from_millis(20)).await;
     assert_eq!(unanswered.unwrap_err().to_string(), "no response within 20 ms");
     test.network.close("n1");
-    let refused = asking.ask("n1", request, Duration::from_secs(60)).await.unwrap();
+    let refused = client.ask("n1", request, Duration::from_secs(60)).await.unwrap();
     assert_eq!((&refused["type"], &refused["code"]), (&json!("error"), &json!(1)));
 }
 

@@ -154,7 +154,11 @@ impl Proxies {
             let Some(socket) = listener.socket() else { return };
             match socket.accept() {
                 Ok((stream, from)) => {
-                    self.connect([viewer, endpoint], [from.port(), port], ProgramSocket::new(stream));
+                    self.connect(
+                        [viewer, endpoint],
+                        [from.port(), port],
+                        ProgramSocket::new(stream),
+                    );
                     self.handle_outbox();
                 }
                 Err(why) if why.kind() == ErrorKind::WouldBlock => return,

@@ -48,8 +48,12 @@ impl SwitchTransport {
         }
         let nodes = &names[..names.len() - 1];
         let endpoints = build_endpoints(nodes, localhost.as_ref())?.into_iter();
-        let (namespaces, devices) = endpoints.map(|endpoint| (Arc::new(endpoint.namespace), endpoint.device)).unzip();
-        let addresses = (0..names.len()).map(|endpoint| address(endpoint, nodes.len())).collect();
+        let (namespaces, devices) = endpoints
+            .map(|endpoint| (Arc::new(endpoint.namespace), endpoint.device))
+            .unzip();
+        let addresses = (0..names.len())
+            .map(|endpoint| address(endpoint, nodes.len()))
+            .collect();
         let shares_localhost = localhost.is_some();
         let ports = Ports::new(devices, addresses, localhost, counters);
         let worker = super::start(ports).context("cannot start the switch")?;
@@ -92,7 +96,8 @@ impl Transport for SwitchTransport {
 
 /// Creates all endpoints in parallel, because each namespace takes the kernel a few milliseconds.
 fn build_endpoints(nodes: &[String], localhost: Option<&PortOwners>) -> Result<Vec<Endpoint>, Error> {
-    let configure = |id: EndpointId, endpoint: Endpoint| match localhost.map_or(Ok(()), |it| it.configure(id, INTERFACE))
+    let configure = |id: EndpointId, endpoint: Endpoint| match localhost
+        .map_or(Ok(()), |it| it.configure(id, INTERFACE))
     {
         Ok(()) => Ok(endpoint),
         Err(why) => Err(failure!(
@@ -105,7 +110,8 @@ fn build_endpoints(nodes: &[String], localhost: Option<&PortOwners>) -> Result<V
             .iter()
             .enumerate()
             .map(|(i, node)| {
-                scope.spawn(move || configure(i, Endpoint::with_own_namespace(node, address(i, nodes.len()))?))
+                scope
+                    .spawn(move || configure(i, Endpoint::with_own_namespace(node, address(i, nodes.len()))?))
             })
             .collect();
         let client = Endpoint::in_this_namespace(CLIENT, address(nodes.len(), nodes.len()));

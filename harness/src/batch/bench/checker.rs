@@ -82,9 +82,9 @@ pub async fn run(options: &CheckerBenchOptions, cases: &[Case], stop: &Stop) -> 
     let parent = scratch.path();
     let mut document = Document::new(options);
     for case in cases {
-        let folder = tempfile::tempdir_in(parent)
-            .with_context(|| format!("cannot create a folder in {}", parent.display()))?;
-        let result = measure_case(options, case, folder.path(), stop.clone()).await;
+        let directory = tempfile::tempdir_in(parent)
+            .with_context(|| format!("cannot create a directory in {}", parent.display()))?;
+        let result = measure_case(options, case, directory.path(), stop.clone()).await;
         match result.with_context(|| format!("cannot measure {}", case.name))? {
             CaseResult::Stopped => return Ok(None),
             CaseResult::Measured(row) => {
@@ -132,10 +132,10 @@ impl Write for StoppableFile {
 async fn measure_case(
     options: &CheckerBenchOptions,
     case: &Case,
-    folder: &Path,
+    directory: &Path,
     stop: Stop,
 ) -> Result<CaseResult> {
-    let path = folder.join("history.jsonl");
+    let path = directory.join("history.jsonl");
     let cannot_write = || format!("cannot write {}", path.display());
     let file = StoppableFile {
         file: File::create(&path).with_context(cannot_write)?,
@@ -165,7 +165,7 @@ async fn measure_case(
         .checker_timeout
         .saturating_mul(3)
         .saturating_add(EXTRA_TIME);
-    let Some(output) = child::run(&arguments, folder, time_max, stop).await? else {
+    let Some(output) = child::run(&arguments, directory, time_max, stop).await? else {
         return Ok(CaseResult::Stopped);
     };
     if output.code != Some(0) {

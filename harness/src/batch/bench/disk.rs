@@ -47,9 +47,9 @@ pub struct Disk {
     pub side_by_side_per_s: f64,
 }
 
-pub fn file_system(folder: &Path) -> Result<FileSystem> {
-    let device = std::fs::metadata(folder)
-        .with_context(|| format!("cannot read {}", folder.display()))?
+pub fn file_system(directory: &Path) -> Result<FileSystem> {
+    let device = std::fs::metadata(directory)
+        .with_context(|| format!("cannot read {}", directory.display()))?
         .dev();
     let mounts = std::fs::read_to_string("/proc/self/mountinfo").unwrap_or_default();
     let kind = find_kind(
@@ -74,15 +74,15 @@ fn find_kind(mounts: &str, major: u64, minor: u64) -> Option<&str> {
     line.split_once(" - ")?.1.split(' ').next()
 }
 
-/// Measures the speed of syncs with new files in `folder`. `time` limits each of the two parts.
-pub fn measure(folder: &Path, write_bytes: usize, writers: u8, time: Duration) -> Result<Disk> {
+/// Measures the speed of syncs with new files in `directory`. `time` limits each of the two parts.
+pub fn measure(directory: &Path, write_bytes: usize, writers: u8, time: Duration) -> Result<Disk> {
     // Otherwise the first sync would also flush the nodes' dirty pages.
-    let cannot_sync = || format!("cannot sync the file system of {}", folder.display());
-    nix::unistd::syncfs(File::open(folder).with_context(cannot_sync)?).with_context(cannot_sync)?;
-    let alone = syncs_per_s(&folder.join("alone"), write_bytes, time)?;
+    let cannot_sync = || format!("cannot sync the file system of {}", directory.display());
+    nix::unistd::syncfs(File::open(directory).with_context(cannot_sync)?).with_context(cannot_sync)?;
+    let alone = syncs_per_s(&directory.join("alone"), write_bytes, time)?;
     let rates = std::thread::scope(|scope| -> Result<Vec<f64>> {
         let start = |writer: u8| {
-            let path = folder.join(format!("writer-{writer}"));
+            let path = directory.join(format!("writer-{writer}"));
             scope.spawn(move || syncs_per_s(&path, write_bytes, time))
         };
         let threads: Vec<_> = (0..writers).map(start).collect();
@@ -145,12 +145,12 @@ mod tests {
 
     #[test]
     fn the_disk_is_measured_with_one_writer_and_with_several() {
-        let folder = tempfile::tempdir().unwrap();
-        let disk = measure(folder.path(), 100, 2, Duration::from_millis(5)).unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        let disk = measure(directory.path(), 100, 2, Duration::from_millis(5)).unwrap();
         assert!(
             disk.alone_per_s > 0.0 && disk.side_by_side_per_s > 0.0,
             "{disk:?}"
         );
-        assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 3);
+        assert_eq!(std::fs::read_dir(directory.path()).unwrap().count(), 3);
     }
 }

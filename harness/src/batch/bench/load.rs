@@ -105,7 +105,7 @@ impl CountingLoad {
         };
         tokio::time::timeout(DRAIN_TIMEOUT, merge)
             .await
-            .with_context(|| format!("clients got no answer within {} s", DRAIN_TIMEOUT.as_secs()))?;
+            .with_context(|| format!("clients got no response within {} s", DRAIN_TIMEOUT.as_secs()))?;
         if total.latencies.is_empty() {
             let reason = total.first_error.as_deref().unwrap_or("no answer in time");
             bail!("no proposal was decided: {reason}");

@@ -51,7 +51,7 @@ impl Nodes {
         let program = system::find(system)?;
         let harness = process::program()?;
         let data = tempfile::Builder::new().prefix(system.name()).tempdir_in(parent);
-        let data = data.with_context(|| format!("cannot create a folder in {}", parent.display()))?;
+        let data = data.with_context(|| format!("cannot create a directory in {}", parent.display()))?;
         let mut nodes = Nodes {
             processes: Vec::new(),
             addresses: free_addresses(count)?,
@@ -61,12 +61,12 @@ impl Nodes {
         for node in 0..usize::from(count) {
             let log = nodes.log(node);
             let log = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-            let folder = nodes.data.path().join(format!("n{}", node + 1));
+            let directory = nodes.data.path().join(format!("n{}", node + 1));
             let mut command = Command::new(&harness);
             command
                 .args(["tied", "--die-with", &std::process::id().to_string(), "--"])
                 .arg(&program)
-                .args(system::arguments(system, node, &nodes.addresses, &folder))
+                .args(system::arguments(system, node, &nodes.addresses, &directory))
                 .stdin(Stdio::null())
                 .stdout(log.try_clone()?)
                 .stderr(log)
@@ -170,7 +170,7 @@ impl Nodes {
         };
         let (status, body) = tokio::time::timeout(REQUEST_TIMEOUT, request)
             .await
-            .with_context(|| format!("GET {path}: no answer within {} s", REQUEST_TIMEOUT.as_secs()))??;
+            .with_context(|| format!("GET {path}: no response within {} s", REQUEST_TIMEOUT.as_secs()))??;
         match status {
             200 => Ok(body),
             _ => bail!("GET {path}: status {status}"),

@@ -28,7 +28,7 @@ pub fn find(system: BenchSystem) -> Result<PathBuf> {
         BenchSystem::Paxos => process::program(),
         BenchSystem::Etcd => {
             let path = std::env::var_os("PATH").unwrap_or_default();
-            let candidates = std::env::split_paths(&path).map(|folder| folder.join("etcd"));
+            let candidates = std::env::split_paths(&path).map(|directory| directory.join("etcd"));
             candidates.into_iter().find(|file| file.is_file()).ok_or_else(|| {
                 anyhow!("etcd is not on the PATH; on Debian and Ubuntu: apt-get install etcd-server")
             })

@@ -38,20 +38,20 @@ impl Job {
     /// Executes the run. Returns `None` if the user stops it. Must be called from the main thread,
     /// see [`child`].
     pub async fn execute(&self, campaign_directory: &Path, stop: Stop) -> Option<RunRow> {
-        let folder = campaign_directory.join(RUNNING).join(self.index.to_string());
+        let directory = campaign_directory.join(RUNNING).join(self.index.to_string());
         let command = self.combination.command(self.seed);
         let time_max = Duration::try_from_secs_f64(self.combination.run_time_max_s).unwrap_or(Duration::MAX);
         let started = Instant::now();
-        let results = child::run_test(&command, &folder, time_max, stop).await;
+        let results = child::run_test(&command, &directory, time_max, stop).await;
         let row = results.map(|results| {
             let mut row = self.row(&results, started.elapsed());
             if row.verdict != Outcome::Valid || !row.crashes.is_empty() {
                 row.command = redaction::arguments(&command);
-                row.directory = move_run(&folder, campaign_directory, results.as_ref().ok());
+                row.directory = move_run(&directory, campaign_directory, results.as_ref().ok());
             }
             row
         });
-        child::remove_run(&folder);
+        child::remove_run(&directory);
         row
     }
 
@@ -141,8 +141,8 @@ fn crashes(results: &Results) -> Vec<ViolationKind> {
 
 /// Moves the run out of its temporary store, so that the campaign's directory is a store of all
 /// kept runs. Returns its new path there: `system/id`.
-fn move_run(folder: &Path, campaign_directory: &Path, results: Option<&Results>) -> Option<String> {
-    let run = Store::at(folder).find("latest").ok()?;
+fn move_run(directory: &Path, campaign_directory: &Path, results: Option<&Results>) -> Option<String> {
+    let run = Store::at(directory).find("latest").ok()?;
     match Store::at(campaign_directory).adopt(&run) {
         Ok(moved) => {
             // The run's summaries contain its directory. If rewriting them fails, they are merely out of
@@ -204,11 +204,11 @@ mod tests {
     #[test]
     fn a_moved_run_is_found_in_the_store_of_the_campaign() {
         let root = tempfile::tempdir().unwrap();
-        let folder = root.path().join(RUNNING).join("3");
-        let run = folder.join("mydb/20261220T050328Z-7");
+        let directory = root.path().join(RUNNING).join("3");
+        let run = directory.join("mydb/20261220T050328Z-7");
         std::fs::create_dir_all(&run).unwrap();
         std::fs::write(run.join("history.jsonl"), "").unwrap();
-        let name = move_run(&folder, root.path(), None);
+        let name = move_run(&directory, root.path(), None);
         assert_eq!(name.as_deref(), Some("mydb/20261220T050328Z-7"));
         assert!(Store::at(root.path()).find("7").is_ok() && !run.exists());
     }

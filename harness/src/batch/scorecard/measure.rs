@@ -194,9 +194,9 @@ mod tests {
 {"index":3,"time":3000000000,"process":1,"type":"ok","f":"propose","key":1,"value":2}
 {"index":4,"time":4000000000,"process":1,"type":"invoke","f":"read","key":1,"value":null}
 "#;
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::write(folder.path().join("history.jsonl"), FILE).unwrap();
-        let file = folder.path().join("history.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::write(directory.path().join("history.jsonl"), FILE).unwrap();
+        let file = directory.path().join("history.jsonl");
         let judgement = crate::run::analysis::check_file(
             &file,
             &Default::default(),
@@ -204,7 +204,7 @@ mod tests {
             &Default::default(),
         )
         .unwrap();
-        row(&job(planted), Ok(judgement.results), Some(folder.path()), 1.0)
+        row(&job(planted), Ok(judgement.results), Some(directory.path()), 1.0)
     }
 
     fn job(planted: bool) -> Job {
@@ -250,13 +250,13 @@ mod tests {
 
     #[test]
     fn only_a_lack_of_progress_or_recovery_shows_a_planted_bug_in_an_unknown_run() {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let phases = [("run", 1_000_000_000_u64), ("heal", 6_500_000_000)].map(|(phase, time)| {
             format!("{{\"time\":{time},\"process\":\"harness\",\"type\":\"info\",\"f\":\"phase\",\"value\":\"{phase}\"}}\n")
         });
-        std::fs::write(folder.path().join("history.jsonl"), phases.concat()).unwrap();
+        std::fs::write(directory.path().join("history.jsonl"), phases.concat()).unwrap();
         for rule in LIVENESS_RULES {
-            let found = row(&job(true), Ok(unknown(rule)), Some(folder.path()), 1.0);
+            let found = row(&job(true), Ok(unknown(rule)), Some(directory.path()), 1.0);
             assert_eq!((found.found, found.kind.as_deref()), (true, Some(rule)));
             assert_eq!(found.time_s, Some(5.5), "the duration of the main phase");
         }

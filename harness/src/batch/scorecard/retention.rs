@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 struct StoredRun {
     /// Index in [`Scorecard::runs`].
     index: usize,
-    folder: PathBuf,
+    directory: PathBuf,
 }
 
 /// The quickest run of each bug so far.
@@ -23,11 +23,11 @@ pub struct Retention {
 
 impl Retention {
     /// Adds a run to the scorecard, and deletes the run that is no longer needed: either this run or the
-    /// previous quickest. `folder` contains all files of the run.
-    pub fn add(&mut self, scorecard: &mut Scorecard, mut run: RunRow, folder: &Path) {
+    /// previous quickest. `directory` contains all files of the run.
+    pub fn add(&mut self, scorecard: &mut Scorecard, mut run: RunRow, directory: &Path) {
         let stored = StoredRun {
             index: scorecard.runs.len(),
-            folder: folder.to_owned(),
+            directory: directory.to_owned(),
         };
         let obsolete = match (&run.bug, run.verdict) {
             (Some(bug), _) if run.found => match self.is_quicker(scorecard, bug, &run) {
@@ -39,13 +39,14 @@ impl Retention {
             },
             (Some(_), Outcome::Valid | Outcome::Unknown) | (None, Outcome::Valid) => Some(stored),
             (_, Outcome::Error) | (None, _) | (Some(_), Outcome::Invalid) => {
-                run.directory.get_or_insert_with(|| folder.display().to_string());
+                run.directory
+                    .get_or_insert_with(|| directory.display().to_string());
                 None
             }
         };
         scorecard.runs.push(run);
-        if let Some(StoredRun { index, folder }) = obsolete {
-            remove_run(&folder);
+        if let Some(StoredRun { index, directory }) = obsolete {
+            remove_run(&directory);
             scorecard.runs[index].directory = None;
         }
         scorecard.update_scores();
@@ -78,22 +79,22 @@ mod tests {
 
     /// Adds a run with a new directory below `root`. Returns the directory.
     fn add(retention: &mut Retention, scorecard: &mut Scorecard, mut row: RunRow, root: &Path) -> PathBuf {
-        let folder = root
+        let directory = root
             .join(row.bug.as_deref().unwrap_or("correct"))
             .join(row.seed.to_string());
-        std::fs::create_dir_all(&folder).unwrap();
-        row.directory = Some(folder.display().to_string());
-        retention.add(scorecard, row, &folder);
-        folder
+        std::fs::create_dir_all(&directory).unwrap();
+        row.directory = Some(directory.display().to_string());
+        retention.add(scorecard, row, &directory);
+        directory
     }
 
     #[test]
     fn only_the_quickest_run_that_found_a_bug_is_kept() {
         let (mut retention, mut scorecard) = (Retention::default(), empty(&["a"]));
         let root = tempfile::tempdir().unwrap();
-        let mut folders = Vec::new();
+        let mut directories = Vec::new();
         for (seed, time_s) in [(1, 3.0), (2, 1.0), (3, 2.0)] {
-            folders.push(add(
+            directories.push(add(
                 &mut retention,
                 &mut scorecard,
                 run(Some("a"), seed, Some(time_s)),
@@ -101,7 +102,10 @@ mod tests {
             ));
         }
         assert_eq!(
-            folders.iter().map(|folder| folder.exists()).collect::<Vec<_>>(),
+            directories
+                .iter()
+                .map(|directory| directory.exists())
+                .collect::<Vec<_>>(),
             [false, true, false]
         );
         let kept: Vec<bool> = scorecard.runs.iter().map(|run| run.directory.is_some()).collect();
@@ -136,7 +140,7 @@ mod tests {
             root.path(),
         );
         assert_eq!(
-            [&clean, &bad, &error, &missed].map(|folder| folder.exists()),
+            [&clean, &bad, &error, &missed].map(|directory| directory.exists()),
             [false, true, true, false]
         );
     }

@@ -34,30 +34,30 @@ impl Jobs for Runs<'_> {
     }
 
     fn ended(&mut self, run: Self::Ended) -> Result<()> {
-        let Some((job, row, folder)) = run else {
+        let Some((job, row, scratch)) = run else {
             return Ok(());
         };
         self.display
             .run_ended(&line(&job, &row), is_unexpected(&job, &row));
-        self.retention.add(self.scorecard, row, &folder);
+        self.retention.add(self.scorecard, row, &scratch);
         Ok(RunDir::at(self.root).write_json("scorecard.json", self.scorecard)?)
     }
 }
 
 async fn run(job: Job, root: PathBuf, stop: Stop) -> Option<(Job, RunRow, PathBuf)> {
-    let folder = root
+    let scratch = root
         .join(job.bug_name())
         .join(format!("{}-{}", job.schedule.name(), job.seed));
     let start = Instant::now();
     let time_max = job.config.time_limit + child::EXTRA_TIME;
-    let Some(results) = child::run_test(&job.command_line(), &folder, time_max, stop).await else {
-        child::remove_run(&folder);
+    let Some(results) = child::run_test(&job.command_line(), &scratch, time_max, stop).await else {
+        child::remove_run(&scratch);
         return None;
     };
-    let run = Store::at(&folder).find("latest").ok();
+    let run = Store::at(&scratch).find("latest").ok();
     let directory = run.as_ref().map(RunDir::path);
     let row = measure::row(&job, results, directory, start.elapsed().as_secs_f64());
-    Some((job, row, folder))
+    Some((job, row, scratch))
 }
 
 /// Whether a run of a scorecard failed, or the correct system was not valid.

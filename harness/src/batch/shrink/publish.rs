@@ -6,10 +6,10 @@ use anyhow::Result;
 use results::{Replay, RunDir, Store};
 use std::path::Path;
 
-/// Moves the run in `folder`, and writes its report again. `replays` are other runs of the same
+/// Moves the run in `directory`, and writes its report again. `replays` are other runs of the same
 /// case.
-pub fn publish(folder: &Path, store: &Store, replays: &[Replay]) -> Result<RunDir> {
-    let run = store.adopt(&Store::at(folder).find("latest")?)?;
+pub fn publish(directory: &Path, store: &Store, replays: &[Replay]) -> Result<RunDir> {
+    let run = store.adopt(&Store::at(directory).find("latest")?)?;
     use_own_schedule(&run)?;
     for replay in replays {
         run.add_replay(replay)?;

@@ -73,7 +73,10 @@ pub fn without_repeated_fault(case: &Case) -> Vec<Reduction> {
     let without = |removed: &&PlannedFault| {
         let mut smaller = case.clone();
         smaller.faults.retain(|planned| !is_repetition(removed, planned));
-        Reduction::new(smaller, format!("without {} in any round", with_duration(removed)))
+        Reduction::new(
+            smaller,
+            format!("without {} in any round", with_duration(removed)),
+        )
     };
     round.iter().map(without).collect()
 }
@@ -184,7 +187,11 @@ fn simpler_faults(case: &Case) -> Vec<Reduction> {
     let mut reductions = Vec::new();
     for (index, planned) in case.faults.iter().enumerate() {
         for simpler in fault::simpler(planned, &case.nodes) {
-            let change = format!("with {} instead of {}", with_duration(&simpler), with_duration(planned));
+            let change = format!(
+                "with {} instead of {}",
+                with_duration(&simpler),
+                with_duration(planned)
+            );
             let mut smaller = case.clone();
             smaller.faults[index] = simpler;
             smaller.faults.sort_by_key(|planned| planned.start_ms);

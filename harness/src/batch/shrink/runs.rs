@@ -50,7 +50,7 @@ pub struct OtherViolation {
     pub sentence: String,
     pub runs: u32,
     /// Directory of the first run with this violation.
-    pub folder: PathBuf,
+    pub directory: PathBuf,
 }
 
 /// Executes the runs and keeps their results.
@@ -64,7 +64,7 @@ pub struct Runs<'a> {
     /// The hints from the failing run of the last accepted case.
     hints: Hints,
     /// Number of directories so far.
-    folders: u32,
+    directories: u32,
     /// Number of runs that finished without being interrupted.
     pub count: u32,
     /// Results of the runs since the last decision.
@@ -86,7 +86,7 @@ impl<'a> Runs<'a> {
             last_line: Instant::now(),
             failing: None,
             hints: Hints::default(),
-            folders: 0,
+            directories: 0,
             count: 0,
             replays: Vec::new(),
             accepted: Vec::new(),
@@ -110,25 +110,25 @@ impl<'a> Runs<'a> {
     }
 
     /// Creates the directory of a run, with the faults of the case.
-    fn create_folder(&mut self, case: &Case) -> Result<PathBuf> {
-        self.folders += 1;
-        let folder = self.setup.scratch.join(self.folders.to_string());
-        std::fs::create_dir(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
-        self.write_schedule(case, &folder)?;
-        Ok(folder)
+    fn create_directory(&mut self, case: &Case) -> Result<PathBuf> {
+        self.directories += 1;
+        let directory = self.setup.scratch.join(self.directories.to_string());
+        std::fs::create_dir(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
+        self.write_schedule(case, &directory)?;
+        Ok(directory)
     }
 
-    async fn execute(&self, case: &Case, folder: &Path, time_max: Duration) -> Option<Result<Results>> {
-        let arguments = self.setup.command.for_case(case, &folder.join(SCHEDULE));
-        child::run_test(&arguments, folder, time_max, self.stop.clone()).await
+    async fn execute(&self, case: &Case, directory: &Path, time_max: Duration) -> Option<Result<Results>> {
+        let arguments = self.setup.command.for_case(case, &directory.join(SCHEDULE));
+        child::run_test(&arguments, directory, time_max, self.stop.clone()).await
     }
 
-    fn classify(&mut self, folder: PathBuf, results: Result<Results>) -> Trial {
+    fn classify(&mut self, directory: PathBuf, results: Result<Results>) -> Trial {
         self.count += 1;
         let results = match results {
             Ok(results) if results.verdict != Outcome::Error => results,
             other => {
-                remove(&folder);
+                remove(&directory);
                 let reason =
                     other.map_or_else(|error| format!("{error:#}"), |results| results.reason.sentence);
                 return Trial::Impossible(line(&reason));
@@ -137,30 +137,30 @@ impl<'a> Runs<'a> {
         self.replays.push(Replay::new(Some(&results)));
         if self.setup.failure.is_in(&results) {
             let hints = Hints::new(&results, self.setup.failure);
-            if let Some((previous, _)) = self.failing.replace((folder, hints)) {
+            if let Some((previous, _)) = self.failing.replace((directory, hints)) {
                 remove(&previous);
             }
             return Trial::Failed;
         }
         match results.verdict {
-            Outcome::Invalid => self.note_other(folder, results),
-            _ => remove(&folder),
+            Outcome::Invalid => self.note_other(directory, results),
+            _ => remove(&directory),
         }
         Trial::Passed
     }
 
-    fn note_other(&mut self, folder: PathBuf, results: Results) {
+    fn note_other(&mut self, directory: PathBuf, results: Results) {
         let mut known = self.others.iter_mut();
         if let Some(other) = known.find(|other| other.code == results.reason.code) {
             other.runs += 1;
-            remove(&folder);
+            remove(&directory);
             return;
         }
         self.others.push(OtherViolation {
             code: results.reason.code,
             sentence: results.reason.sentence,
             runs: 1,
-            folder,
+            directory,
         });
     }
 
@@ -178,23 +178,25 @@ impl Runner for Runs<'_> {
         if self.stop.requested().is_some() || self.remaining().is_zero() {
             return Ok(None);
         }
-        let mut folders = Vec::new();
+        let mut directories = Vec::new();
         for _ in 0..self.setup.jobs {
-            folders.push(self.create_folder(case)?);
+            directories.push(self.create_directory(case)?);
         }
         let time_max = self
             .remaining()
             .min(Duration::from_millis(case.time_limit_ms) + child::EXTRA_TIME);
-        let processes = folders.iter().map(|folder| self.execute(case, folder, time_max));
+        let processes = directories
+            .iter()
+            .map(|directory| self.execute(case, directory, time_max));
         let ended = join_all(processes).await;
         let mut trials = Vec::new();
-        for (folder, results) in folders.into_iter().zip(ended) {
+        for (directory, results) in directories.into_iter().zip(ended) {
             match results {
                 // The user stopped the run.
                 None => return Ok(None),
                 // The time budget ran out.
                 Some(Err(_)) if self.remaining().is_zero() => return Ok(None),
-                Some(results) => trials.push(self.classify(folder, results)),
+                Some(results) => trials.push(self.classify(directory, results)),
             }
         }
         if self.last_line.elapsed() > PROGRESS_INTERVAL {
@@ -211,8 +213,8 @@ impl Runner for Runs<'_> {
     fn decided(&mut self, tried: &Reduction, sample: Sample, verdict: Verdict) -> Result<()> {
         self.replays.clear();
         match (self.failing.take(), verdict) {
-            (Some((folder, hints)), Verdict::Accepted) => {
-                self.accepted.push(folder);
+            (Some((directory, hints)), Verdict::Accepted) => {
+                self.accepted.push(directory);
                 self.hints = hints;
                 if let Some(old) = self.accepted.iter().nth_back(ACCEPTED_MAX) {
                     remove(old);
@@ -222,7 +224,7 @@ impl Runner for Runs<'_> {
                     .with_context(|| format!("cannot create {}", output.display()))?;
                 self.write_schedule(&tried.case, output)?;
             }
-            (Some((folder, _)), _) => remove(&folder),
+            (Some((directory, _)), _) => remove(&directory),
             (None, _) => {}
         }
         let step = StepRow::new(&tried.change, sample, verdict);
@@ -237,6 +239,6 @@ impl Runner for Runs<'_> {
 }
 
 /// Deletes the directory of a run. Anything that cannot be deleted now is removed with the scratch directory.
-fn remove(folder: &Path) {
-    let _ = std::fs::remove_dir_all(folder);
+fn remove(directory: &Path) {
+    let _ = std::fs::remove_dir_all(directory);
 }

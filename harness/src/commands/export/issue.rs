@@ -1,6 +1,6 @@
-//! `harness export issue`: how the makers of a system can repeat a problem.
+//! `harness export issue`: collects the configuration of a run and the steps to reproduce its violation.
 //!
-//! If `harness shrink` has found smaller faults for the run, the report is about these.
+//! If `harness shrink` has reduced the run, the report describes the reduced case.
 
 use crate::batch::replay;
 use crate::cli::Part;
@@ -14,6 +14,7 @@ use results::export::Repetition;
 use results::text::command;
 use results::{Results, RunDir, RunInfo, Store};
 use serde_json::Value;
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 /// The smallest case that `harness shrink` has found for a run.
@@ -98,12 +99,26 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
             "node",
         )
     });
-    let requests = system.map(|system| requests(&system, &info, results));
+    let requests = system.as_ref().map(|system| requests(system, &info, results));
+    let client_program = match system.as_ref().and_then(|system| operations(system, &info)) {
+        Some(Operations::Program(program)) => program.words(),
+        _ => Vec::new(),
+    };
+    let settings = system.iter().flat_map(|system| &system.settings);
+    let descriptor = std::fs::read_to_string(run.file(DESCRIPTOR)).unwrap_or_default();
     let replays = || results.replays.as_ref().map(|replays| replays.sentence());
     Ok(Repetition {
         rate: smallest
             .and_then(|smallest| smallest.rate.clone())
             .or_else(replays),
+        description: system
+            .as_ref()
+            .map(|system| system.description.clone())
+            .unwrap_or_default(),
+        workload_comment: workload_comment(&descriptor, &info.workload),
+        settings: settings.map(|(name, value)| setting(name, value)).collect(),
+        fault_purposes: fault_purposes(run).unwrap_or_default(),
+        client_program,
         requests: requests.unwrap_or_default(),
         node_files: node_files.unwrap_or_default(),
         argv: without_redaction(argv),
@@ -112,7 +127,51 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
     })
 }
 
-/// The faults that began before the violation was complete, one on a line.
+/// Formats a setting. The value is omitted if the name suggests a secret.
+fn setting(name: &str, value: &str) -> String {
+    let is_secret = ["pass", "secret", "token"]
+        .iter()
+        .any(|word| name.to_lowercase().contains(word));
+    format!("{name}={}", if is_secret { "…" } else { value })
+}
+
+/// The comment lines directly above the table of a workload, which say what the workload tests.
+fn workload_comment(descriptor: &str, workload: &str) -> String {
+    let table = format!("[workload.{workload}");
+    let is_table = |line: &str| {
+        let line = line.replace(['"', '\''], "");
+        line.strip_prefix(&table)
+            .is_some_and(|rest| rest.starts_with([']', '.']))
+    };
+    let lines: Vec<&str> = descriptor.lines().collect();
+    let position = lines.iter().position(|line| is_table(line)).unwrap_or(0);
+    let comment = lines[..position]
+        .iter()
+        .rev()
+        .map_while(|line| line.strip_prefix('#'));
+    let mut comment: Vec<&str> = comment.map(str::trim).collect();
+    comment.reverse();
+    comment.join(" ")
+}
+
+/// The `about` of each fault in the run's schedule, by the id of the fault.
+fn fault_purposes(run: &RunDir) -> Option<BTreeMap<u32, String>> {
+    let text = std::fs::read_to_string(run.file("schedule.json")).ok()?;
+    let schedule: Value = serde_json::from_str(&text).ok()?;
+    let purpose = |fault: &Value| {
+        let id = u32::try_from(fault["id"].as_u64()?).ok()?;
+        Some((id, fault["about"].as_str()?.to_owned()))
+    };
+    Some(
+        schedule["faults"]
+            .as_array()?
+            .iter()
+            .filter_map(purpose)
+            .collect(),
+    )
+}
+
+/// A schedule with the faults that began before the violation was complete, one per line.
 fn schedule(run: &RunDir, results: &Results) -> Option<String> {
     let text = std::fs::read_to_string(run.file("schedule.json")).ok()?;
     let mut schedule: Value = serde_json::from_str(&text).ok()?;
@@ -138,12 +197,12 @@ fn schedule(run: &RunDir, results: &Results) -> Option<String> {
     ))
 }
 
-/// The pattern of `--redact` may contain what it hides.
+/// Removes `--redact`, because its pattern may contain the secret.
 fn without_redaction(argv: Vec<String>) -> Vec<String> {
     replay::without(&argv, &["--redact"])
 }
 
-/// The requests of the operations that are shown, as people type them. None if a client program sent them.
+/// The requests of the listed operations as shell commands. Empty if a client program sent them.
 fn requests(system: &System, info: &RunInfo, results: &Results) -> Vec<(String, String)> {
     let Some(violation) = results.violations.first() else {
         return Vec::new();
@@ -155,17 +214,21 @@ fn requests(system: &System, info: &RunInfo, results: &Results) -> Vec<(String, 
         Value::String(text) => text.clone(),
         key => key.to_string(),
     };
-    let shown = violation.shown().iter();
     let request = |member: &CoreRow| {
-        Some((
-            member.label.clone(),
-            typed(system, info, &operations, member, &key)?,
-        ))
+        let title = match member.label.as_str() {
+            "" => format!("the {} of client {}", member.f, member.client),
+            label => label.to_owned(),
+        };
+        Some((title, shell_command(system, info, &operations, member, &key)?))
     };
-    shown.filter_map(request).collect()
+    violation
+        .shown_with_sources()
+        .into_iter()
+        .filter_map(request)
+        .collect()
 }
 
-/// The system as the run had it.
+/// The run's copy of the descriptor, with the settings of the run.
 fn system(run: &RunDir, info: &RunInfo) -> Option<System> {
     let set = info.argv.windows(2).filter(|words| words[0] == "--set");
     let set: Vec<String> = set.map(|words| words[1].clone()).collect();
@@ -186,7 +249,7 @@ fn node_info(system: &System, run: &RunInfo, node: &str) -> NodeInfo {
 }
 
 /// A request as a command, with the name of the node as its address.
-fn typed(
+fn shell_command(
     system: &System,
     run: &RunInfo,
     operations: &Operations,

@@ -60,12 +60,12 @@ impl Server {
             .route("/compare", get(compare_runs))
             .route("/campaigns/", get(campaigns::show_list))
             .route("/campaigns/compare", get(campaigns::compare))
-            .route("/campaigns/{id}", get(campaigns::redirect_to_folder))
+            .route("/campaigns/{id}", get(campaigns::redirect_to_directory))
             .route("/campaigns/{id}/", get(campaigns::show))
             .route("/campaigns/{id}/{*file}", get(campaigns::file))
             .route("/style.css", get(style))
             .route("/browse.js", get(script))
-            .route("/runs/{name}/{id}", get(redirect_to_folder))
+            .route("/runs/{name}/{id}", get(redirect_to_directory))
             .route("/runs/{name}/{id}/", get(run_page))
             .route("/runs/{name}/{id}/{*file}", get(run_file))
             .route("/events/{name}/{id}", get(run_events))
@@ -125,7 +125,7 @@ async fn run_list(State(state): State<AppState>, RawQuery(query): RawQuery) -> R
     .await
 }
 
-async fn redirect_to_folder(UrlPath((name, id)): UrlPath<(String, String)>) -> Response {
+async fn redirect_to_directory(UrlPath((name, id)): UrlPath<(String, String)>) -> Response {
     let url = format!("/runs/{}/{}/", runs::encoded(&name), runs::encoded(&id));
     Redirect::permanent(&url).into_response()
 }

@@ -68,8 +68,8 @@ mod tests {
 
     #[test]
     fn all_sources_add_up_and_the_default_is_numbered() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("nodes");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("nodes");
         std::fs::write(&file, "\u{feff}# the third rack\r\nd\n\n  e  \n").unwrap();
         let all = names(&owned(&["a"]), &owned(&["b", "c"]), Some(&file), 5);
         assert_eq!(all.unwrap(), owned(&["a", "b", "c", "d", "e"]));
@@ -78,8 +78,8 @@ mod tests {
 
     #[test]
     fn invalid_names_are_refused_with_their_line() {
-        let folder = tempfile::tempdir().unwrap();
-        let file = folder.path().join("nodes");
+        let directory = tempfile::tempdir().unwrap();
+        let file = directory.path().join("nodes");
         let refused = |text: &str| {
             std::fs::write(&file, text).unwrap();
             names(&[], &[], Some(&file), 5).unwrap_err()

@@ -30,8 +30,8 @@ pub fn provide_in(node: &mut NodeRecipe, dir: &str, requested: Option<&str>) -> 
         provide_in(other, dir, requested)?;
     }
     let source = match (requested, &node.image_name) {
-        (Some(name), _) => Source::in_folder(name, Path::new("")),
-        (None, Some(name)) => Source::in_folder(name, Path::new(dir)),
+        (Some(name), _) => Source::in_directory(name, Path::new("")),
+        (None, Some(name)) => Source::in_directory(name, Path::new(dir)),
         (None, None) => return Ok(None),
     }?;
     let image = find_or_fetch(&source)?;
@@ -51,7 +51,7 @@ pub fn fetch_newest(name: &str) -> Result<images::Image> {
         engines: Vec::new(),
         ..Options::default()
     };
-    let source = Source::in_folder(name, Path::new(""))?;
+    let source = Source::in_directory(name, Path::new(""))?;
     match fetch(&source, without_engines) {
         Err(error) if error.problem.is_missing() => Ok(fetch(&source, Options::default())?),
         fetched => Ok(fetched?),

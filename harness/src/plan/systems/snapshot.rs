@@ -5,7 +5,7 @@
 //! itself uses the originals. Files that a program loads without being named in the descriptor are
 //! not copied.
 
-use super::FOLDER;
+use super::DIRECTORY;
 use anyhow::{Context, Result};
 use descriptor::System;
 use nix::fcntl::OFlag;
@@ -28,12 +28,12 @@ pub fn save_copy(system: &System, run: &Path) -> Result<()> {
     if system.text.is_empty() {
         return Ok(());
     }
-    let folder = run.join(FOLDER);
-    std::fs::create_dir_all(&folder).with_context(|| format!("cannot create {}", folder.display()))?;
+    let directory = run.join(DIRECTORY);
+    std::fs::create_dir_all(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
     let copy = run.join(DESCRIPTOR);
     std::fs::write(&copy, &system.text).with_context(|| format!("cannot write {}", copy.display()))?;
     for name in system.named_files().iter().take(FILES_MAX) {
-        let (original, copy) = (Path::new(&system.dir).join(name), folder.join(name));
+        let (original, copy) = (Path::new(&system.dir).join(name), directory.join(name));
         if copy.exists() {
             // A program of a built-in system, or the descriptor itself.
             continue;
@@ -70,7 +70,7 @@ pub fn changed_since(run: &Path, system: &System) -> Vec<String> {
     }
     for name in system.named_files() {
         // Files that were not copied cannot be compared.
-        let Ok(copy) = std::fs::read(run.join(FOLDER).join(&name)) else {
+        let Ok(copy) = std::fs::read(run.join(DIRECTORY).join(&name)) else {
             continue;
         };
         let current = match system.files.iter().find(|(path, _)| *path == name) {
@@ -106,8 +106,8 @@ fn read(path: &Path) -> std::io::Result<Option<(Vec<u8>, u32)>> {
 }
 
 fn write(copy: &Path, bytes: &[u8], mode: u32) -> std::io::Result<()> {
-    let folder = copy.parent().ok_or(ErrorKind::NotFound)?;
-    std::fs::create_dir_all(folder)?;
+    let directory = copy.parent().ok_or(ErrorKind::NotFound)?;
+    std::fs::create_dir_all(directory)?;
     let mut file = OpenOptions::new().write(true).create_new(true).open(copy)?;
     file.write_all(bytes)?;
     // An executable script stays executable.
@@ -147,7 +147,7 @@ client = ["{dir}/bin/client", "{dir}/descriptor.toml"]
             std::fs::read_to_string(run.path().join(DESCRIPTOR)).unwrap(),
             text
         );
-        let copy = |name: &str| run.path().join(FOLDER).join(name);
+        let copy = |name: &str| run.path().join(DIRECTORY).join(name);
         let mode = std::fs::metadata(copy("bin/client"))
             .unwrap()
             .permissions()

@@ -215,7 +215,10 @@ pub struct FaultControls {
 impl FaultControls {
     pub fn new(clients: &[Client]) -> FaultControls {
         FaultControls {
-            clients: clients.iter().map(|client| Arc::clone(&client.fault_control)).collect(),
+            clients: clients
+                .iter()
+                .map(|client| Arc::clone(&client.fault_control))
+                .collect(),
             update_gate: UpdateGate::default(),
         }
     }

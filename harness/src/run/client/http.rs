@@ -3,7 +3,7 @@
 //! A connection pool would hide that a node has sent more responses than it got requests. This client has one
 //! connection for each address, and inspects the leftover bytes when a connection ends.
 
-use super::deadline::{response_by, connected_by, deadlines};
+use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::{self, Tap};
 use super::usage::{ClientHandle, Usage};
 use super::{Failure, Outcome};
@@ -122,12 +122,12 @@ impl OpenConnection {
     /// Closes the connection, and records whether it had an extra response. Waits at most `wait` for it to
     /// end.
     async fn end(mut self, usage: Usage, wait: Duration) {
-        let unasked = match timeout(wait, &mut self.exchange).await {
+        let unsolicited = match timeout(wait, &mut self.exchange).await {
             Err(_) => Unsolicited::Nothing,
             Ok(Ok(rest)) if is_response(&rest) => Unsolicited::Answer,
             Ok(_) => Unsolicited::End,
         };
-        usage.end(unasked, wait);
+        usage.end(unsolicited, wait);
     }
 }
 

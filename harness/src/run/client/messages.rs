@@ -1,7 +1,7 @@
 //! Client connection over Maelstrom's message protocol.
 
 use super::Outcome;
-use cluster::network::Asking;
+use cluster::network::MaelstromClient;
 use descriptor::RequestVariables;
 use history::EventType;
 use protocols::maelstrom::{Consumer, Workload};
@@ -10,16 +10,16 @@ use std::time::Duration;
 
 /// A client with a unique name on the message network.
 pub(super) struct MessageConnection {
-    asking: Asking,
+    maelstrom: MaelstromClient,
     timeout: Duration,
     /// The logs that this client polls in the kafka workload.
     consumer: Consumer,
 }
 
 impl MessageConnection {
-    pub fn new(asking: Asking, timeout: Duration) -> MessageConnection {
+    pub fn new(maelstrom: MaelstromClient, timeout: Duration) -> MessageConnection {
         MessageConnection {
-            asking,
+            maelstrom,
             timeout,
             consumer: Consumer::default(),
         }
@@ -65,7 +65,7 @@ impl MessageConnection {
     }
 
     async fn exchange(&self, node: &str, body: Map<String, Value>) -> Result<Map<String, Value>, Outcome> {
-        let response = self.asking.ask(node, body, self.timeout).await;
+        let response = self.maelstrom.ask(node, body, self.timeout).await;
         // The request may still arrive after the timeout.
         response.map_err(|_| Outcome::unknown("timed out"))
     }

@@ -60,7 +60,12 @@ impl ClientProgram {
     }
 
     /// Creates a client's connection to a node. The program is not started yet.
-    pub(super) fn connection(self, node: &str, ip: &str, fault_control: Arc<FaultControl>) -> ProgramConnection {
+    pub(super) fn connection(
+        self,
+        node: &str,
+        ip: &str,
+        fault_control: Arc<FaultControl>,
+    ) -> ProgramConnection {
         ProgramConnection {
             program: self,
             node: node.to_owned(),
@@ -218,7 +223,10 @@ impl ProgramConnection {
     }
 
     fn log(&self) -> PathBuf {
-        self.program.spec.dir.join(format!("{}.log", self.fault_control.number))
+        self.program
+            .spec
+            .dir
+            .join(format!("{}.log", self.fault_control.number))
     }
 
     /// Sends an operation to the running program, once.
@@ -352,7 +360,7 @@ mod tests {
             (r#"{"id": 7, "type": "ok", "vlaue": 1}"#, "unknown field `vlaue`"),
             (
                 r#"{"id": 7, "type": "ok", "value": {"a": 1, "a": 2}}"#,
-                "the key \"a\" is there twice",
+                "the key \"a\" occurs twice",
             ),
         ] {
             let error = parse(line, Value::Null);

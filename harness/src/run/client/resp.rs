@@ -1,6 +1,6 @@
 //! Client connection over RESP, the Redis protocol.
 
-use super::deadline::{response_by, connected_by, deadlines};
+use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::{Inspector, Tap};
 use super::usage::{ClientHandle, Usage};
 use super::{Failure, Outcome};
@@ -25,7 +25,7 @@ struct OpenConnection {
 }
 
 impl OpenConnection {
-    async fn unasked(&mut self, wait: Duration) -> Unsolicited {
+    async fn unsolicited(&mut self, wait: Duration) -> Unsolicited {
         match unsolicited::arrived(&mut self.stream, wait).await {
             None => Unsolicited::Nothing,
             Some([]) => Unsolicited::End,
@@ -43,8 +43,8 @@ impl RespConnection {
     /// connection, possibly to another node.
     pub async fn close(&mut self, wait: Duration) {
         if let Some(mut open) = self.open.take() {
-            let unasked = open.unasked(wait).await;
-            open.usage.end(unasked, wait);
+            let unsolicited = open.unsolicited(wait).await;
+            open.usage.end(unsolicited, wait);
         }
     }
 
@@ -79,9 +79,9 @@ impl RespConnection {
     /// that the node has closed would needlessly have an unknown outcome.
     async fn connect(&mut self, ip: &str, port: u16, tap: &Tap) -> std::io::Result<OpenConnection> {
         if let Some(mut open) = self.open.take() {
-            match open.unasked(Duration::ZERO).await {
+            match open.unsolicited(Duration::ZERO).await {
                 Unsolicited::Nothing if open.port == port => return Ok(open),
-                unasked => open.usage.end(unasked, Duration::ZERO),
+                unsolicited => open.usage.end(unsolicited, Duration::ZERO),
             }
         }
         let stream = TcpStream::connect(format!("{ip}:{port}")).await?;

@@ -1,7 +1,7 @@
 //! Client connection to an SQL server.
 
 use super::Outcome;
-use super::deadline::{response_by, connected_by, deadlines};
+use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::Tap;
 use super::usage::{ClientHandle, EXTRA_RESPONSE_WAIT, Usage};
 use descriptor::{Database, RequestVariables, SqlOperation};
@@ -24,16 +24,16 @@ impl SqlConnection {
     /// connection, possibly to another node.
     pub async fn close(&mut self, wait: Duration) {
         if let Some((mut connection, usage)) = self.open.take() {
-            usage.end(connection.unasked(wait).await, wait);
+            usage.end(connection.unsolicited(wait).await, wait);
         }
     }
 
     /// Returns the open connection if it is reusable.
     async fn take_usable(&mut self) -> Option<(Connection, Usage)> {
         let (mut connection, usage) = self.open.take()?;
-        match connection.unasked(Duration::ZERO).await {
+        match connection.unsolicited(Duration::ZERO).await {
             Unsolicited::Nothing => return Some((connection, usage)),
-            unasked => usage.end(unasked, Duration::ZERO),
+            unsolicited => usage.end(unsolicited, Duration::ZERO),
         }
         None
     }

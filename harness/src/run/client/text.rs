@@ -3,7 +3,7 @@
 //! Every operation uses a new socket or process, so a late response cannot be mistaken for the response to
 //! the next operation.
 
-use super::deadline::{response_by, connected_by, deadlines};
+use super::deadline::{connected_by, deadlines, response_by};
 use super::exchange::Tap;
 use super::{ClientSpec, Failure, Outcome};
 use cluster::LinePattern;

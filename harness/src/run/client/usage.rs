@@ -55,11 +55,13 @@ impl Usage {
     }
 
     /// Records the data that arrived after the last response, within the time that the client `waited`.
-    pub fn end(mut self, unasked: Unsolicited, waited: Duration) {
-        match unasked {
+    pub fn end(mut self, unsolicited: Unsolicited, waited: Duration) {
+        match unsolicited {
             Unsolicited::Answer => {
                 let since = self.unreliable_since.take().unwrap_or_else(Instant::now);
-                self.handle.recorder.note_extra_response(self.handle.number, since);
+                self.handle
+                    .recorder
+                    .note_extra_response(self.handle.number, since);
             }
             Unsolicited::Nothing if waited >= self.handle.timeout => self.unreliable_since = None,
             Unsolicited::Nothing | Unsolicited::End => {}
@@ -70,7 +72,9 @@ impl Usage {
 impl Drop for Usage {
     fn drop(&mut self) {
         if let Some(since) = self.unreliable_since {
-            self.handle.recorder.mark_responses_unreliable(self.handle.number, since);
+            self.handle
+                .recorder
+                .mark_responses_unreliable(self.handle.number, since);
         }
     }
 }
@@ -92,8 +96,8 @@ pub(super) mod tests {
             "client_timeout_ns": 0, "started_at": "",
         });
         let header = serde_json::from_value(header).unwrap();
-        let (folder, (sender, notes)) = (tempfile::tempdir().unwrap(), unbounded_channel());
-        let path = folder.path().join("history.jsonl");
+        let (directory, (sender, notes)) = (tempfile::tempdir().unwrap(), unbounded_channel());
+        let path = directory.path().join("history.jsonl");
         let recorder = Recorder::create(&path, &header, Default::default(), Instant::now(), sender);
         let handle = ClientHandle {
             number: 0,
@@ -161,17 +165,17 @@ pub(super) mod tests {
         let (handle, mut notes) = handle();
         used(&handle, 1).end(Unsolicited::Answer, Duration::ZERO);
         unknown(&handle, &mut notes);
-        for (requests, unasked, waited, doubts) in [
+        for (requests, unsolicited, waited, doubts) in [
             (2, Unsolicited::Nothing, TIMEOUT, 0),
             (2, Unsolicited::Nothing, EXTRA_RESPONSE_WAIT, 1),
             (2, Unsolicited::End, TIMEOUT, 1),
             (1, Unsolicited::End, Duration::ZERO, 0),
         ] {
-            used(&handle, requests).end(unasked, waited);
+            used(&handle, requests).end(unsolicited, waited);
             assert_eq!(
                 unknown(&handle, &mut notes).len(),
                 doubts,
-                "{unasked:?} {waited:?}"
+                "{unsolicited:?} {waited:?}"
             );
         }
     }

@@ -103,7 +103,8 @@ impl Route {
     /// Whether the client reads a recently updated key next, instead of an operation of the
     /// workload.
     pub fn reads_recent_next(&self) -> bool {
-        self.recent_reads.is_some_and(|recent_reads| recent_reads < RECENT_READS_MAX)
+        self.recent_reads
+            .is_some_and(|recent_reads| recent_reads < RECENT_READS_MAX)
             && self.view.claims.borrow().primary() != Some(self.at)
     }
 

@@ -70,7 +70,10 @@ impl Claims {
         }
         if is_new {
             self.holder = Some(node);
-        } else if !self.holder.is_some_and(|holder| self.last_claimed.contains(&holder)) {
+        } else if !self
+            .holder
+            .is_some_and(|holder| self.last_claimed.contains(&holder))
+        {
             // The holder has given up the role. It passes to the latest node that still claims it.
             self.holder = self.nodes.last().copied().or(self.holder);
         }

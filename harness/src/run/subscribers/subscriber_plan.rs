@@ -175,7 +175,10 @@ mod tests {
     #[test]
     fn nobody_subscribes_before_the_first_change() {
         let mut subscriber_plan = SubscriberPlan::new(5, 0, 3);
-        assert_eq!(subscriber_plan.next_session(&Revisions::default(), true, true), None);
+        assert_eq!(
+            subscriber_plan.next_session(&Revisions::default(), true, true),
+            None
+        );
         assert_eq!(subscriber_plan.next_session(&revisions(), false, false), None);
     }
 }

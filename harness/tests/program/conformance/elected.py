@@ -1,11 +1,11 @@
 """Registers over HTTP. The leader is the node at the given address and keeps them in a file; the others forward
 requests to it. The first election takes two seconds, and the others learn of it a little later. Until then, all
 nodes refuse requests with status 503.
-Arguments: own address, that of the leader, folder."""
+Arguments: own address, that of the leader, directory."""
 import json, os, sys, time, urllib.error, urllib.request
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
-ip, leader, folder = sys.argv[1:4]
-path = os.path.join(folder, "registers")
+ip, leader, directory = sys.argv[1:4]
+path = os.path.join(directory, "registers")
 registers = json.load(open(path)) if os.path.exists(path) else {}
 elected_at = time.monotonic() + (2 if ip == leader else 2.4)
 

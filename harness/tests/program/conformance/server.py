@@ -1,8 +1,8 @@
 """Registers over HTTP on one node, kept in a file. Arguments: address, bug (may be empty), directory."""
 import json, os, signal, sys, time
 from http.server import BaseHTTPRequestHandler, HTTPServer
-ip, bug, folder = sys.argv[1:4]
-path = os.path.join(folder, "registers")
+ip, bug, directory = sys.argv[1:4]
+path = os.path.join(directory, "registers")
 again = os.path.exists(path)
 registers = json.load(open(path)) if again and bug != "forgets" else {}
 print("the bug is", bug or "none", file=sys.stderr, flush=True)

@@ -123,7 +123,7 @@ fn a_wrong_path_and_a_wrong_method_are_reported_with_the_response() {
         "method = \"GET\"\nurl = \"http://{ip}:8000/kyes/",
     );
     let text = text.replace(
-        &place.folder.path().join("server.py").display().to_string(),
+        &place.directory.path().join("server.py").display().to_string(),
         &path,
     );
     assert_finds(
@@ -154,7 +154,7 @@ fn a_wrong_pointer_is_reported_with_the_correct_one() {
             "received  HTTP/1.0 200 OK",
             "{\"value\": 1}",
             "rule      answers[0]: status 200, so ok with the value at \"/data/vlaue\"",
-            "reason    status 200, but the answer has no \"/data/vlaue\"",
+            "reason    status 200, but the response has no \"/data/vlaue\"",
             "hint      the expected value is at \"/value\": set value = \"/value\"",
         ],
     );

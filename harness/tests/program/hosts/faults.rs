@@ -2,7 +2,7 @@
 
 use super::lab::Lab;
 use super::run_test;
-use crate::place::{err, assert_valid_history};
+use crate::place::{assert_valid_history, err};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fs;

@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 
 /// The machines `n1`, `n2` and so on, which the harness reaches with the file [`Lab::hosts`].
 pub struct Lab {
-    pub folder: tempfile::TempDir,
+    pub directory: tempfile::TempDir,
     /// The machine of the harness, followed by the hosts.
     machines: Vec<Machine>,
 }
@@ -100,9 +100,9 @@ impl Machine {
 
 impl Lab {
     pub fn new(hosts: usize) -> Lab {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let machines: Vec<Machine> = (0..=hosts).map(|_| Machine::new()).collect();
-        let mut lab = Lab { folder, machines };
+        let mut lab = Lab { directory, machines };
         lab.connect();
         lab.start_servers();
         lab.write_hosts("");
@@ -110,7 +110,7 @@ impl Lab {
     }
 
     pub fn path(&self, name: &str) -> PathBuf {
-        self.folder.path().join(name)
+        self.directory.path().join(name)
     }
 
     /// The file for `--hosts`.
@@ -121,7 +121,7 @@ impl Lab {
     /// Writes the hosts file. `attach` is an extra setting for all hosts.
     pub fn write_hosts(&self, attach: &str) {
         let mut text = format!(
-            "transport = \"ssh -F {} {{host}}\"\nprogram = \"{HARNESS}\"\nfolder = \"{}\"\n{attach}\n",
+            "transport = \"ssh -F {} {{host}}\"\nprogram = \"{HARNESS}\"\ndirectory = \"{}\"\n{attach}\n",
             self.path("ssh_config").display(),
             self.path("remote").display(),
         );
@@ -171,14 +171,14 @@ impl Lab {
             let path = self.path(key).display().to_string();
             run(&["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", &path]);
         }
-        let folder = self.folder.path().display().to_string();
+        let directory = self.directory.path().display().to_string();
         let mut client = String::new();
         for (number, host) in (0..).zip(&mut self.machines).skip(1) {
-            let file = format!("{folder}/sshd{number}");
+            let file = format!("{directory}/sshd{number}");
             // A different home directory keeps logins from waiting for the user's `.bashrc`.
             let config = format!(
-                "ListenAddress 10.99.0.{number}\nHostKey {folder}/host\nAuthorizedKeysFile {folder}/id.pub\nStrictModes no\n\
-                 UsePAM no\nPidFile none\nPermitRootLogin yes\nSetEnv HOME={folder}\nKexAlgorithms curve25519-sha256\n"
+                "ListenAddress 10.99.0.{number}\nHostKey {directory}/host\nAuthorizedKeysFile {directory}/id.pub\nStrictModes no\n\
+                 UsePAM no\nPidFile none\nPermitRootLogin yes\nSetEnv HOME={directory}\nKexAlgorithms curve25519-sha256\n"
             );
             fs::write(&file, config).unwrap();
             let pid = host.pid();
@@ -196,11 +196,11 @@ impl Lab {
             client += &format!("Host n{number}\n  HostName 10.99.0.{number}\n");
         }
         client += &format!(
-            "Host *\n  IdentityFile {folder}/id\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n"
+            "Host *\n  IdentityFile {directory}/id\n  StrictHostKeyChecking no\n  UserKnownHostsFile /dev/null\n  LogLevel ERROR\n"
         );
         fs::write(self.path("ssh_config"), client).unwrap();
         for number in 1..self.machines.len() {
-            let config = format!("{folder}/ssh_config");
+            let config = format!("{directory}/ssh_config");
             wait_until("the SSH server answers", || {
                 let mut ssh = self.command(&["ssh", "-F", &config, &format!("n{number}"), "true"]);
                 ssh.stderr(Stdio::null()).status().unwrap().success()
@@ -223,7 +223,7 @@ impl Lab {
     pub fn harness(&self, arguments: &str) -> Command {
         let words: Vec<&str> = arguments.split(' ').collect();
         let mut command = self.command(&[&[HARNESS], words.as_slice()].concat());
-        command.current_dir(self.folder.path());
+        command.current_dir(self.directory.path());
         command
     }
 
@@ -244,9 +244,9 @@ impl Lab {
             let tables = String::from_utf8_lossy(&output.stdout).into_owned();
             left.extend(tables.lines().map(|table| format!("n{host}: {table}")));
         }
-        let folders = fs::read_dir(self.path("remote")).into_iter().flatten().flatten();
-        let folders = folders.map(|folder| folder.file_name().to_string_lossy().into_owned());
-        left.extend(folders.filter(|name| name.starts_with("harness-run-")));
+        let directories = fs::read_dir(self.path("remote")).into_iter().flatten().flatten();
+        let directories = directories.map(|directory| directory.file_name().to_string_lossy().into_owned());
+        left.extend(directories.filter(|name| name.starts_with("harness-run-")));
         let remote = self.path("remote").display().to_string();
         let mounts = fs::read_to_string("/proc/self/mounts").unwrap();
         left.extend(

@@ -49,7 +49,7 @@ pub fn logs(run: &Run<'_>, directory: &Path, window: &Window, object: ObjectName
 
 /// The companion programs of a node, with the names of their log files.
 fn files(directory: &Path, node: &str) -> Vec<(String, String)> {
-    let entries = node_directory(directory, node).and_then(|folder| folder.read_dir().ok());
+    let entries = node_directory(directory, node).and_then(|directory| directory.read_dir().ok());
     let names = entries.into_iter().flatten().flatten();
     let mut files: Vec<(String, String)> = names
         .filter_map(|entry| {

@@ -365,10 +365,10 @@ mod tests {
 
     #[test]
     fn node_names_cannot_escape_the_run_directory() {
-        let folder = tempfile::tempdir().unwrap();
-        std::fs::create_dir_all(folder.path().join("nodes/x")).unwrap();
-        std::fs::write(folder.path().join("stderr.log"), "1.0 secret 7\n").unwrap();
-        std::fs::write(folder.path().join("nodes/x/stderr.log"), "1.0 open 7\n").unwrap();
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(directory.path().join("nodes/x")).unwrap();
+        std::fs::write(directory.path().join("stderr.log"), "1.0 secret 7\n").unwrap();
+        std::fs::write(directory.path().join("nodes/x/stderr.log"), "1.0 open 7\n").unwrap();
         let window = Window {
             around: vec![],
             from: 0,
@@ -376,7 +376,7 @@ mod tests {
         };
         let read = |name| {
             read_log(
-                folder.path(),
+                directory.path(),
                 name,
                 OWN_LOG,
                 &window,

@@ -29,7 +29,12 @@ pub fn draw(capture: &Capture, selected: &[&Message], row: &ViolationRow, (from,
         let top = TOP + LANE * index as f64;
         svg.rect(class, [LEFT, top, RIGHT - LEFT, LANE], "");
         let middle = top + LANE / 2.0;
-        svg.text("lane-name", "start", [10.0, middle + 4.5], &capture.endpoints[*endpoint]);
+        svg.text(
+            "lane-name",
+            "start",
+            [10.0, middle + 4.5],
+            &capture.endpoints[*endpoint],
+        );
         svg.line("lifeline", [LEFT, middle, RIGHT, middle]);
     }
     for (member, (start, end)) in row.core.iter().zip(&spans) {
@@ -75,7 +80,9 @@ pub fn draw(capture: &Capture, selected: &[&Message], row: &ViolationRow, (from,
 /// The endpoints that sent or received the messages, in file order.
 fn endpoints(capture: &Capture, selected: &[&Message]) -> Vec<usize> {
     let addresses = selected.iter().flat_map(|message| [message.from, message.to]);
-    let mut endpoints: Vec<usize> = addresses.filter_map(|address| capture.endpoint(address)).collect();
+    let mut endpoints: Vec<usize> = addresses
+        .filter_map(|address| capture.endpoint(address))
+        .collect();
     endpoints.sort_unstable();
     endpoints.dedup();
     endpoints

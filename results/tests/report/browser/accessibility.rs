@@ -79,7 +79,11 @@ fn elements_have_accessible_names_and_enough_contrast() {
         for theme in ["light", "dark"] {
             chrome.open(&page, &format!("?theme={theme}#op=0"));
             chrome.evaluate("document.querySelector('#as-table').click()");
-            assert_eq!(unnamed_elements(&mut chrome), Vec::<String>::new(), "{name} {theme}");
+            assert_eq!(
+                unnamed_elements(&mut chrome),
+                Vec::<String>::new(),
+                "{name} {theme}"
+            );
             let bad = chrome.evaluate(CONTRAST);
             assert_eq!(bad, json!([]), "{name} {theme}");
             let headings = chrome.evaluate("[...document.querySelectorAll('h1, h2, h3')].filter((it) => it.checkVisibility()).map((it) => Number(it.tagName[1]))");

@@ -20,7 +20,7 @@ struct Browser {
     socket: WebSocket<TcpStream>,
     commands: u64,
     /// The page's file and the browser's profile.
-    folder: tempfile::TempDir,
+    directory: tempfile::TempDir,
 }
 
 /// The browser pool that all tests share. Starting a browser takes longer than most tests, so tests reuse
@@ -64,7 +64,7 @@ pub fn chrome() -> Chrome {
 
 impl Browser {
     fn start() -> Browser {
-        let folder = tempfile::tempdir().unwrap();
+        let directory = tempfile::tempdir().unwrap();
         let mut process = Command::new("chromium")
             .args([
                 "--headless",
@@ -81,7 +81,7 @@ impl Browser {
             .args(["--hide-scrollbars", "--remote-debugging-port=0", "about:blank"])
             .arg(format!(
                 "--user-data-dir={}",
-                folder.path().join("profile").display()
+                directory.path().join("profile").display()
             ))
             .stdout(Stdio::null())
             .stderr(Stdio::piped())
@@ -103,7 +103,7 @@ impl Browser {
             process,
             socket,
             commands: 0,
-            folder,
+            directory,
         }
     }
 }
@@ -142,7 +142,10 @@ impl Chrome {
             self.call(&format!("{domain}.enable"), json!({}));
         }
         self.call("Page.setLifecycleEventsEnabled", json!({"enabled": true}));
-        self.call("Page.addScriptToEvaluateOnNewDocument", json!({"source": SHORTEN_TIMERS}));
+        self.call(
+            "Page.addScriptToEvaluateOnNewDocument",
+            json!({"source": SHORTEN_TIMERS}),
+        );
         self.resize(1300, 1000);
     }
 
@@ -214,7 +217,7 @@ impl Chrome {
     /// Writes a page to a file, opens it with `after` appended to the URL, and waits until the interactive
     /// view is drawn.
     pub fn open(&mut self, page: &str, after: &str) {
-        let path = self.browser().folder.path().join("report.html");
+        let path = self.browser().directory.path().join("report.html");
         std::fs::write(&path, page).unwrap();
         self.go_to(&path, after);
         self.evaluate(

@@ -57,7 +57,8 @@ fn expected_panel(history: &History, number: u32) -> Vec<(String, String)> {
         ("Event", operation.invoke.to_string()),
     ];
     expected.retain(|(_, value)| !value.is_empty() && value != "null");
-    expected.into_iter()
+    expected
+        .into_iter()
         .map(|(name, value)| (name.to_owned(), value))
         .collect()
 }

@@ -147,7 +147,7 @@ fn look(chrome: &mut Chrome, page: &str, theme: &str, vision: &str) -> Vec<u8> {
 #[ignore = "needs Chromium"]
 fn pages_match_the_reference_screenshots() {
     let mut chrome = chrome();
-    let folder = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/report/pictures");
+    let directory = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("tests/report/pictures");
     let is_update = std::env::var_os("UPDATE_PICTURES").is_some();
     let mut all = Vec::new();
     for (name, history) in [
@@ -178,10 +178,10 @@ fn pages_match_the_reference_screenshots() {
     }
     let all: Vec<(PathBuf, Vec<u8>)> = all
         .into_iter()
-        .map(|(name, picture)| (folder.join(format!("{name}.png")), picture))
+        .map(|(name, picture)| (directory.join(format!("{name}.png")), picture))
         .collect();
     if is_update {
-        std::fs::create_dir_all(&folder).unwrap();
+        std::fs::create_dir_all(&directory).unwrap();
         for (path, picture) in &all {
             std::fs::write(path, picture).unwrap();
         }

@@ -15,25 +15,25 @@ use test_support::{PDFTOTEXT, require};
 const JENKINS: &str = "sandbox allow-same-origin; default-src 'none'; img-src 'self'; style-src 'self';";
 
 /// Serves a directory with that policy until the test process exits. Returns the base URL.
-fn published(folder: &Path) -> String {
+fn published(directory: &Path) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = format!("http://{}", listener.local_addr().unwrap());
-    let folder = folder.to_owned();
+    let directory = directory.to_owned();
     std::thread::spawn(move || {
         listener
             .incoming()
             .flatten()
-            .for_each(|stream| answer(&folder, stream))
+            .for_each(|stream| answer(&directory, stream))
     });
     address
 }
 
-fn answer(folder: &Path, mut stream: TcpStream) {
+fn answer(directory: &Path, mut stream: TcpStream) {
     let mut lines = BufReader::new(&stream).lines().map_while(Result::ok);
     let first = lines.next().unwrap_or_default();
     lines.take_while(|line| !line.is_empty()).for_each(drop);
     let name = first.split([' ', '/']).nth(2).unwrap_or_default();
-    let (status, body) = match std::fs::read(folder.join(name)) {
+    let (status, body) = match std::fs::read(directory.join(name)) {
         Ok(body) if !name.is_empty() => ("200 OK", body),
         _ => ("404 Not Found", Vec::new()),
     };
@@ -70,13 +70,17 @@ fn computed(chrome: &mut Chrome, selector: &str, property: &str) -> String {
 #[ignore = "needs Chromium"]
 fn drawings_keep_their_colours_under_the_jenkins_policy() {
     let mut chrome = chrome();
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let (_, _, page) = render(&failing());
-    std::fs::write(folder.path().join("report.html"), &page).unwrap();
-    let address = format!("{}/report.html", published(folder.path()));
+    std::fs::write(directory.path().join("report.html"), &page).unwrap();
+    let address = format!("{}/report.html", published(directory.path()));
     for has_sheet in [false, true] {
         if has_sheet {
-            std::fs::write(folder.path().join("report.css"), results::REPORT_STYLE.as_bytes()).unwrap();
+            std::fs::write(
+                directory.path().join("report.css"),
+                results::REPORT_STYLE.as_bytes(),
+            )
+            .unwrap();
         }
         chrome.load(&address);
         let mut is = |selector: &str, property: &str, expected: &str| {
@@ -148,12 +152,12 @@ fn overlaps(page: &[Word]) -> Vec<String> {
 }
 
 fn printed(chrome: &mut Chrome, page: &str, landscape: bool) -> Vec<Vec<Word>> {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     chrome.open(page, "");
     let options = json!({"printBackground": true, "landscape": landscape, "preferCSSPageSize": true});
     let pdf: Value = chrome.call("Page.printToPDF", options);
     let pdf = base64::engine::general_purpose::STANDARD.decode(pdf["data"].as_str().unwrap());
-    let path = folder.path().join("page.pdf");
+    let path = directory.path().join("page.pdf");
     std::fs::write(&path, pdf.unwrap()).unwrap();
     words(&path)
 }

@@ -79,8 +79,8 @@ fn corrupt_embedded_data_is_reported_without_breaking_the_page() {
 #[ignore = "needs Chromium"]
 fn only_the_interactive_view_needs_scripts() {
     let mut chrome = chrome();
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("report.html");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("report.html");
     std::fs::write(&path, page(&busy(2_000))).unwrap();
     chrome.call("Emulation.setScriptExecutionDisabled", json!({"value": true}));
     chrome.go_to(&path, "");

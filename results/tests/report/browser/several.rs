@@ -97,8 +97,8 @@ fn the_v_key_cycles_through_all_violations() {
 fn violation_tabs_work_without_scripts() {
     let mut chrome = chrome();
     let (_, _, page) = render(&several(3));
-    let folder = tempfile::tempdir().unwrap();
-    let path = folder.path().join("report.html");
+    let directory = tempfile::tempdir().unwrap();
+    let path = directory.path().join("report.html");
     // Disable only the page's scripts, so that DevTools can still evaluate expressions.
     let scripts = page.split("<script").count();
     let dead = page.replace("<script>", "<script type=\"text/none\">");

@@ -131,7 +131,10 @@ pub fn spans(history: &History, faults: &[FaultSpan], main_ns: (u64, u64), failo
     let mut open: Vec<OpenSpan> = Vec::new();
     let mut spans = Vec::new();
     for now_ns in changes.iter().copied() {
-        let is_judged = now_ns < main_ns.1 && active_intervals.iter().any(|interval| contains(*interval, now_ns));
+        let is_judged = now_ns < main_ns.1
+            && active_intervals
+                .iter()
+                .any(|interval| contains(*interval, now_ns));
         let majorities = match is_judged {
             true => connected_majorities(quorum, &disruptions, now_ns),
             false => Vec::new(),

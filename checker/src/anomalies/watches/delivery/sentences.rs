@@ -54,7 +54,9 @@ impl Sentences<'_> {
                 format!("{about} and received the transaction of revision {revision} in several messages.")
             }
             EARLY_PROGRESS => {
-                format!("{about} and received {change} after a progress note that already covered that revision.")
+                format!(
+                    "{about} and received {change} after a progress note that already covered that revision."
+                )
             }
             _ => format!("{about} and received {change}."),
         }

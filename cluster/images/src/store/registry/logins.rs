@@ -58,10 +58,10 @@ pub fn default_files() -> Vec<PathBuf> {
     let docker = env::var_os("DOCKER_CONFIG").map(PathBuf::from);
     let docker = docker.or_else(|| Some(env::home_dir()?.join(".docker")));
     let podman = env::var_os("XDG_RUNTIME_DIR").map(PathBuf::from);
-    let docker = docker.map(|folder| folder.join("config.json"));
+    let docker = docker.map(|directory| directory.join("config.json"));
     docker
         .into_iter()
-        .chain(podman.map(|folder| folder.join("containers/auth.json")))
+        .chain(podman.map(|directory| directory.join("containers/auth.json")))
         .collect()
 }
 
@@ -188,12 +188,12 @@ mod tests {
 
     #[test]
     fn a_file_without_logins_is_no_error() {
-        let folder = tempfile::tempdir().unwrap();
-        let broken = folder.path().join("config.json");
+        let directory = tempfile::tempdir().unwrap();
+        let broken = directory.path().join("config.json");
         std::fs::write(&broken, "{").unwrap();
         assert_eq!(
             find(
-                &[broken, folder.path().join("missing")],
+                &[broken, directory.path().join("missing")],
                 &"redis".parse().unwrap()
             ),
             None

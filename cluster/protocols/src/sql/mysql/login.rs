@@ -42,7 +42,9 @@ pub async fn log_in(packets: &mut PacketStream<impl Stream>, login: &Login) -> R
         return Err(server_error(&greeting));
     }
     let nonce = parse_greeting_nonce(&greeting).ok_or_else(malformed)?;
-    packets.write(&response(login, &scramble_password(password, &nonce))).await?;
+    packets
+        .write(&response(login, &scramble_password(password, &nonce)))
+        .await?;
     let mut answer = packets.read(&mut budget).await?;
     if answer.first() == Some(&END) {
         // An auth switch request: the account uses a different method than the handshake response did.

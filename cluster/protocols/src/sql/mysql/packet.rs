@@ -80,7 +80,7 @@ impl<S: Stream> PacketStream<S> {
     }
 
     /// Polls for unsolicited data since the last response, waiting up to `wait`.
-    pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
+    pub async fn unsolicited(&mut self, wait: Duration) -> Unsolicited {
         match arrived(&mut self.stream, wait).await {
             None => Unsolicited::Nothing,
             // An error packet with sequence number 0 means that the server is closing the connection.

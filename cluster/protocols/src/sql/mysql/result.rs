@@ -5,7 +5,7 @@
 
 use super::packet::{END, ERROR, OK, PacketStream, malformed, server_error};
 use crate::sql::fields::{Fields, Stream, row_to_object};
-use crate::sql::{Response, RESULT_BYTES_MAX, SqlError};
+use crate::sql::{RESULT_BYTES_MAX, Response, SqlError};
 use serde_json::Value;
 
 /// Packets that begin with [`END`] and are longer than this are rows.

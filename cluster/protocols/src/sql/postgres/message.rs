@@ -122,7 +122,7 @@ impl<S: Stream> MessageStream<S> {
     }
 
     /// Polls for unsolicited data since the last response, waiting up to `wait`.
-    pub async fn unasked(&mut self, wait: Duration) -> Unsolicited {
+    pub async fn unsolicited(&mut self, wait: Duration) -> Unsolicited {
         loop {
             let kind = match arrived(&mut self.stream, wait).await {
                 None => return Unsolicited::Nothing,

@@ -6,7 +6,7 @@ use super::message::{
     malformed, server_error,
 };
 use crate::sql::fields::{Fields, Stream, row_to_object};
-use crate::sql::{Response, RESULT_BYTES_MAX, SqlError};
+use crate::sql::{RESULT_BYTES_MAX, Response, SqlError};
 use history::text::visible;
 use serde_json::Value;
 

@@ -3,7 +3,7 @@
 use super::message::MessageStream;
 use super::{login, result};
 use crate::sql::url::ServerUrl;
-use crate::sql::{Response, RESULT_BYTES_MAX, SqlError};
+use crate::sql::{RESULT_BYTES_MAX, Response, SqlError};
 use crate::unsolicited::Unsolicited;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
@@ -145,7 +145,11 @@ async fn rows_are_objects_and_updates_are_counted() {
     );
     for (tag, count) in [("INSERT 0 3", 3), ("UPDATE 1", 1), ("COMMIT", 0)] {
         let answer = query(&done(tag)).await.unwrap();
-        assert_eq!((answer.result.count, answer.is_result_set), (count, false), "{tag}");
+        assert_eq!(
+            (answer.result.count, answer.is_result_set),
+            (count, false),
+            "{tag}"
+        );
         assert_eq!(answer.tag, tag);
     }
 }
@@ -204,12 +208,12 @@ async fn an_extra_response_is_distinguished_from_notices_and_disconnects() {
         (done("COMMIT"), Unsolicited::Answer),
     ] {
         let (mut client, _server) = connect(&bytes).await;
-        assert_eq!(client.unasked(Duration::ZERO).await, expected, "{bytes:x?}");
+        assert_eq!(client.unsolicited(Duration::ZERO).await, expected, "{bytes:x?}");
     }
     let (client, mut server) = duplex(100);
     server.write_all(&notice).await.unwrap();
     assert_eq!(
-        MessageStream::new(client).unasked(Duration::ZERO).await,
+        MessageStream::new(client).unsolicited(Duration::ZERO).await,
         Unsolicited::Nothing
     );
 }
@@ -255,7 +259,7 @@ proptest! {
         }
         block_on(async {
             let (mut client, _server) = connect(&bytes).await;
-            client.unasked(Duration::ZERO).await
+            client.unsolicited(Duration::ZERO).await
         });
     }
 }

@@ -114,19 +114,19 @@ fn the_seed_of_a_run_is_not_an_argument_of_its_nodes() {
 
 #[test]
 fn a_campaign_is_read_as_it_was_written_and_other_formats_are_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let directory = tempfile::tempdir().unwrap();
     let mut campaign = campaign();
     campaign.shard = Some(Shard { part: 2, parts: 8 });
     let found = run(&campaign, 1, Outcome::Invalid, &[("register.stale-read", 3)]);
     campaign.runs.push(found);
     campaign.update_findings();
-    let write = |text: &str| std::fs::write(folder.path().join(FILE), text).unwrap();
+    let write = |text: &str| std::fs::write(directory.path().join(FILE), text).unwrap();
     let text = serde_json::to_string(&campaign).unwrap();
     write(&text);
-    assert_eq!(Campaign::read(folder.path()).unwrap(), campaign);
+    assert_eq!(Campaign::read(directory.path()).unwrap(), campaign);
     write(&text.replace("campaign/v1", "campaign/v9"));
-    let error = Campaign::read(folder.path()).unwrap_err().to_string();
+    let error = Campaign::read(directory.path()).unwrap_err().to_string();
     assert!(error.contains("its format is harness.campaign/v9"), "{error}");
     write(&text.replace("\"2/8\"", "\"0/8\""));
-    assert!(Campaign::read(folder.path()).is_err());
+    assert!(Campaign::read(directory.path()).is_err());
 }

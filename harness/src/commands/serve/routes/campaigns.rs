@@ -29,7 +29,7 @@ pub async fn show_list(State(state): State<AppState>) -> Response {
     .await
 }
 
-pub async fn redirect_to_folder(UrlPath(id): UrlPath<String>) -> Response {
+pub async fn redirect_to_directory(UrlPath(id): UrlPath<String>) -> Response {
     Redirect::permanent(&format!("/campaigns/{}/", runs::encoded(&id))).into_response()
 }
 

@@ -8,7 +8,7 @@ use super::response::{STORED_PAGES, with_policy};
 use axum::body::Body;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
-use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open as open_folder, openat2};
+use nix::fcntl::{OFlag, OpenHow, ResolveFlag, open as open_directory, openat2};
 use nix::sys::stat::Mode;
 use results::browse::run::RunFile;
 use std::fs::File;
@@ -30,7 +30,7 @@ pub struct OpenFile {
 /// the run.
 pub fn open(run: &Path, path: &str) -> Option<OpenFile> {
     let flags = OFlag::O_PATH | OFlag::O_DIRECTORY | OFlag::O_CLOEXEC | OFlag::O_NOFOLLOW;
-    let folder = open_folder(run, flags, Mode::empty()).ok()?;
+    let directory = open_directory(run, flags, Mode::empty()).ok()?;
     let how = OpenHow::new()
         // Without O_NONBLOCK, opening a named pipe would wait for a writer.
         .flags(OFlag::O_RDONLY | OFlag::O_CLOEXEC | OFlag::O_NONBLOCK)
@@ -39,7 +39,7 @@ pub fn open(run: &Path, path: &str) -> Option<OpenFile> {
                 | ResolveFlag::RESOLVE_NO_SYMLINKS
                 | ResolveFlag::RESOLVE_NO_MAGICLINKS,
         );
-    let file = File::from(openat2(folder.as_fd(), Path::new(path), how).ok()?);
+    let file = File::from(openat2(directory.as_fd(), Path::new(path), how).ok()?);
     let metadata = file.metadata().ok().filter(std::fs::Metadata::is_file)?;
     Some(OpenFile {
         file,
@@ -89,15 +89,15 @@ impl OpenFile {
 pub fn list(run: &Path) -> (Vec<RunFile>, usize) {
     let mut files = Vec::new();
     let mut omitted = 0;
-    let mut folders = vec![(run.to_owned(), String::new(), 0)];
-    while let Some((folder, prefix, depth)) = folders.pop() {
-        for entry in std::fs::read_dir(folder).into_iter().flatten().flatten() {
+    let mut directories = vec![(run.to_owned(), String::new(), 0)];
+    while let Some((directory, prefix, depth)) = directories.pop() {
+        for entry in std::fs::read_dir(directory).into_iter().flatten().flatten() {
             let (Ok(kind), Ok(name)) = (entry.file_type(), entry.file_name().into_string()) else {
                 continue;
             };
             let path = format!("{prefix}{name}");
             if kind.is_dir() && depth < DEPTH_MAX {
-                folders.push((entry.path(), format!("{path}/"), depth + 1));
+                directories.push((entry.path(), format!("{path}/"), depth + 1));
             } else if kind.is_file() && files.len() < LISTED_MAX {
                 let bytes = entry.metadata().map_or(0, |metadata| metadata.len());
                 files.push(RunFile { path, bytes });
@@ -118,13 +118,13 @@ mod tests {
 
     #[test]
     fn only_regular_files_below_the_run_are_opened() {
-        let folder = tempfile::tempdir().unwrap();
-        let run = folder.path().join("run");
+        let directory = tempfile::tempdir().unwrap();
+        let run = directory.path().join("run");
         fs::create_dir_all(run.join("nodes/n1")).unwrap();
-        fs::write(folder.path().join("secret"), "s").unwrap();
+        fs::write(directory.path().join("secret"), "s").unwrap();
         fs::write(run.join("nodes/n1/stderr.log"), "log").unwrap();
-        symlink(folder.path().join("secret"), run.join("link.txt")).unwrap();
-        symlink(folder.path(), run.join("out")).unwrap();
+        symlink(directory.path().join("secret"), run.join("link.txt")).unwrap();
+        symlink(directory.path(), run.join("out")).unwrap();
         symlink("nodes", run.join("inside")).unwrap();
         nix::unistd::mkfifo(&run.join("pipe"), Mode::S_IRWXU).unwrap();
         let found = open(&run, "nodes/n1/stderr.log").unwrap();
@@ -132,7 +132,7 @@ mod tests {
             (found.bytes, found.content_type),
             (3, "text/plain; charset=utf-8")
         );
-        let secret = folder.path().join("secret").display().to_string();
+        let secret = directory.path().join("secret").display().to_string();
         for bad in [
             "../secret",
             "nodes/../../secret",
@@ -152,8 +152,8 @@ mod tests {
         ] {
             assert!(open(&run, bad).is_none(), "{bad}");
         }
-        symlink(&run, folder.path().join("alias")).unwrap();
-        assert!(open(&folder.path().join("alias"), "nodes/n1/stderr.log").is_none());
+        symlink(&run, directory.path().join("alias")).unwrap();
+        assert!(open(&directory.path().join("alias"), "nodes/n1/stderr.log").is_none());
         let (files, omitted) = list(&run);
         let paths: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
         assert_eq!(paths, ["nodes/n1/stderr.log"]);

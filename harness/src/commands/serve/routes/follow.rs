@@ -98,8 +98,8 @@ mod tests {
 
     #[test]
     fn only_new_events_are_read() {
-        let folder = tempfile::tempdir().unwrap();
-        let history = folder.path().join("history.jsonl");
+        let directory = tempfile::tempdir().unwrap();
+        let history = directory.path().join("history.jsonl");
         let line =
             "{\"index\":0,\"time\":1,\"process\":1,\"type\":\"invoke\",\"f\":\"read\",\"value\":null}\n";
         std::fs::write(&history, line).unwrap();

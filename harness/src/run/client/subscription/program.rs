@@ -2,8 +2,8 @@
 //! the end, so that programs need not read and write at the same time.
 
 use super::{Ended, Reader, send_to_reader};
-use crate::run::client::program::{ClientProgram, excerpt};
 use crate::run::client::fault_control::FaultControl;
+use crate::run::client::program::{ClientProgram, excerpt};
 use cluster::process::Program;
 use descriptor::ReceivedEvent;
 use history::WatchEventKind;
@@ -75,7 +75,10 @@ impl ProgramStream {
             }
         });
         let pending_events = Vec::new();
-        Ok(ProgramStream { lines, pending_events })
+        Ok(ProgramStream {
+            lines,
+            pending_events,
+        })
     }
 
     pub async fn next(&mut self) -> Result<Vec<ReceivedEvent>, Ended> {

@@ -1,0 +1,64 @@
+//! The updates that wrote the values of a counterexample.
+//!
+//! A minimal counterexample omits such an update if the proof does not need it. A reader still wants to know where
+//! a value came from, above all if the update was reported as failed.
+
+use super::violation::{CoreRow, core_operations, operation_row};
+use crate::text::visible;
+use checker::Violation;
+use history::{History, Operation, Outcome, Value};
+
+/// Maximum number of updates that are listed for one violation.
+const SOURCES_MAX: usize = 4;
+
+/// Finds the updates outside a counterexample that wrote a value which one of its operations returned.
+pub(super) fn sources(history: &History, violation: &Violation) -> Vec<CoreRow> {
+    let core: Vec<&Operation> = core_operations(history, violation).collect();
+    let results = core.iter().filter(|member| member.outcome == Outcome::Ok);
+    let mut values: Vec<Value> = results.map(|member| member.output).collect();
+    values
+        .retain(|value| *value != Value::NULL && !core.iter().any(|member| writes(history, member, *value)));
+    values.sort_unstable();
+    values.dedup();
+    let last_completion = core.iter().map(|member| member.complete).max().unwrap_or(0);
+    let mut numbers = Vec::new();
+    for value in values.into_iter().take(SOURCES_MAX) {
+        let candidates = (0..).zip(&history.operations);
+        let candidates = candidates.take_while(|(_, operation)| operation.invoke < last_completion);
+        let writers = candidates
+            .filter(|(_, operation)| operation.key == violation.key && writes(history, operation, value));
+        let writers: Vec<u32> = writers.map(|(number, _)| number).take(SOURCES_MAX + 1).collect();
+        // A value that is written again and again has no single source.
+        if numbers.len() + writers.len() <= SOURCES_MAX {
+            numbers.extend(writers);
+        }
+    }
+    numbers.sort_unstable();
+    let rows = numbers.into_iter().map(|number| operation_row(history, number));
+    rows.collect()
+}
+
+/// Whether an operation tries to store a value: as its argument, or as the new value of a compare-and-set.
+fn writes(history: &History, operation: &Operation, value: Value) -> bool {
+    if history.function_name(operation) != "cas" {
+        return operation.input == value;
+    }
+    let json = |value| history::value::exact_json(&history.values.json(value));
+    json(operation.input).get(1) == Some(&json(value))
+}
+
+/// The reason for a violation that consists of one operation which saw the effect of a failed update.
+pub(super) fn failed_source_reason(core: &[CoreRow], sources: &[CoreRow]) -> Option<String> {
+    let ([reader], [first, others @ ..]) = (core, sources) else {
+        return None;
+    };
+    if sources.iter().any(|source| source.kind != "fail") {
+        return None;
+    }
+    let (label, value) = (&reader.label, visible(&reader.output.to_string(), 40));
+    let update = format!("the {} of client {}", visible(&first.f, 20), first.client);
+    Some(match others.is_empty() {
+        true => format!("{label} returned {value}, which only {update} could have written, but that failed."),
+        false => format!("{label} returned {value}, but all updates that could have written it failed."),
+    })
+}
