@@ -231,7 +231,7 @@ class Bucket:
         answer = json.loads(self.request(f"{SUBJECTS}{key}", payload, header)[1])
         error = answer.get("error", {})
         if error.get("err_code") in WRONG_LAST:
-            raise Refused(error.get("description"))
+            raise Refused(f"{error.get('description')} (error {error['err_code']})")
         if error:
             raise ConnectionError(f"{error.get('err_code')}: {error.get('description')}")
         sequence: int = answer["seq"]

@@ -86,7 +86,7 @@ fn the_report_of_a_scenario_has_the_version_the_settings_and_the_purpose_of_each
     let parts = [
         "# mosquitto 2.",
         "QoS 2",
-        "max_queued_messages=0",
+        "max_inflight_messages=0",
         "(PUBCOMP)",
         "`enqueue(",
         "(assigned to n",

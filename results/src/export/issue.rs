@@ -94,7 +94,11 @@ pub fn issue(run: &Run<'_>, results: &Results, repetition: &Repetition) -> Optio
         sections.push(reasons(violation, REASONS_MAX));
         sections.extend(node_logs(run, violation));
     }
-    sections.extend(crashes(results, LOGS_MAX));
+    let crashes = crashes(results, LOGS_MAX);
+    if !crashes.is_empty() {
+        sections.push("## Crashes".to_owned());
+        sections.extend(crashes);
+    }
     sections.extend(reproduce::sections(results, repetition, &redaction));
     sections.iter_mut().for_each(|section| redaction.text(section));
     Some(bounded(&sections, CUT))
@@ -128,17 +132,17 @@ fn title(results: &Results) -> String {
     let mut faults: Vec<&str> = Vec::new();
     for fault in timeline::shown_faults(results).0 {
         let noun = match (fault.kind.as_str(), fault.power) {
-            ("partition", _) => "network partition",
-            ("kill", true) => "power failure",
-            ("kill", false) => "kill -9",
-            ("pause", _) => "pause (SIGSTOP)",
-            ("packet", _) => "network fault",
-            ("disk", _) => "disk fault",
+            ("partition", _) => "a network partition",
+            ("kill", true) => "a power failure",
+            ("kill", false) => "a kill -9",
+            ("pause", _) => "a pause (SIGSTOP)",
+            ("packet", _) => "a network fault",
+            ("disk", _) => "a disk fault",
             ("clock", _) => "clock skew",
-            ("upgrade", _) => "upgrade",
-            ("member", _) => "membership change",
-            ("client-pause" | "client-kill", _) => "client failure",
-            _ => "restart",
+            ("upgrade", _) => "an upgrade",
+            ("member", _) => "a membership change",
+            ("client-pause" | "client-kill", _) => "a client failure",
+            _ => "a restart",
         };
         if !faults.contains(&noun) {
             faults.push(noun);

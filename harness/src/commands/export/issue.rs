@@ -104,7 +104,13 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
         Some(Operations::Program(program)) => program.words(),
         _ => Vec::new(),
     };
-    let settings = system.iter().flat_map(|system| &system.settings);
+    let mut settings = system
+        .as_ref()
+        .map(|system| system.settings.clone())
+        .unwrap_or_default();
+    for (name, value) in set_options(&info).iter().filter_map(|pair| pair.split_once('=')) {
+        settings.insert(name.to_owned(), value.to_owned());
+    }
     let descriptor = std::fs::read_to_string(run.file(DESCRIPTOR)).unwrap_or_default();
     let replays = || results.replays.as_ref().map(|replays| replays.sentence());
     Ok(Repetition {
@@ -116,7 +122,10 @@ pub fn repetition(run: &RunDir, results: &Results, smallest: Option<&Smallest>) 
             .map(|system| system.description.clone())
             .unwrap_or_default(),
         workload_comment: workload_comment(&descriptor, &info.workload),
-        settings: settings.map(|(name, value)| setting(name, value)).collect(),
+        settings: settings
+            .iter()
+            .map(|(name, value)| setting(name, value))
+            .collect(),
         fault_purposes: fault_purposes(run).unwrap_or_default(),
         client_program,
         requests: requests.unwrap_or_default(),
@@ -230,10 +239,14 @@ fn requests(system: &System, info: &RunInfo, results: &Results) -> Vec<(String, 
 
 /// The run's copy of the descriptor, with the settings of the run.
 fn system(run: &RunDir, info: &RunInfo) -> Option<System> {
-    let set = info.argv.windows(2).filter(|words| words[0] == "--set");
-    let set: Vec<String> = set.map(|words| words[1].clone()).collect();
     let descriptor = run.file(DESCRIPTOR).display().to_string();
-    systems::find_configured(&descriptor, None, &set).ok()
+    systems::find_configured(&descriptor, None, &set_options(info)).ok()
+}
+
+/// The values of the run's `--set` options.
+fn set_options(info: &RunInfo) -> Vec<String> {
+    let options = info.argv.windows(2).filter(|words| words[0] == "--set");
+    options.map(|words| words[1].clone()).collect()
 }
 
 fn operations(system: &System, info: &RunInfo) -> Option<Operations> {

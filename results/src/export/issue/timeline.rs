@@ -30,13 +30,21 @@ pub(super) fn sections(results: &Results, repetition: &Repetition) -> Vec<String
     let mut rows: Vec<(f64, String)> = Vec::new();
     for fault in faults {
         let (start, end) = describe(fault);
-        let start = match repetition.fault_purposes.get(&fault.id) {
-            Some(purpose) => format!(
-                "{} ({})",
-                prose_cell(&capitalized(&visible(purpose, 300))),
-                prose_cell(&start)
-            ),
-            None => prose_cell(&start),
+        let (start, end) = match repetition.fault_purposes.get(&fault.id) {
+            Some(purpose) => {
+                let purpose = visible(purpose, 300);
+                // The generic end of a packet fault only repeats its filter.
+                let end = if fault.kind == "packet" {
+                    format!("End of: {purpose}")
+                } else {
+                    end
+                };
+                (
+                    format!("{} ({})", prose_cell(&capitalized(&purpose)), prose_cell(&start)),
+                    end,
+                )
+            }
+            None => (prose_cell(&start), end),
         };
         for (at_s, text) in [(fault.started_s, start), (fault.ended_s, prose_cell(&end))] {
             let at_s = at_s.filter(|at_s| *at_s <= end_s(results));
