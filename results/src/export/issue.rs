@@ -204,7 +204,9 @@ fn configuration(results: &Results, repetition: &Repetition, redaction: &Redacti
     row("System", &repetition.description);
     if let Some(system) = &results.system {
         row("Version", system.version.as_deref().unwrap_or("unknown"));
-        row("SHA-256 of the program", system.sha256.as_deref().unwrap_or(""));
+        if let (Some(program), Some(sha256)) = (&system.program, &system.sha256) {
+            row("Executable", &format!("{program}, SHA-256 {sha256}"));
+        }
     }
     row("Settings", &repetition.settings.join(", "));
     if let Some(run) = &results.run {

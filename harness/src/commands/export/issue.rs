@@ -146,12 +146,8 @@ fn setting(name: &str, value: &str) -> String {
 
 /// The comment lines directly above the table of a workload, which say what the workload tests.
 fn workload_comment(descriptor: &str, workload: &str) -> String {
-    let table = format!("[workload.{workload}");
-    let is_table = |line: &str| {
-        let line = line.replace(['"', '\''], "");
-        line.strip_prefix(&table)
-            .is_some_and(|rest| rest.starts_with([']', '.']))
-    };
+    let table = format!("[workload.{workload}]");
+    let is_table = |line: &str| line.replace(['"', '\''], "").starts_with(&table);
     let lines: Vec<&str> = descriptor.lines().collect();
     let position = lines.iter().position(|line| is_table(line)).unwrap_or(0);
     let comment = lines[..position]
@@ -305,9 +301,7 @@ fn shell_command(
             return Some(format!("# at {address}\n{};", sql_script(&request)));
         }
         Operations::Text(operations) => {
-            let piped = |text: &str, to: String| {
-                format!("{} | {to}", command(&["printf", "%s", text].map(str::to_owned)))
-            };
+            let piped = |text: &str, to: String| format!("{} | {to}", printf(text));
             return Some(match operations.get(&member.f)?.request(&variables) {
                 TextRequest::Send(Transport::Tcp, port, text) => piped(&text, format!("nc {node} {port}")),
                 TextRequest::Send(Transport::Udp, port, text) => piped(&text, format!("nc -u {node} {port}")),
@@ -319,4 +313,42 @@ fn shell_command(
         Operations::Program(_) | Operations::Maelstrom(_) => return None,
     };
     Some(command(&words))
+}
+
+/// A shell command that prints a text, written on one line.
+fn printf(text: &str) -> String {
+    let escapes = [
+        ("\\", r"\\"),
+        ("%", "%%"),
+        ("\n", r"\n"),
+        ("\r", r"\r"),
+        ("\t", r"\t"),
+    ];
+    let escape = |text: String, (from, to): &(&str, &str)| text.replace(from, to);
+    command(&[
+        "printf".to_owned(),
+        "--".to_owned(),
+        escapes.iter().fold(text.to_owned(), escape),
+    ])
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_printf_command_prints_the_request_exactly() {
+        let request = "-SET 'a'\t100% \\n\r\n";
+        let shell = std::process::Command::new("sh")
+            .args(["-c", &printf(request)])
+            .output();
+        assert_eq!(shell.unwrap().stdout, request.as_bytes());
+    }
+
+    #[test]
+    fn only_the_comment_above_the_table_of_the_workload_describes_it() {
+        let descriptor = "# one\n# two\n[workload.\"queue/a\"]\n\n# other\n[workload.set.add]\n";
+        assert_eq!(workload_comment(descriptor, "queue/a"), "one two");
+        assert_eq!(workload_comment(descriptor, "set"), "");
+    }
 }
