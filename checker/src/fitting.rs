@@ -4,6 +4,7 @@
 //! histories ambiguous.
 
 use crate::model::Recognition;
+use crate::objects::versioned_register::is_versioned;
 use crate::{Model, Settings, history_check};
 use history::History;
 
@@ -17,6 +18,10 @@ pub fn fitting(history: &History) -> Vec<Model> {
         // The operations alone would also fit a register.
         return vec![Model::Watch];
     }
+    if is_versioned(history) {
+        // A plain register would take each result of a read for a value that was never written.
+        return vec![Model::VersionedRegister];
+    }
     let accepts_all = |model: Model| {
         let check = history_check::new(history, model, &Settings::default());
         check.is_ok_and(|check| check.accepts_all())
@@ -25,9 +30,13 @@ pub fn fitting(history: &History) -> Vec<Model> {
     let fits = |model: &Model| match model.row().recognition {
         Recognition::ByOperations => accepts_all(*model),
         Recognition::ByFunction(functions) => calls(functions),
-        Recognition::Subscriptions | Recognition::Never => false,
+        Recognition::Subscriptions | Recognition::Versions | Recognition::Never => false,
     };
     let mut models: Vec<Model> = Model::ALL.into_iter().filter(fits).collect();
+    // Both models have `get` and `put`. Stores of strings usually return "" for a missing key, not null.
+    if models.contains(&Model::AppendString) {
+        models.retain(|model| *model != Model::CasRegister);
+    }
     // Tests that drain their queue at the end often promise no order.
     if models.contains(&Model::Queue) && history.has_drains {
         models.push(Model::TotalQueue);
@@ -56,6 +65,21 @@ mod tests {
             (&[("write", "3"), ("read", "null")][..], Model::CasRegister),
             (
                 &[("write", "\"a\""), ("read", "null"), ("cas", "[3,4]")],
+                Model::CasRegister,
+            ),
+            (&[("write", "3"), ("delete", "null")], Model::CasRegister),
+            (&[("put", "3"), ("get", "null")], Model::CasRegister),
+            (
+                &[("put", "\"a\""), ("get", "null"), ("delete", "null")],
+                Model::CasRegister,
+            ),
+            (&[("put", "\"a\""), ("get", "null")], Model::AppendString),
+            (
+                &[("cas", r#"{"version":0,"value":3}"#), ("get", "null")],
+                Model::VersionedRegister,
+            ),
+            (
+                &[("write", r#"{"version":0,"value":3}"#), ("read", "null")],
                 Model::CasRegister,
             ),
             (&[("propose", "3"), ("read", "null")], Model::Decree),

@@ -3,6 +3,8 @@
 //! The value is stored in the history ([`history::Values::initial`]), so that the check, the legal orders and
 //! the counterexamples all start from the same state.
 
+pub(crate) mod transactions;
+
 use crate::groups::Groups;
 use crate::history_check::{HistoryCheck, KeyVerdict};
 use crate::sentence;
@@ -35,7 +37,7 @@ pub enum InitialError {
     NotJson(String),
     /// The model has a fixed initial state.
     #[error(
-        "the initial state of `{0}` is fixed; only `cas-register` and `multi-register` take an initial value"
+        "the initial state of `{0}` is fixed; only registers, and transactions on registers, take an initial value"
     )]
     NotARegister(&'static str),
 }
@@ -63,10 +65,15 @@ impl Initial {
     /// Sets the initial value of all registers in a history.
     ///
     /// # Errors
-    /// Fails if `model` is not a register.
+    /// Fails if `model` has no registers.
     pub fn set(&self, history: &mut History, model: Model) -> Result<(), InitialError> {
         match model {
-            Model::CasRegister | Model::MultiRegister => {
+            Model::CasRegister
+            | Model::VersionedRegister
+            | Model::MultiRegister
+            | Model::RwRegister
+            | Model::ReadUncommitted
+            | Model::ReadCommitted => {
                 history.values.set_initial(&self.0);
                 Ok(())
             }
@@ -131,17 +138,26 @@ pub(crate) fn suggest<'h>(
     if !invalid.chain(0..history.keys.len() as u32).all(is_valid) {
         return;
     }
-    let hint = format!(
-        " The history is valid if registers initially hold {}: pass `--initial {argument}`.",
-        sentence::value(&json)
-    );
-    let (hint, spans) = sentence::split(&hint);
+    add_hint(violations.iter_mut(), &valid_hint(&json, &argument));
+}
+
+fn valid_hint(json: &str, argument: &str) -> String {
+    let value = sentence::value(json);
+    format!("The history is valid if registers initially hold {value}: pass `--initial {argument}`.")
+}
+
+fn add_hint<'a>(violations: impl Iterator<Item = &'a mut Violation>, hint: &str) {
+    let (hint, spans) = sentence::split(&format!(" {hint}"));
     for violation in violations {
         if let Some(reason) = violation.reasons.first_mut() {
             reason.sentence.push_str(&hint);
             reason.spans.extend_from_slice(&spans);
         }
-        violation.detail.push(hint.trim_start().to_owned());
+        match violation.detail.last_mut() {
+            // A summary shows only the reasons and the expectation, which is the last line.
+            Some(expectation) if violation.reasons.is_empty() => expectation.push_str(&hint),
+            _ => violation.detail.push(hint.trim_start().to_owned()),
+        }
     }
 }
 

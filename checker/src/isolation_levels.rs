@@ -3,6 +3,8 @@
 //! A cycle of dependencies becomes a counterexample with one reason per edge, so that every report shows it
 //! like any other contradiction.
 
+pub(crate) mod initial;
+
 use crate::analysis::{KeyCounts, Reason, Stats, Violation};
 use crate::anomalies::{self, others_sentence};
 use crate::proof::format::{gap, list, plain, plain_beside};
@@ -81,11 +83,13 @@ pub(crate) fn check(history: &History, model: Model, options: &Settings) -> Resu
         _ => DataType::Lists,
     };
     let budget = Budget::new(&options.limits);
-    let report = isolation::check_until(history, data, options.isolation, &|| budget.is_late());
-    let report = report.map_err(|error| match error {
+    let from_null = initial::starting_from_null(history)?;
+    let report = isolation::check_until(&from_null, data, options.isolation, &|| budget.is_late());
+    let mut report = report.map_err(|error| match error {
         ReadError::UnknownFunction(f) => CheckError::unknown_function(model.name(), &f, &["txn"]),
         other => CheckError::Transactions(other),
     })?;
+    initial::restore_values(history, &mut report);
     let stores = history.keys.len();
     let (invalid, unknown) = match report.verdict {
         _ if !report.losses.is_empty() => (stores, 0),

@@ -30,6 +30,8 @@ pub(crate) enum Recognition {
     ByFunction(&'static [&'static str]),
     /// The history has subscriptions.
     Subscriptions,
+    /// The history has the functions of a register, and the store returns or compares versions.
+    Versions,
 }
 
 /// The criterion for a valid history.

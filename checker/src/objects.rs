@@ -26,10 +26,11 @@ pub(crate) mod semaphore;
 pub(crate) mod set;
 mod stop;
 pub(crate) mod unique_ids;
+pub(crate) mod versioned_register;
 
 use crate::history_check::{boxed, check_of};
 use crate::model::Check::{Anomalies, FinalReads, LegalOrder};
-use crate::model::Recognition::{ByFunction, ByOperations, Subscriptions};
+use crate::model::Recognition::{ByFunction, ByOperations, Subscriptions, Versions};
 use crate::model::{Row, models};
 use append::Append;
 use append_string::AppendString;
@@ -43,6 +44,7 @@ use register::Register;
 use semaphore::Semaphore;
 use set::Set;
 use unique_ids::UniqueIds;
+use versioned_register::VersionedRegister;
 
 models! {
     /// A single-decree consensus instance: the first `propose` fixes the value, and every later
@@ -55,10 +57,10 @@ models! {
         recognition: ByOperations,
         check: LegalOrder(check_of!(Decree)),
     }
-    /// A register with read, write and compare-and-set.
+    /// A register with read, write, delete and compare-and-set.
     CasRegister {
         names: &["cas-register", "register", "kv"],
-        about: "read, write, and cas [old, new]; one per key; initially null",
+        about: "read or get, write or put, delete, and cas [old, new]; one per key; initially null",
         noun: "register",
         recognition: ByOperations,
         check: LegalOrder(check_of!(Register)),
@@ -287,5 +289,14 @@ models! {
         property: "consistent",
         recognition: ByFunction(&["transfer"]),
         check: Anomalies,
+    }
+    /// A register whose values have growing versions. Failed operations never count, even with
+    /// [`Options::strict_fail`](crate::Options::strict_fail).
+    VersionedRegister {
+        names: &["versioned-register"],
+        about: "a register whose writes create growing versions; read returns {value, version}, and cas may expect a version",
+        noun: "register",
+        recognition: Versions,
+        check: LegalOrder(check_of!(VersionedRegister)),
     }
 }

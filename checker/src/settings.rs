@@ -2,7 +2,7 @@
 
 use crate::{
     Algorithm, Analysis, CheckError, Limits, Model, Options, ShrinkBudget, Watch, anomalies, eventual,
-    history_check, keys, unchecked,
+    history_check, initial, keys, unchecked,
 };
 use history::{History, Promises};
 use std::time::Instant;
@@ -97,7 +97,15 @@ impl Settings {
         let settings = &settings;
         unchecked::validate(history, model, settings)?;
         if model.has_anomalies() {
-            return anomalies::check(history, model, settings);
+            let mut analysis = anomalies::check(history, model, settings)?;
+            let mut again = settings.clone();
+            again.limits.time = again
+                .limits
+                .time
+                .map(|time| time.saturating_sub(analysis.stats.took));
+            let check_again = |history: &History| anomalies::check(history, model, &again).ok();
+            initial::transactions::suggest(history, &mut analysis, &check_again);
+            return Ok(analysis);
         }
         if model.is_eventual() {
             return eventual::check(history, model, settings, watch);

@@ -34,7 +34,7 @@ use Severity::{DataLost, StaleRead, Unclassified, UpdateUndone};
 
 /// Severity and description of each kind of violation, with its reason codes. The prefix of a code before the
 /// dot names the object, and is ignored.
-const KINDS: [(Severity, &str, &[&str]); 29] = [
+const KINDS: [(Severity, &str, &[&str]); 31] = [
     (DataLost, "lost acknowledged writes", &["lost-write"]),
     (DataLost, "lost acknowledged updates", &["lost-update"]),
     (DataLost, "lost acknowledged elements", &["lost", "missing"]),
@@ -80,6 +80,16 @@ const KINDS: [(Severity, &str, &[&str]); 29] = [
         UpdateUndone,
         "let two compare-and-sets replace one value",
         &["two-winners"],
+    ),
+    (
+        UpdateUndone,
+        "applied updates whose condition did not hold",
+        &["wrong-condition"],
+    ),
+    (
+        UpdateUndone,
+        "returned wrong versions",
+        &["ambiguous-version", "version-went-back"],
     ),
     (
         UpdateUndone,
@@ -237,7 +247,7 @@ pub(crate) fn by_violation(violations: &[Violation]) -> Vec<Finding> {
 /// The kind of violation if the last reads of an object lack acknowledged data.
 fn lost(model: Model) -> (Severity, &'static str) {
     kind(match model {
-        Model::CasRegister => "lost-write",
+        Model::CasRegister | Model::VersionedRegister => "lost-write",
         Model::Append | Model::Set | Model::EventualSet => "lost",
         _ => "lost-update",
     })

@@ -11,7 +11,10 @@
 //!
 //! Read next: `responses` for results that a model checks but cannot parse.
 
+mod deletions;
+
 use crate::objects::lock;
+use crate::objects::versioned_register::has_version;
 use crate::responses::{AMBIGUOUS, MalformedResponse};
 use crate::{CheckError, Model, Settings};
 use history::import::is_applied;
@@ -33,16 +36,16 @@ struct Update {
     problem: &'static str,
 }
 
-/// The [`Update`] for a function, or `None`. An entry may describe the previous value that its result could
-/// be.
+/// The [`Update`] for a function, or `None`. An entry may name a meaning that its result could have, and
+/// describe it.
 macro_rules! updates {
-    ($function:expr; $($f:literal: $is_conditional:literal $(, $previous:literal)?;)*) => {
+    ($function:expr; $($f:literal: $is_conditional:literal $(, $meaning:literal = $result:literal)?;)*) => {
         match $function {
             $($f => Some(Update {
                 is_conditional: $is_conditional,
                 problem: concat!(
                     "the result of this `", $f, "` is neither its argument nor a plain acknowledgement; pass ",
-                    $("--map ", $f, ".result=previous if it is ", $previous, ", ",)?
+                    $("--map ", $f, ".result=", $meaning, " if it is ", $result, ", ",)?
                     "--map ", $f, ".result=applied if it says whether the update took effect, or --map ", $f,
                     ".result=none to ignore it",
                 ),
@@ -56,12 +59,20 @@ fn update(model: Model, f: &str) -> Option<Update> {
     match (model, f) {
         (Model::FencedLock, "acquire") => None,
         (Model::CasRegister, _) => updates! { f;
-            "write": false, "the value before the write";
-            "cas": true, "the value that was found";
+            "write": false, "previous" = "the value before the write";
+            "put": false, "previous" = "the value before the put";
+            "delete": false, "previous" = "the deleted value";
+            "cas": true, "previous" = "the value that was found";
+        },
+        (Model::VersionedRegister, _) => updates! { f;
+            "write": false, "version" = "the new version";
+            "put": false, "version" = "the new version";
+            "cas": true, "version" = "the new version";
+            "delete": true;
         },
         (Model::AppendString, _) => updates! { f;
-            "put": false, "the text before the put";
-            "append": false, "the text before the append";
+            "put": false, "previous" = "the text before the put";
+            "append": false, "previous" = "the text before the append";
         },
         (Model::Watch, _) => updates! { f; "write": false; "delete": false; "txn": false; "compact": false; },
         _ => updates! { f;
@@ -89,6 +100,7 @@ pub(crate) fn validate(history: &History, model: Model, settings: &Settings) -> 
         return Ok(());
     }
     refuse_errors(history, model)?;
+    deletions::validate(history, model)?;
     refuse_read_arguments(history)
 }
 
@@ -146,6 +158,7 @@ fn extra_results(history: &History, model: Model) -> Vec<(u32, Update)> {
         let is_checked = match history.function_name(operation) {
             // The number of permits may be the result instead of the argument.
             "permits" => operation.input.is_null(),
+            _ if model == Model::VersionedRegister => has_version(history, operation.output),
             _ => lock_numbers
                 .as_ref()
                 .is_some_and(|is_explained| is_explained[*number as usize]),
@@ -173,7 +186,11 @@ fn is_acknowledgement(history: &History, operation: &Operation) -> bool {
         None if matches!(f, "assign" | "subscribe") && history.values.json(operation.output) == "[]" => true,
         None => is_applied(&history.values.to_json(operation.output)) == Some(true),
     };
-    let may_be_previous = matches!(f, "write" | "cas" | "put" | "append");
+    let may_be_previous = match f {
+        // Only the results of registers can be mapped to a deleted value.
+        "delete" => history.subscriptions.is_empty(),
+        _ => matches!(f, "write" | "cas" | "put" | "append"),
+    };
     means_success && !(may_be_previous && is_stored(history, operation.output))
 }
 

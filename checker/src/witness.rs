@@ -1,6 +1,7 @@
 //! Evidence that other tools can check: legal orders, and counterexamples as histories.
 
 use crate::groups::Groups;
+use crate::objects::register::functions::without_swaps;
 use crate::proof::counterexample::{self, Context};
 use crate::{
     Budget, CheckError, Limits, Model, Options, Settings, Violation, anomalies, eventual, history_check,
@@ -96,7 +97,10 @@ impl Settings {
             let context = Context::default();
             return Ok(counterexample::events(history, violation, &context, &|_| None));
         }
-        let (history, model) = eventual::reduced(history, model);
+        let (history, model) = match model {
+            Model::CasRegister => (without_swaps(history), model),
+            _ => eventual::reduced(history, model),
+        };
         let check = history_check::new(&history, model, self)?;
         let context = check.context(violation, &operations_of(&history, violation.key))?;
         let exported_input = |operation: &history::Operation| check.exported_input(operation);

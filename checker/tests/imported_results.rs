@@ -150,6 +150,86 @@ fn a_result_with_a_meaning_decides_the_verdict() {
 }
 
 #[test]
+fn the_results_of_key_value_stores_are_checked_or_refused() {
+    assert_outcomes(
+        r#"
+        register | put 4; delete null; get null -> null | | VALID
+        register | put 4; delete ""; get null -> 4 | | INVALID
+        watch | write 4; delete {"prefix":true} | | removes only its `key`
+        register | put 4; delete "x" | | --map delete.argument=none
+        register | put 4; delete "x"; get null -> null | delete.argument=none | VALID
+        register | put 4; delete null -> 4 | | --map delete.result=previous
+        register | put 4; delete null -> 4; delete null -> null | delete.result=previous | VALID
+        register | put 4; delete null -> 4; delete null -> 4 | delete.result=previous | INVALID
+        register | put 4; delete null -> 1; delete null -> 0 | | --map delete.result=applied
+        register | put 4; delete null -> 1; delete null -> 0; get null | delete.result=applied | VALID
+        register | put 4 -> null; put 5 -> 4 | | --map put.result=previous
+        register | put 4 -> null; put 5 -> 4; get null -> 5 | put.result=previous | VALID
+        register | put 4 -> null; put 5 -> null | put.result=previous | INVALID
+        register | put "a"; delete null; get null -> "" | | --map 'get.absent=""'
+        register | put "a"; delete null; get null -> ""; cas ["","b"] | get.absent="" cas.absent="" | VALID
+        register | put "a"; get null -> ""; delete null | get.absent="" | INVALID
+        register | put "a"; delete null; get null -> null; get null -> "" | | INVALID
+        register | write 4; cas [6,7] -> {"applied":false,"current":4} | cas.result=previous | VALID
+        register | write 4; cas [6,7] -> {"applied":false,"current":3} | cas.result=previous | INVALID
+        register | write 4; cas [4,7] -> {"applied":true}; cas [4,8] -> {"applied":false} | cas.result=previous | VALID
+        register | write 4; cas [6,7] -> {"applied":true,"current":6} | cas.result=previous | INVALID
+        register | write 4; cas [4,7] -> {"applied":false,"current":4} | cas.result=previous | contradicts the value
+        "#,
+    );
+}
+
+#[test]
+fn versions_are_read_from_results_and_from_fields() {
+    assert_outcomes(
+        r#"
+        versioned-register | put 4 -> {"version":"7"}; get null -> {"value":4,"version":"7"} | | VALID
+        versioned-register | put 4 -> "OK"; cas {"version":7,"value":5}; delete {"version":9}; get null | | VALID
+        versioned-register | put 4 -> 7 | | --map put.result=version
+        versioned-register | put 4 -> 7; get null -> [4,7] | put.result=version get.result=version | VALID
+        versioned-register | put 4 -> 7; get null -> [4,8] | put.result=version get.result=version | INVALID
+        versioned-register | put 4 -> 4,"ver":7; get null -> 4,"ver":7 | | --map FIELD=revision
+        versioned-register | put 4 -> 4,"ver":7; get null -> 4,"ver":7 | ver=revision put.result=version get.result=version | VALID
+        versioned-register | put 4 -> 4,"ver":7; get null -> 4,"ver":6 | ver=revision put.result=version get.result=version | INVALID
+        versioned-register | put 4 -> false,"ver":7 | ver=revision put.result=version | record `fail`
+        versioned-register | get null -> 4 | get.result=version | is not [value, version]
+        versioned-register | get null -> {"value":"","version":0} | get.absent={"value":"","version":0} | VALID
+        versioned-register | put 4 -> {"version":7,"value":5} | | a write must return
+        versioned-register | put 4 -> {"version":7,"applied":false} | | a write must return
+        versioned-register | cas {"version":-1,"value":5} | | the argument of a cas
+        versioned-register | delete 4 | | the argument of a delete
+        "#,
+    );
+}
+
+#[test]
+fn the_fields_of_a_subscription_can_be_renamed() {
+    let watch = r#"{"process":9,"type":"invoke","f":"watch","key":"a","value":{"Revision":3,"WithPrefix":true,"WithPrevKV":true}}"#;
+    let history = import(watch, "Revision=from WithPrefix=prefix WithPrevKV=none").unwrap();
+    let subscription = &history.subscriptions[0];
+    assert_eq!(subscription.from, Some(3));
+    assert_eq!(
+        history.values.json(subscription.key.unwrap()),
+        r#"{"key-prefix":"a"}"#
+    );
+}
+
+#[test]
+fn an_exported_counterexample_keeps_the_previous_values() {
+    let model = Model::CasRegister;
+    let history = import(&file("put 4 -> null; put 5 -> null"), "put.result=previous").unwrap();
+    let violation = &checker::check(&history, model).unwrap().violations[0];
+    let events =
+        checker::counterexample_events(&history, model, &checker::Options::default(), violation).unwrap();
+    assert!(
+        events
+            .iter()
+            .all(|event| event.f == "cas" && event.value[0].is_null()),
+        "{events:?}"
+    );
+}
+
+#[test]
 fn a_second_result_in_edn_is_refused_too() {
     let text = "{:process 0 :type :invoke :f :cas :value [6 7]}\n{:process 0 :type :ok :f :cas :value [6 7] :applied? false}";
     assert!(outcome(text, "register", "").contains("--map applied?=value"));

@@ -1,8 +1,12 @@
-//! Subscriptions: clients that are notified of every change to a key, or to all keys.
+//! Subscriptions: clients that are notified of every change to a key, to a range of keys, or to all keys.
 //!
 //! A subscription is not an [`Operation`](crate::Operation): it spans many operations, and says nothing about
 //! a system's latency. Its events are in [`History::watch_events`](crate::History), in the order in which
 //! they arrived.
+
+mod range;
+
+pub use range::{KeyBound, KeyRange};
 
 use crate::{History, NEVER, Outcome, Value};
 
@@ -14,7 +18,7 @@ pub const WATCH: &str = "watch";
 pub struct Subscription {
     /// The logical process.
     pub process: u32,
-    /// The watched key; `None` for all keys.
+    /// The watched key, or the JSON form of a [`KeyRange`]; `None` for all keys.
     pub key: Option<Value>,
     /// The first revision that the client requested; `None` to start at the current revision.
     pub from: Option<u64>,

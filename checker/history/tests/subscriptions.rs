@@ -97,6 +97,26 @@ fn lines_that_would_be_misread_are_refused() {
         (with(3, "57", "5.7"), "must be a whole number"),
         (with(5, ",\"revision\":60", ""), "the event has no `revision`"),
         (with(1, "{\"from\":41}", "41"), "expected its first revision"),
+        (with(1, "41}", "41,\"filters\":[1]}"), "--map filters=none"),
+        (with(1, "41}", "41},\"withPrefix\":true"), "--map withPrefix=none"),
+        (
+            with(1, "41}", "41,\"prefix\":\"x\"}"),
+            "the prefix itself in `key`",
+        ),
+        (with(1, "41}", "41,\"range_end\":\"a\"}"), "has no keys"),
+        (with(1, "41}", "41,\"range_end\":7}"), "have the same type"),
+        (
+            with(1, "41}", "41,\"range_end\":[]}"),
+            "a string or an integer in `range_end`",
+        ),
+        (
+            with(1, "41}", "41,\"range_end\":\"z\",\"prefix\":true}"),
+            "either `prefix` or `range_end`",
+        ),
+        (
+            with(7, "null", "{\"prefix\":true}"),
+            "needs a string or an integer in `key`",
+        ),
         (
             with(6, "\"info\"", "\"ok\",\"value\":[9]"),
             "record each of its events on a separate line",

@@ -18,6 +18,7 @@
 //! reads after the transaction's own writes, and it accepts only integers and strings as values.
 
 use super::{Anomaly, ResponseProblem, json, marked, require_functions, through};
+use crate::isolation_levels::initial::WRITES_INITIAL;
 use crate::proof::format::plain;
 use crate::{CheckError, Model};
 use history::{History, Operation, Outcome};
@@ -46,7 +47,12 @@ struct Step {
 
 pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckError> {
     require_functions(history, model.name(), &["txn"])?;
-    let writes = writes(history)?;
+    let initial = history
+        .values
+        .initial()
+        .map(|initial| json(history, initial))
+        .unwrap_or_default();
+    let writes = writes(history, &initial)?;
     let has_lists = OnceCell::new();
     let [mut unwritten, mut aborted, mut intermediate, mut future] = [const { Vec::new() }; 4];
     let mut reads = Vec::new();
@@ -64,7 +70,7 @@ pub fn anomalies(history: &History, model: Model) -> Result<Vec<Anomaly>, CheckE
                 own.insert(&step.register);
                 continue;
             }
-            if step.value.is_null() {
+            if step.value == initial {
                 continue;
             }
             let write = writes.get(&(step.register.clone(), step.value.to_string()));
@@ -127,7 +133,7 @@ fn writes_lists(history: &History) -> bool {
 }
 
 /// Finds the write of each value, by register and value.
-fn writes(history: &History) -> Result<FxHashMap<(String, String), Write>, CheckError> {
+fn writes(history: &History, initial: &Value) -> Result<FxHashMap<(String, String), Write>, CheckError> {
     let mut writes = FxHashMap::default();
     for (number, operation) in (0u32..).zip(&history.operations) {
         let steps = steps(history, operation.invoke, operation.input)?;
@@ -136,6 +142,9 @@ fn writes(history: &History) -> Result<FxHashMap<(String, String), Write>, Check
             last.insert(&step.register, index);
         }
         for (index, step) in steps.iter().enumerate().filter(|(_, step)| step.is_write) {
+            if step.value == *initial && !initial.is_null() {
+                return Err(CheckError::malformed(operation.invoke, WRITES_INITIAL));
+            }
             let write = Write {
                 transaction: number,
                 index,

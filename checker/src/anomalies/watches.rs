@@ -12,6 +12,7 @@ mod changes;
 mod delivery;
 mod excerpt;
 mod order;
+mod ranges;
 #[cfg(test)]
 mod tests;
 mod writes;
@@ -22,6 +23,7 @@ use crate::proof::format::plain;
 use crate::{Budget, CheckError, Settings, Stream};
 use changes::{Change, Changes};
 use history::{EventPromise, History, Subscription, Value};
+use ranges::Ranges;
 use std::collections::BTreeMap;
 use writes::Writes;
 
@@ -154,8 +156,15 @@ pub(super) fn check(history: &History, settings: &Settings) -> Result<Checked, C
     let changes = Changes::new(history, &writes, promised.counts_by_key(), &mut found);
     writes::check(history, &writes, &changes, &promised, &mut found);
     let events = Groups::by_subscription(history);
+    let mut ranges = Ranges::new(history, &changes)?;
     let is_complete = delivery::check(
-        history, &events, &writes, &changes, &promised, &budget, &mut found,
+        history,
+        &events,
+        &writes,
+        &mut ranges,
+        &promised,
+        &budget,
+        &mut found,
     );
     if promised.has(EventPromise::Linearizable) && !promised.counts_by_key() {
         order::check(history, &writes, &changes, &mut found);
@@ -170,7 +179,7 @@ pub(super) fn check(history: &History, settings: &Settings) -> Result<Checked, C
                 anomaly,
                 stream: place
                     .filter(|_| is_explained)
-                    .map(|place| excerpt::around(history, &events, &changes, place)),
+                    .map(|place| excerpt::around(history, &events, &mut ranges, place)),
                 unlisted,
             });
         }
@@ -214,9 +223,10 @@ fn operation_near(history: &History, event: u32) -> u32 {
 
 /// `client 7 watched x through n2 from revision 41`.
 fn about(history: &History, subscription: &Subscription) -> String {
-    let keys = match subscription.key {
-        Some(key) => key_name(history, key),
-        None => "all keys".to_owned(),
+    let keys = match (ranges::range_of(history, subscription), subscription.key) {
+        (Some(range), _) => ranges::range_name(&range),
+        (None, Some(key)) => key_name(history, key),
+        (None, None) => "all keys".to_owned(),
     };
     let from = match subscription.from {
         Some(from) => format!(" from revision {from}"),

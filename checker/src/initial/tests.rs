@@ -1,8 +1,10 @@
 //! Setting an initial value, and suggesting one.
 
 use super::{Initial, InitialError, as_argument};
-use crate::{Analysis, Model, Options, Verdict, check, counterexample_events};
+use crate::{Analysis, CheckError, Model, Options, Verdict, check, counterexample_events};
 use history::History;
+use rand::rngs::StdRng;
+use rand::{RngExt, SeedableRng};
 
 /// A history with one operation per line: `key f input output`. Operations do not overlap.
 fn history(lines: &[&str]) -> History {
@@ -133,6 +135,111 @@ fn a_suggested_argument_needs_no_escaping() {
             assert_eq!(text.parse(), Ok(Initial(serde_json::from_str(json).unwrap())));
         }
     }
+}
+
+fn check_transactions(
+    transactions: &[&str],
+    model: Model,
+    initial: Option<&str>,
+) -> Result<Analysis, CheckError> {
+    let lines: Vec<String> = transactions
+        .iter()
+        .map(|steps| format!("null txn {steps} {steps}"))
+        .collect();
+    let mut history = history(&lines.iter().map(String::as_str).collect::<Vec<_>>());
+    if let Some(initial) = initial {
+        initial
+            .parse::<Initial>()
+            .unwrap()
+            .set(&mut history, model)
+            .unwrap();
+    }
+    check(&history, model)
+}
+
+#[test]
+fn transactions_start_with_the_given_value() {
+    let (first, second) = (r#"[["r",1,0],["w",2,5]]"#, r#"[["r",2,5],["r",1,0]]"#);
+    for model in [Model::RwRegister, Model::ReadCommitted, Model::ReadUncommitted] {
+        let check = |transactions: &[&str], initial| check_transactions(transactions, model, initial);
+        assert_eq!(
+            check(&[first, second], Some("0")).unwrap().verdict,
+            Verdict::Valid
+        );
+        let null_read = check(&[first, r#"[["r",3,null]]"#], Some("0")).unwrap();
+        assert!(
+            null_read.violations[0].sentence.contains("read null"),
+            "{null_read:?}"
+        );
+        let error = check(&[first, r#"[["w",3,0]]"#], Some("0")).unwrap_err();
+        assert!(
+            error.to_string().contains("writes the value of --initial"),
+            "{error}"
+        );
+
+        let hint = |transactions: &[&str]| check(transactions, None).unwrap().violations[0].detail.join(" ");
+        assert!(
+            hint(&[first, second]).contains("is valid if registers initially hold 0: pass `--initial 0`")
+        );
+        assert!(!hint(&[first, r#"[["r",3,7]]"#]).contains("--initial"));
+        assert!(!hint(&[first, r#"[["r",3,null]]"#]).contains("--initial"));
+    }
+}
+
+#[test]
+fn explanations_of_transactions_show_the_initial_value() {
+    let forgetful = [r#"[["r",1,0],["w",1,5],["r",1,0]]"#];
+    let analysis = check_transactions(&forgetful, Model::RwRegister, Some("0")).unwrap();
+    assert_eq!(
+        analysis.violations[0].sentence,
+        "A read 0 from 1, but expected 5 after its own earlier steps."
+    );
+    let stale = [r#"[["r",2,0],["w",1,5]]"#, r#"[["r",1,0]]"#];
+    let analysis = check_transactions(&stale, Model::RwRegister, None).unwrap();
+    let shown = format!("{:?}", analysis.violations);
+    assert!(shown.contains("If registers initially hold 0, pass"), "{shown}");
+}
+
+/// By definition, the initial value is the result of a transaction that precedes all others. The model
+/// `multi-register`, which is compared with brute force, gives a second opinion.
+#[test]
+fn an_initial_value_acts_like_a_first_transaction() {
+    let mut verdicts = [0, 0];
+    for seed in 0..400 {
+        let rng = &mut StdRng::seed_from_u64(seed);
+        let (mut next, mut held) = (0, [0, 0]);
+        let mut step = |rng: &mut StdRng| {
+            let key = rng.random_range(0..2);
+            match rng.random_range(0..20) {
+                0 => format!(r#"["r",{key},null]"#),
+                1 | 2 => format!(r#"["r",{key},{}]"#, rng.random_range(0..=next)),
+                3..12 => format!(r#"["r",{key},{}]"#, held[key]),
+                _ => {
+                    next += 1;
+                    held[key] = next;
+                    format!(r#"["w",{key},{next}]"#)
+                }
+            }
+        };
+        let transactions: Vec<String> = (0..4).map(|_| format!("[{},{}]", step(rng), step(rng))).collect();
+        let transactions: Vec<&str> = transactions.iter().map(String::as_str).collect();
+        let verdict =
+            |steps: &[&str], model, initial| check_transactions(steps, model, initial).unwrap().verdict;
+        let found = verdict(&transactions, Model::RwRegister, Some("0"));
+        let with_setup = [&[r#"[["w",0,0],["w",1,0]]"#], &transactions[..]].concat();
+        assert_eq!(
+            found,
+            verdict(&with_setup, Model::RwRegister, None),
+            "{transactions:?}"
+        );
+        assert_eq!(
+            found,
+            verdict(&transactions, Model::MultiRegister, Some("0")),
+            "{transactions:?}"
+        );
+        verdicts[usize::from(found == Verdict::Valid)] += 1;
+    }
+    assert!(verdicts.iter().all(|count| *count > 50), "{verdicts:?}");
 }
 
 #[test]

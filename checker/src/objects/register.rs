@@ -1,5 +1,5 @@
-//! A register per key with `read`, `write` and `cas` (compare-and-set). It is initially null, unless the
-//! history sets another initial value ([`Values::initial`]).
+//! A register per key with `read`, `write`, `cas` (compare-and-set) and `delete`, which writes null. It is
+//! initially null, unless the history sets another initial value ([`Values::initial`]).
 //!
 //! Six algorithms are tried, cheapest first, until one reaches a verdict:
 //!
@@ -17,6 +17,7 @@
 
 pub(crate) mod beam;
 mod explain;
+pub(crate) mod functions;
 pub(crate) mod op_table;
 mod refute;
 mod relevant;
@@ -30,6 +31,7 @@ use crate::proof::shrink;
 use crate::search::{self, Inconclusive};
 use crate::{Budget, CallOf, CheckError, Limit, SearchResult, SequentialSpec, Settings, Violation};
 use beam::Recent;
+use functions::Function;
 use history::{History, Operation, Outcome, Value, Values};
 use op_table::OpTable;
 use rustc_hash::FxHashMap;
@@ -50,13 +52,6 @@ pub struct Register<'h> {
     pairs: FxHashMap<Value, (Value, Value)>,
     initial: Value,
     strict_fail: bool,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Function {
-    Read,
-    Write,
-    Cas,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -110,6 +105,7 @@ impl SequentialSpec for Register<'_> {
         let show = |shown: &Value| value(&self.values, *shown);
         match input {
             Op::Read => "read".to_owned(),
+            Op::Write(new) if self.is_deletion(*new) => "delete".to_owned(),
             Op::Write(new) => format!("write({})", show(new)),
             Op::Cas(old, new) => format!("cas({}, {})", show(old), show(new)),
         }
@@ -155,14 +151,10 @@ impl SequentialSpec for Register<'_> {
 }
 
 impl<'h> HistoryModel<'h> for Register<'h> {
-    const FUNCTIONS: &'static [&'static str] = &["read", "write", "cas"];
+    const FUNCTIONS: &'static [&'static str] = functions::NAMES;
 
     fn new(history: &'h History, options: &Settings) -> Result<Self, CheckError> {
-        let functions = history.functions.iter().map(|f| match f.as_str() {
-            "write" => Function::Write,
-            "cas" => Function::Cas,
-            _ => Function::Read,
-        });
+        let functions = history.functions.iter().map(|f| Function::new(f));
         let mut register = Register {
             history,
             values: Cow::Borrowed(&history.values),
@@ -243,11 +235,18 @@ impl Register<'_> {
         })
     }
 
+    /// Whether explanations call an update to this value a deletion.
+    fn is_deletion(&self, new: Value) -> bool {
+        new.is_null() && self.functions.contains(&Function::Delete)
+    }
+
     /// The operation of a history entry; `None` if its argument is malformed.
     fn op(&self, operation: &Operation) -> Option<Op> {
         Some(match self.functions[operation.f as usize] {
             Function::Read => Op::Read,
-            Function::Write => Op::Write(operation.input),
+            Function::Swap if operation.outcome == Outcome::Ok => Op::Cas(operation.output, operation.input),
+            Function::Write | Function::Swap => Op::Write(operation.input),
+            Function::Delete => Op::Write(Value::NULL),
             Function::Cas => {
                 let (old, new) = *self.pairs.get(&operation.input)?;
                 Op::Cas(old, new)

@@ -175,6 +175,7 @@ fn leaves(value: &Value) -> Vec<String> {
 fn script(model: Model) -> Value {
     match model {
         Model::CasRegister
+        | Model::VersionedRegister
         | Model::MaxRegister
         | Model::MultiRegister
         | Model::AppendString

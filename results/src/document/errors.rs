@@ -151,7 +151,7 @@ impl UnknownUpdatesRow {
 /// Counts the unknown updates whose value was returned for their object. An object's initial value proves
 /// nothing, and neither does a value that another update may also have written.
 fn in_registers(history: &History) -> UnknownUpdatesRow {
-    let is_read = |operation: &&Operation| history.function_name(operation) == "read";
+    let is_read = |operation: &&Operation| matches!(history.function_name(operation), "read" | "get");
     let unknown: Vec<(u32, Option<Value>)> = history
         .operations
         .iter()
@@ -175,7 +175,7 @@ fn in_registers(history: &History) -> UnknownUpdatesRow {
     }
     let first = history.values.initial().unwrap_or(Value::NULL);
     let is_returned = |(key, value): &&(u32, Option<Value>)| {
-        value.is_some_and(|value| value != first && returned.contains(&(*key, value)))
+        value.is_some_and(|value| value != first && !value.is_null() && returned.contains(&(*key, value)))
             && writers[&(*key, *value)] == 1
             // The value written by a compare-and-set of strings is not known here.
             && !writers.contains_key(&(*key, None))

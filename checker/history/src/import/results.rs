@@ -7,9 +7,13 @@
 //! |---|---|
 //! | `none` | the result becomes null |
 //! | `applied` | false and 0 turn the `ok` into `fail` |
-//! | `previous` | `write` becomes `cas`; a `cas` that found another value becomes `read`; `put` and `append` become `get-and-put` and `get-and-append` |
+//! | `previous` | `write` and `delete` become `cas`; a `cas` that found another value becomes `read`; `put` and `append` become `get-and-put` and `get-and-append` |
+//! | `version` | the result becomes `{"version": …}`, for a read with its `value` |
 //!
-//! `--map FUNCTION.argument=none` removes an argument.
+//! `--map FUNCTION.argument=none` removes an argument. `--map FUNCTION.absent=JSON` names the result that
+//! stands for an absent key, and replaces it by null.
+
+mod stores;
 
 use crate::read::{Mapping, printable};
 use crate::{History, Operation, Outcome, ReadError, Value};
@@ -66,6 +70,7 @@ pub(super) fn apply(history: &mut History, mapping: &Mapping) -> Result<(), Read
     }
     let meanings = |f: &String| (mapping.meaning(f, "argument"), mapping.meaning(f, "result"));
     let meanings: Vec<_> = history.functions.iter().map(meanings).collect();
+    stores::replace_absent(history, mapping)?;
     for index in 0..history.operations.len() {
         let mut operation = history.operations[index];
         let (argument, result) = meanings[usize::from(operation.f)];
@@ -77,7 +82,8 @@ pub(super) fn apply(history: &mut History, mapping: &Mapping) -> Result<(), Read
                 "none" => Ok(acknowledged(operation)),
                 "applied" => apply_success_flag(history, operation),
                 "previous" => with_previous(history, operation),
-                _ => Err("the meanings of a result are none, applied and previous".to_owned()),
+                "version" => stores::with_version(history, index as u32, operation),
+                _ => Err("the meanings of a result are none, applied, previous and version".to_owned()),
             };
             operation = rewritten.map_err(|problem| {
                 let (f, meaning) = (printable(history.function_name(&operation)), printable(meaning));
@@ -135,19 +141,25 @@ fn apply_success_flag(history: &History, operation: Operation) -> Result<Operati
 fn with_previous(history: &mut History, operation: Operation) -> Result<Operation, String> {
     let Operation { input, output, .. } = operation;
     let (f, input, output) = match history.function_name(&operation) {
-        "write" => {
+        f @ ("write" | "delete") => {
+            if f == "delete" && !input.is_null() {
+                return Err("the delete has an argument; --map delete.argument=none ignores it".to_owned());
+            }
             let pair = format!("[{},{}]", history.values.json(output), history.values.json(input));
             let pair = history.values.parse(&pair).map_err(|error| error.to_string())?;
             ("cas", pair, pair)
         }
         "cas" => match history.values.elements(input).as_deref() {
-            Some([old, _]) if *old == output => ("cas", input, input),
-            Some([_, _]) => ("read", Value::NULL, output),
+            Some([old, new]) => match stores::value_found(&mut history.values, [*old, *new], output)? {
+                Some(found) if found == *old => ("cas", input, input),
+                Some(found) => ("read", Value::NULL, found),
+                None => return apply_success_flag(history, operation),
+            },
             _ => return Err("the argument of a cas must be [old, new]".to_owned()),
         },
         "put" => ("get-and-put", input, output),
         "append" => ("get-and-append", input, output),
-        _ => return Err("only write, cas, put and append can return the previous value".to_owned()),
+        _ => return Err("only write, put, delete, cas and append can return the previous value".to_owned()),
     };
     let f = match history.function(f) {
         Some(index) => index,

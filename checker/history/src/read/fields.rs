@@ -99,7 +99,7 @@ impl<'a> Fields<'a> {
         all.find_map(|(name, json)| names::second_result(f, name, || parse(json).zip(parse(value))))
     }
 
-    fn other_names(&self) -> impl Iterator<Item = &str> + Clone {
+    pub fn other_names(&self) -> impl Iterator<Item = &str> + Clone {
         self.others.iter().map(|(name, _)| name.as_ref())
     }
 

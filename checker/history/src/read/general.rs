@@ -112,7 +112,7 @@ impl GeneralDecoder {
         };
         let process = self.process(process, process_name.as_deref(), context.has_numbers)?;
         if self.mapping.function(&f) == WATCH {
-            let found = subscriptions::begin_or_end(&fields, kind, line, &mut self.values)?;
+            let found = subscriptions::begin_or_end(&fields, kind, line, &mut self.values, &self.mapping)?;
             let time = self.time(&fields, sink)?;
             return sink.subscription(process, time, found, context.line);
         }

@@ -131,6 +131,11 @@ impl Changes {
         }
     }
 
+    /// All keys that have a change.
+    pub fn keys(&self) -> impl Iterator<Item = Value> {
+        self.by_key.keys().copied()
+    }
+
     pub fn get(&self, number: u32) -> &Change {
         &self.all[number as usize]
     }

@@ -5,6 +5,7 @@
 mod sentences;
 
 use super::changes::{Change, Changes, DIFFERENT};
+use super::ranges::{Covered, Ranges};
 use super::writes::{Writer, Writes};
 use super::{Found, Promised, about_change, operation_near};
 use crate::Budget;
@@ -38,7 +39,7 @@ pub fn check(
     history: &History,
     events: &Groups,
     writes: &Writes,
-    changes: &Changes,
+    ranges: &mut Ranges<'_>,
     promised: &Promised,
     budget: &Budget,
     found: &mut Found,
@@ -49,8 +50,14 @@ pub fn check(
             return false;
         }
         let events = events.get(number);
-        let mut check = |key: Option<Value>, from: Option<u64>, events: &[u32]| {
-            let numbers = changes.of(key);
+        let (changes, range) = (ranges.changes, ranges.covered_by(subscription));
+        let range = range.as_deref();
+        let mut check = |keys: Keys<'_>, from: Option<u64>, events: &[u32]| {
+            let numbers = match keys {
+                Keys::All => changes.of(None),
+                Keys::One(key) => changes.of(Some(key)),
+                Keys::Range(range) => &range.numbers,
+            };
             let pass = Pass {
                 history,
                 writes,
@@ -59,7 +66,7 @@ pub fn check(
                 found: &mut *found,
                 number,
                 subscription,
-                key,
+                keys,
                 from,
                 numbers,
                 next: from.map(|from| changes.since(numbers, from)),
@@ -74,25 +81,51 @@ pub fn check(
             };
             pass.run(events, delivery_deadline);
         };
-        if !promised.counts_by_key() {
-            check(subscription.key, subscription.from, events);
+        let keys = match (range, subscription.key) {
+            (Some(range), _) => Keys::Range(range),
+            (None, Some(key)) => Keys::One(key),
+            (None, None) => Keys::All,
+        };
+        if !promised.counts_by_key() || matches!(keys, Keys::One(_)) && !events.is_empty() {
+            check(keys, subscription.from, events);
             continue;
         }
         // Revisions of different keys are not comparable, so a common start revision has no meaning either.
         let mut by_key: FxHashMap<Value, Vec<u32>> = FxHashMap::default();
         for index in events {
             let event = &history.watch_events[*index as usize];
-            if event.kind.is_change() || subscription.key.is_some() {
-                let key = subscription.key.unwrap_or(event.key);
-                by_key.entry(key).or_default().push(*index);
+            if event.kind.is_change() {
+                by_key.entry(event.key).or_default().push(*index);
             }
         }
         for (key, events) in by_key {
-            let from = subscription.from.filter(|_| subscription.key.is_some());
-            check(Some(key), from, &events);
+            // With the keys of the subscription, the pass reports all events of another key.
+            check(
+                if keys.contain(key) { Keys::One(key) } else { keys },
+                None,
+                &events,
+            );
         }
     }
     true
+}
+
+/// The keys that one pass compares.
+#[derive(Clone, Copy)]
+enum Keys<'a> {
+    All,
+    One(Value),
+    Range(&'a Covered),
+}
+
+impl Keys<'_> {
+    fn contain(self, key: Value) -> bool {
+        match self {
+            Keys::All => true,
+            Keys::One(only) => only == key,
+            Keys::Range(range) => range.keys.contains(&key),
+        }
+    }
 }
 
 /// The delivery deadline for changes that were acknowledged before the faults ended. `None` if the end of the
@@ -141,11 +174,10 @@ struct Pass<'a> {
     found: &'a mut Found,
     number: u32,
     subscription: &'a Subscription,
-    /// The key to compare; `None` for all keys.
-    key: Option<Value>,
+    keys: Keys<'a>,
     /// The start revision of the subscription, if known.
     from: Option<u64>,
-    /// Indices of the changes of `key`, in revision order.
+    /// Indices of the changes of `keys`, in revision order.
     numbers: &'a [u32],
     /// Index in `numbers` of the first change that no event has reached yet. If the start revision is
     /// unknown, this is `None` until the first event.
@@ -200,7 +232,7 @@ impl Pass<'_> {
     }
 
     fn change(&mut self, earlier: &[u32], event: &WatchEvent, index: u32) {
-        if self.key.is_some_and(|key| key != event.key) {
+        if !self.keys.contain(event.key) {
             return self.add(OTHER_KEY, None, event);
         }
         if self.from.is_some_and(|from| event.revision < from) {

@@ -1,6 +1,6 @@
 //! An excerpt of a subscription around an anomaly: the received events next to the changes in the store.
 
-use super::changes::Changes;
+use super::ranges::Ranges;
 use super::{Place, about, key_name};
 use crate::groups::Groups;
 use crate::proof::format::plain;
@@ -10,9 +10,13 @@ use history::{History, Value};
 /// Number of changes shown before and after the anomalous change.
 const CONTEXT_ROWS: usize = 4;
 
-pub fn around(history: &History, events: &Groups, changes: &Changes, place: Place) -> Stream {
+pub fn around(history: &History, events: &Groups, ranges: &mut Ranges<'_>, place: Place) -> Stream {
     let subscription = &history.subscriptions[place.subscription as usize];
-    let mut numbers = changes.of(subscription.key);
+    let (changes, range) = (ranges.changes, ranges.covered_by(subscription));
+    let mut numbers = match &range {
+        Some(range) if range.keys.contains(&place.key) => &range.numbers,
+        _ => changes.of(subscription.key),
+    };
     if numbers.is_empty() {
         numbers = changes.of(Some(place.key));
     }

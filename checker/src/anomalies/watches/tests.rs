@@ -3,6 +3,7 @@
 
 mod definition;
 mod mistakes;
+mod ranges;
 mod store;
 mod table;
 

@@ -247,16 +247,16 @@ impl Case<'_> {
             return Some(lost);
         }
         let update = match write.input {
-            Op::Write(_) => "write of",
-            _ => "change to",
+            _ if self.register.is_deletion(written) => "its deletion".to_owned(),
+            Op::Write(_) => format!("the write of {}", self.show(written)),
+            _ => format!("the change to {}", self.show(written)),
         };
         Some(Explanation::new(
             "register.stale-read",
             format!(
-                "{}{} after the {update} {} had completed.",
+                "{}{} after {update} had completed.",
                 self.found(reader, old),
                 recorded::wait(self.register.history, write, reader),
-                self.show(written)
             ),
             LATEST_WRITE,
         ))
@@ -291,15 +291,18 @@ impl Case<'_> {
                 "All nodes return the latest value.",
             ));
         }
+        let is_deletion = self.register.is_deletion(written);
         let update = match write.input {
+            _ if is_deletion => format!("The deletion of {name} was acknowledged"),
             Op::Write(_) => format!("The write of {shown} to {name} was acknowledged"),
             _ => format!("The change of {name} to {shown} was acknowledged"),
         };
         let mut operations = self.operations(reader);
-        let end = match operations.any(|operation| self.value_found(operation) == Some(written)) {
-            false => "no later read returned it".to_owned(),
-            true => format!("in the end a read returned {}", self.show(old)),
-        };
+        let end =
+            match is_deletion || operations.any(|operation| self.value_found(operation) == Some(written)) {
+                false => "no later read returned it".to_owned(),
+                true => format!("in the end a read returned {}", self.show(old)),
+            };
         Some(Explanation::new(
             "register.lost-write",
             format!("{update}, but {end}."),

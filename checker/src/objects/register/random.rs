@@ -12,6 +12,8 @@ compare! {
     unique_register: UniqueRegister { strict_fail: false, repeated_percent: 0 };
     strict_unique_register: UniqueRegister { strict_fail: true, repeated_percent: 0 };
     nearly_unique_register: UniqueRegister { strict_fail: true, repeated_percent: 20 };
+    register_with_delete: KeyValue;
+    register_with_delete_and_initial_two: WithInitial { spec: KeyValue, value: 2 };
     register_with_initial_two: WithInitial { spec: CasRegister { strict_fail: true }, value: 2 };
     unique_register_with_initial_three: WithInitial {
         spec: UniqueRegister { strict_fail: true, repeated_percent: 20 },
@@ -116,5 +118,48 @@ impl Spec for UniqueRegister {
             },
             _ => argument.clone(),
         }
+    }
+}
+
+/// A register with the functions of a key-value store.
+pub struct KeyValue;
+
+impl Spec for KeyValue {
+    fn model(&self) -> Model {
+        Model::CasRegister
+    }
+
+    fn initial(&self) -> Value {
+        json!(null)
+    }
+
+    fn random_operation(&self, _: u64, rng: &mut ChaCha8Rng) -> (&'static str, Value) {
+        let value = rng.random_range(1..=3);
+        match rng.random_range(0..7) {
+            0 | 1 => ("put", json!(value)),
+            2 => ("delete", json!(null)),
+            3 => ("cas", json!([null, value])),
+            _ => ("get", json!(null)),
+        }
+    }
+
+    fn final_read(&self) -> Option<(&'static str, Value)> {
+        Some(("get", json!(null)))
+    }
+
+    fn apply(&self, state: &mut Value, f: &str, argument: &Value) -> Response {
+        match f {
+            "get" => return Response::Ok(state.clone()),
+            "put" | "write" => *state = argument.clone(),
+            "delete" => *state = json!(null),
+            _ if *state == argument[0] => *state = argument[1].clone(),
+            _ => return Response::Fail,
+        }
+        Response::Ok(argument.clone())
+    }
+
+    fn wrong_result(&self, f: &str, argument: &Value, rng: &mut ChaCha8Rng) -> Value {
+        let f = if f == "get" { "read" } else { f };
+        CasRegister { strict_fail: false }.wrong_result(f, argument, rng)
     }
 }

@@ -42,7 +42,7 @@ pub fn with_isolation(model: Model, settings: &CheckSettings, history: &History)
     let model = model.for_history(history);
     let is_guess = settings.model.is_none();
     match (model, settings.isolation) {
-        // Only these registers can have an initial value.
+        // Unlike `rw-register`, this model allows transactions to write the initial value again.
         (Model::RwRegister, None) if is_guess && settings.initial.is_some() => Ok(Model::MultiRegister),
         (Model::ListAppend | Model::RwRegister, _) | (_, None) => Ok(model),
         // The history was recorded for another check of the same transactions.

@@ -1,5 +1,7 @@
 //! The lines of subscriptions: their beginning, their events, and their end.
 
+mod request;
+
 use super::super::builder::SubscriptionLine;
 use super::super::fields::{Fields, parse};
 use super::super::mapping::Mapping;
@@ -7,15 +9,7 @@ use super::super::{Problem, printable};
 use super::{intern, refuse_synonym, text_field};
 use crate::subscription::{WATCH, WatchEvent, WatchEventKind};
 use crate::{EventType, Value, Values};
-
-/// The argument of a subscription. Other fields are ignored, for forward compatibility.
-#[derive(serde::Deserialize)]
-struct Argument {
-    /// The first revision that the client requests. If absent or 0, the subscription starts at the current
-    /// revision.
-    #[serde(default)]
-    from: u64,
-}
+use request::Request;
 
 /// The first or the last line of a subscription.
 pub fn begin_or_end(
@@ -23,6 +17,7 @@ pub fn begin_or_end(
     kind: EventType,
     line: &[u8],
     values: &mut Values,
+    mapping: &Mapping,
 ) -> Result<SubscriptionLine, Problem> {
     let value = fields.non_null("value");
     if kind != EventType::Invoke {
@@ -36,19 +31,11 @@ pub fn begin_or_end(
         return Ok(SubscriptionLine::End { kind, error });
     }
     refuse_synonym(fields, "key")?;
-    let from = match value.map(serde_json::from_str::<Argument>) {
-        None => 0,
-        Some(Ok(argument)) => argument.from,
-        Some(Err(_)) => {
-            let value = printable(value.unwrap_or_default());
-            return Err(Problem::semantic(format!(
-                "the value of a `{WATCH}` is {value}; expected its first revision, such as {{\"from\":41}}, or null"
-            )));
-        }
-    };
+    let request = Request::parse(fields, mapping)?;
+    let key = intern(fields.non_null("key"), line, values)?;
     Ok(SubscriptionLine::Begin {
-        key: intern(fields.non_null("key"), line, values)?,
-        from: Some(from).filter(|from| *from > 0),
+        key: request.keys(key, values)?,
+        from: request.from,
         node: text_field(fields, "node"),
     })
 }

@@ -1,8 +1,8 @@
 //! Small subscriptions with their expected anomalies, in a short notation.
 //!
 //! The tables cover every situation that etcd tests in `TestValidateWatch` and that a history can express. A
-//! history has no subscriptions to a prefix, no flag for the creation of a key, and no revision of a previous
-//! value.
+//! history has no flag for the creation of a key, and no revision of a previous value. `ranges` tests
+//! subscriptions to a prefix.
 //!
 //! | text | meaning |
 //! |---|---|

@@ -38,11 +38,14 @@ pub fn explain_order(
             letter(first)
         )),
         (Some(read), _, _, Some(written)) if written != read && is_unique(read) => Some(format!(
-            "{}{}, and {} replaced it by {}.",
+            "{}{}, and {} {}.",
             found(first, read),
             source(read),
             letter(second),
-            case.show(written)
+            match register.is_deletion(written) {
+                true => "deleted it".to_owned(),
+                false => format!("replaced it by {}", case.show(written)),
+            }
         )),
         (Some(read), _, Some(later), _) if read != later && is_unique(read) => Some(format!(
             "{}{}, and it was gone once {}.",
@@ -50,13 +53,16 @@ pub fn explain_order(
             source(read),
             found(second, later)
         )),
-        (_, Some(_), _, Some(written)) if is_unique(written) => {
+        (_, Some(other), _, Some(written)) if is_unique(written) => {
             let reader = core.iter().position(|call| value_found(call) == Some(written))?;
             Some(format!(
-                "{}, which {} had written, not the value of {}.",
+                "{}, which {} had written, {}.",
                 found(reader, written),
                 letter(second),
-                letter(first)
+                match register.is_deletion(other) {
+                    true => format!("and which {} would have deleted", letter(first)),
+                    false => format!("not the value of {}", letter(first)),
+                }
             ))
         }
         _ => None,
