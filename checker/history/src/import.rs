@@ -11,12 +11,13 @@ mod types;
 
 #[doc(hidden)]
 pub use crate::renamed::import::*;
+pub(crate) use order::sort_intervals;
 pub use order::{Order, sorted_by_time};
 pub use results::is_applied;
 pub(crate) use results::is_success_word;
 pub use types::Types;
 
-use crate::read::{self, Mapping};
+use crate::read::{self, Mapping, RowOptions, SourceLines};
 use crate::{Format, History, Independent, ReadError, ReadOptions};
 use indexmap::IndexSet;
 use std::path::Path;
@@ -40,6 +41,10 @@ pub struct Import {
     pub types: Types,
     /// Which order of events to use if line order and timestamps disagree.
     pub order: Order,
+    /// Whether the file is CSV, even if its first rows do not show that. Overrides the format in `options`.
+    pub is_csv: bool,
+    /// Whether lines of JSON or CSV that are not events are skipped. A remark counts them.
+    pub skips_other_lines: bool,
 }
 
 /// An imported history.
@@ -50,6 +55,8 @@ pub struct Imported {
     pub history: History,
     /// Adjustments to report to the user, as complete sentences.
     pub remarks: Vec<String>,
+    /// The lines of the events in the file.
+    pub lines: SourceLines,
 }
 
 impl Import {
@@ -58,7 +65,24 @@ impl Import {
     /// # Errors
     /// See [`ReadError`].
     pub fn read(&self, path: &Path) -> Result<Imported, ReadError> {
-        let (mut history, format) = read::read_mapped(path, self.options, &self.mapping)?;
+        let row_options = RowOptions {
+            is_csv: self.is_csv,
+            skips_other_lines: self.skips_other_lines,
+        };
+        let (history, format, lines) = read::read_mapped(path, self.options, row_options, &self.mapping)?;
+        let was_in_order = history.backwards.is_empty();
+        let mut imported = self
+            .adjust(history, format)
+            .map_err(|error| lines.correct(error))?;
+        let is_sorted = !was_in_order && imported.history.backwards.is_empty() && self.order != Order::Lines;
+        // Sorting and the expansion of drains renumber the events.
+        if !is_sorted && !imported.history.has_drains {
+            imported.lines = lines;
+        }
+        Ok(imported)
+    }
+
+    fn adjust(&self, mut history: History, format: Format) -> Result<Imported, ReadError> {
         let mut remarks = std::mem::take(&mut history.remarks);
         if history.header.is_none() {
             if format == Format::JsonLines && self.options.independent == Independent::Yes {
@@ -70,7 +94,11 @@ impl Import {
             results::apply(&mut history, &self.mapping)?;
             remarks.extend(order::apply(&mut history, self.order)?);
         }
-        Ok(Imported { history, remarks })
+        Ok(Imported {
+            history,
+            remarks,
+            lines: SourceLines::default(),
+        })
     }
 }
 

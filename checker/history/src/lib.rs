@@ -35,8 +35,8 @@ pub use note::{FaultNote, FaultStep, Note, Phase, StopReason};
 pub use operation::{History, NEVER, Operation, OutOfOrderEvent, Outcome, TornTail};
 pub use promises::{DeliveryOrder, EventPromise, Promises, Redelivery};
 pub use read::{
-    Decoded, Follow, Format, Independent, Mapping, ReadError, ReadOptions, decode_file, follow_file,
-    read_bytes, read_bytes_as, read_file, read_file_as,
+    Decoded, Follow, Format, Independent, Mapping, ReadError, ReadOptions, SourceLines, decode_file,
+    follow_file, read_bytes, read_bytes_as, read_file, read_file_as,
 };
 pub use schema::schema;
 pub use setup::Setup;

@@ -2,8 +2,9 @@
 //!
 //! [`Format`] is detected from the first bytes. Each format has a reader that gets the file chunk by chunk:
 //! `json_lines` (or `parallel` for a long file) and `json_objects` for JSON, `edn` for Jepsen, Knossos and
-//! Porcupine, `log` for Jepsen's logs. `builder` pairs the events of all formats into operations, and rejects
-//! events that contradict each other.
+//! Porcupine, `log` for Jepsen's logs. `rows` translates CSV, records of whole operations and nested fields
+//! into events. `builder` pairs the events of all formats into operations, and rejects events that contradict
+//! each other.
 //!
 //! A killed run leaves a truncated last line, and a power failure may leave zeros. The reader accepts both
 //! and reports them in [`History::torn`]. Garbage anywhere else is an error that names the line.
@@ -25,7 +26,9 @@ mod names;
 mod nemesis;
 mod order;
 mod parallel;
+mod rows;
 mod scan;
+mod source_lines;
 mod time;
 
 pub use decode::{Decoded, decode_file};
@@ -34,6 +37,8 @@ pub use format::Format;
 pub use jepsen::Independent;
 pub(crate) use jepsen::drain::expand as expand_drains;
 pub use mapping::Mapping;
+pub(crate) use rows::RowOptions;
+pub use source_lines::SourceLines;
 
 use crate::History;
 use chunks::Chunks;
@@ -76,7 +81,8 @@ pub struct ReadOptions {
     pub independent: Independent,
 }
 
-/// Reads a history file in chunks. Memory use depends on the history, not on the size of the file.
+/// Reads a history file. Memory use depends on the history, not on the size of the file, except for CSV and
+/// for records of whole operations.
 ///
 /// # Errors
 /// See [`ReadError`].
@@ -89,29 +95,39 @@ pub fn read_file(path: &Path) -> Result<History, ReadError> {
 /// # Errors
 /// See [`ReadError`].
 pub fn read_file_as(path: &Path, options: ReadOptions) -> Result<History, ReadError> {
-    read_mapped(path, options, &Mapping::default()).map(|(history, _)| history)
+    read_mapped(path, options, RowOptions::default(), &Mapping::default()).map(|(history, ..)| history)
 }
 
-/// Reads a history file and applies `mapping` to its names. Also returns the file's format.
+/// Reads a history file and applies `mapping` to its names. Also returns the file's format, which is
+/// [`Format::JsonLines`] for CSV, and the lines of the events.
 pub(crate) fn read_mapped(
     path: &Path,
     options: ReadOptions,
+    row_options: RowOptions,
     mapping: &Mapping,
-) -> Result<(History, Format), ReadError> {
+) -> Result<(History, Format, SourceLines), ReadError> {
     let mut chunks = Chunks::open(path)?;
+    if let Some(syntax) = rows::detect(chunks.bytes(), options, row_options, mapping) {
+        while !chunks.is_last() {
+            chunks.advance(0)?;
+        }
+        let (history, lines) = rows::read(chunks.bytes(), syntax, row_options, mapping)?;
+        return Ok((history, Format::JsonLines, lines));
+    }
     let size = chunks.size() as usize;
     let format = detect_format(options, chunks.bytes())?;
     if format == Format::JsonLines
         && !json_objects::is_match(chunks.bytes())
         && let Some(history) = parallel::read(path, chunks.size(), mapping)?
     {
-        return Ok((history, format));
+        return Ok((history, format, SourceLines::default()));
     }
     let mut reader = new_reader(format, options, chunks.bytes(), size, mapping);
     loop {
         let consumed = reader.feed(chunks.bytes())?;
         if chunks.is_last() {
-            return Ok((reader.finish(&chunks.bytes()[consumed..])?, format));
+            let history = reader.finish(&chunks.bytes()[consumed..])?;
+            return Ok((history, format, SourceLines::default()));
         }
         chunks.advance(consumed)?;
     }
@@ -131,8 +147,13 @@ pub fn read_bytes(bytes: &[u8]) -> Result<History, ReadError> {
 /// See [`ReadError`].
 pub fn read_bytes_as(bytes: &[u8], options: ReadOptions) -> Result<History, ReadError> {
     let bytes = chunks::strip_byte_order_mark(bytes);
+    let (row_options, mapping) = (RowOptions::default(), Mapping::default());
+    let head = &bytes[..bytes.len().min(chunks::CHUNK_BYTES)];
+    if let Some(syntax) = rows::detect(head, options, row_options, &mapping) {
+        return rows::read(bytes, syntax, row_options, &mapping).map(|(history, _)| history);
+    }
     let format = detect_format(options, bytes)?;
-    let mut reader = new_reader(format, options, bytes, bytes.len(), &Mapping::default());
+    let mut reader = new_reader(format, options, bytes, bytes.len(), &mapping);
     let consumed = reader.feed(bytes)?;
     reader.finish(&bytes[consumed..])
 }
@@ -201,6 +222,12 @@ impl Problem {
             is_syntax: false,
             text: text.into(),
         }
+    }
+
+    /// Adds the option for a line that is not an event, but may be another line of a log.
+    fn with_skip_advice(mut self) -> Problem {
+        self.text += "; pass --skip-other-lines to skip such lines";
+        self
     }
 
     fn at(self, line: usize) -> ReadError {

@@ -47,7 +47,7 @@ pub struct CheckOptions {
 
     /// Check decrees while reading the file, for histories larger than memory, without evidence
     /// rules. After a violation, the file is read again for the proof
-    #[arg(long, conflicts_with_all = NOT_WITH_STREAM)]
+    #[arg(long, conflicts_with_all = NOT_WITH_STREAM, conflicts_with = "skip_other_lines")]
     pub stream: bool,
 
     /// The model, the guarantees of the system, and the limits.

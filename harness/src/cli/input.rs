@@ -15,10 +15,15 @@ pub struct InputOptions {
     pub independent: IndependentKeys,
 
     /// Translate a name in the file: a function (write-set=add), a field (op=f) or an event type
-    /// (call=invoke). `time=ms` is the unit of times, and `none` ignores a field.
+    /// (call=invoke). Nested fields have dots (Input.Key=key). `time=ms` is the unit of times, `none`
+    /// ignores a field, and `skip` skips the lines of a function.
     /// `write.result=previous`, `applied` or `none` is the meaning of an update's result; repeatable
     #[arg(long, value_name = "THEIRS=OURS", value_parser = parse_pair)]
     pub map: Vec<(String, String)>,
+
+    /// Skip and count the lines of JSON or CSV that are not events, such as log messages
+    #[arg(long)]
+    pub skip_other_lines: bool,
 
     /// How to read numbers in quotes ("7") [default: an error if the choice matters]
     #[arg(long, value_name = "HOW")]
@@ -59,8 +64,10 @@ pub enum EventOrder {
 pub enum InputFormat {
     /// Detected from the first bytes
     Auto,
-    /// One JSON event per line, with or without the harness's header
+    /// JSON objects, each an event or a whole operation, one per line or in an array
     Jsonl,
+    /// A table with column names, each row an event or a whole operation
+    Csv,
     /// history.edn of Jepsen and Maelstrom, test data of Knossos and Porcupine
     Edn,
     /// history.txt or a log of Jepsen
@@ -83,11 +90,13 @@ impl InputOptions {
     pub fn import(&self) -> anyhow::Result<history::Import> {
         let mut import = history::Import::default();
         import.options.format = match self.input_format {
-            InputFormat::Auto => None,
+            InputFormat::Auto | InputFormat::Csv => None,
             InputFormat::Jsonl => Some(history::Format::JsonLines),
             InputFormat::Edn => Some(history::Format::Edn),
             InputFormat::JepsenLog => Some(history::Format::JepsenLog),
         };
+        import.is_csv = self.input_format == InputFormat::Csv;
+        import.skips_other_lines = self.skip_other_lines;
         import.options.independent = match self.independent {
             IndependentKeys::Auto => history::Independent::Auto,
             IndependentKeys::Yes => history::Independent::Yes,

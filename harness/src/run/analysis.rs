@@ -13,7 +13,7 @@ use anyhow::{Context, Result, bail};
 use checker::{Analysis, CheckError, Model, ShrinkBudget, Verdict, Watch};
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
-use history::{History, Import, Imported, Note, Promises};
+use history::{History, Import, Imported, Note, Promises, SourceLines};
 use results::export::Repetition;
 use results::{Redaction, Replays, Results, RunDir, RunInfo, Store};
 use std::io::{BufWriter, Write};
@@ -165,7 +165,7 @@ fn check(
     writer: Writer,
     watch: &Watch,
 ) -> Result<RunAnalysis> {
-    let (mut history, mut remarks) = (imported.history, imported.remarks);
+    let (mut history, mut remarks, lines) = (imported.history, imported.remarks, imported.lines);
     if let Some(info) = &info {
         info.facts().add_last_phase(&mut history);
     }
@@ -175,7 +175,7 @@ fn check(
     };
     let model = model_choice::with_isolation(model, requested, &history)?;
     if requested.model.is_some_and(|named| named.only_grows) {
-        model_choice::refuse_subtractions(&history)?;
+        model_choice::refuse_subtractions(&history, &lines)?;
     }
     if let Some(initial) = &requested.initial {
         initial.set(&mut history, model)?;
@@ -193,12 +193,12 @@ fn check(
     history.promises.at_most_once = settings.promises.at_most_once;
     let mut analysis = settings.check_watched(&history, model, watch);
     if analysis.is_err()
-        && let Some(remark) = odd_responses::mark_unknown(&mut history, model, &settings)
+        && let Some(remark) = odd_responses::mark_unknown(&mut history, &lines, model, &settings)
     {
         remarks.push(remark);
         analysis = settings.check_watched(&history, model, watch);
     }
-    let analysis = analysis.map_err(|error| explain_check_error(&history, error))?;
+    let analysis = analysis.map_err(|error| explain_check_error(&history, &lines, error))?;
     remarks.extend(odd_responses::unchecked(&history, model));
     remarks.extend(refuse_ambiguous_order(
         &history,
@@ -264,19 +264,20 @@ fn model_of_history(history: &History) -> Result<Model> {
 }
 
 /// Adds a fix or a location to an error of the checker.
-fn explain_check_error(history: &History, error: CheckError) -> anyhow::Error {
+fn explain_check_error(history: &History, lines: &SourceLines, error: CheckError) -> anyhow::Error {
     match &error {
         CheckError::UnknownFunction { f, .. } => {
             let f = results::text::visible(f, 40);
             anyhow::Error::msg(format!(
-                "{error}; if `{f}` is one of these under another name, use --map {f}=NAME"
+                "{error}; if `{f}` is one of these under another name, use --map {f}=NAME, or --map {f}=skip if it changes nothing"
             ))
         }
-        CheckError::Malformed { event, .. } => {
-            let line = odd_responses::line_of_event(history, *event);
-            anyhow::Error::msg(format!(
-                "{error} (line {line} if the file has one event per line)"
-            ))
+        CheckError::Malformed { event, .. } => anyhow::Error::msg(format!(
+            "{error} ({})",
+            odd_responses::place(history, lines, *event)
+        )),
+        CheckError::Transactions(error) => {
+            model_choice::with_source_lines(error.clone(), history, lines).into()
         }
         _ => error.into(),
     }

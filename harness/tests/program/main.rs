@@ -47,6 +47,7 @@ mod queues_and_locks;
 mod rabbitmq;
 mod reaper;
 mod recorded;
+mod records;
 mod redaction;
 mod redis;
 mod refusals;

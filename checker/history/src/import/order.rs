@@ -93,17 +93,38 @@ fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
         return Err(ReadError::at(first.invoke as usize + 1, problem));
     }
     check_times(history)?;
+    sort_by(history, same_time, |_, operation| {
+        (operation.start_ns, operation.end_ns)
+    });
+    Ok(())
+}
+
+/// Sorts the events by the closed interval of each operation, so that operations which touch are concurrent.
+/// Returns the new index of each operation.
+pub(crate) fn sort_intervals(
+    history: &mut History,
+    interval: impl Fn(usize, &Operation) -> (u64, u64),
+) -> Vec<u32> {
+    sort_by(history, SameTime::Overlap, interval)
+}
+
+fn sort_by(
+    history: &mut History,
+    same_time: SameTime,
+    interval: impl Fn(usize, &Operation) -> (u64, u64),
+) -> Vec<u32> {
     let mut events: Vec<TimedEvent> = Vec::with_capacity(2 * history.operations.len());
     for (index, operation) in history.operations.iter().enumerate() {
+        let (start_ns, end_ns) = interval(index, operation);
         events.push(TimedEvent {
-            time_ns: operation.start_ns,
+            time_ns: start_ns,
             is_last: false,
             event: operation.invoke,
             operation: index as u32,
         });
         if operation.complete != NEVER {
             events.push(TimedEvent {
-                time_ns: operation.end_ns,
+                time_ns: end_ns,
                 is_last: same_time == SameTime::Overlap,
                 event: operation.complete,
                 operation: index as u32,
@@ -141,7 +162,7 @@ fn sort(history: &mut History, same_time: SameTime) -> Result<(), ReadError> {
         .collect();
     history.notes.sort_by_key(|(time_ns, _)| *time_ns);
     history.backwards.clear();
-    Ok(())
+    new_indices
 }
 
 /// Rejects a history that cannot be sorted by time: every event needs a timestamp, and the timestamps of each

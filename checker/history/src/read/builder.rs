@@ -8,6 +8,7 @@ mod times;
 
 use super::Problem;
 use super::json_lines::{DecoderSummary, Sink};
+use super::mapping::Mapping;
 use super::order::TimeOrder;
 use super::scan::EventRef;
 use super::time::{Clock, Unit};
@@ -43,6 +44,8 @@ pub struct Builder {
     pub clock: Clock,
     /// A field that may name the node, for a remark if the events have no `node` field.
     pub node_synonym: Option<String>,
+    /// Events are paired by the new names of their functions. The history keeps the old names.
+    pub mapping: Mapping,
 }
 
 /// The state of a process after a completion of this type.
@@ -102,6 +105,26 @@ fn is_other_key(invoked: Value, completed: Value) -> bool {
     invoked != completed && !completed.is_null() && (invoked.is_null() || is_same_type())
 }
 
+/// Checks that an invocation and a completion with different functions have the same function after `--map`.
+#[cold]
+fn check_same_function(
+    mapping: &Mapping,
+    process: u32,
+    invoked: &str,
+    completed: &[u8],
+) -> Result<(), Problem> {
+    let completed = String::from_utf8_lossy(completed);
+    if mapping.function(invoked) == mapping.function(&completed) {
+        return Ok(());
+    }
+    Err(Problem::semantic(format!(
+        "process {process} completes a `{}` that it invoked as `{}`; pass {} if they are the same function",
+        super::printable(&completed),
+        super::printable(invoked),
+        super::names::map_option(&completed, mapping.function(invoked))
+    )))
+}
+
 fn process_number(process: u64) -> Result<u32, Problem> {
     u32::try_from(process).map_err(|_| {
         Problem::semantic(format!(
@@ -140,7 +163,13 @@ impl Builder {
             times: TimeOrder::default(),
             clock,
             node_synonym: None,
+            mapping: Mapping::default(),
         }
+    }
+
+    pub fn with_mapping(self, mapping: &Mapping) -> Builder {
+        let mapping = mapping.clone();
+        Builder { mapping, ..self }
     }
 
     /// A builder for a section of about `size` bytes in the middle of a file, to be
@@ -179,7 +208,9 @@ impl Builder {
                 FREE => self.invoke(event, process, number).map(Change::Invoked),
                 // Isolation checks do not need a new process after an `info`, and some files written for Elle
                 // reuse the process.
-                RETIRED if event.f == b"txn" => self.invoke(event, process, number).map(Change::Invoked),
+                RETIRED if self.mapping.function(&String::from_utf8_lossy(event.f)) == "txn" => {
+                    self.invoke(event, process, number).map(Change::Invoked)
+                }
                 RETIRED => Err(Problem::semantic(format!(
                     "process {process} continues after an `info`; its client must take a new process number"
                 ))),
@@ -280,11 +311,7 @@ impl Builder {
         }
         let f = &self.history.functions[operation.f as usize];
         if f.as_bytes() != event.f {
-            return Err(Problem::semantic(format!(
-                "process {process} completes a `{}` that it invoked as `{}`",
-                super::printable(&String::from_utf8_lossy(event.f)),
-                super::printable(f)
-            )));
+            check_same_function(&self.mapping, process, f, event.f)?;
         }
         operation.end_ns = event.time;
         match event.kind {

@@ -7,6 +7,7 @@ use super::builder::{Builder, Change, SubscriptionLine};
 use super::chunks::Chunks;
 use super::json_lines::{Decoder, Sink};
 use super::mapping::Mapping;
+use super::rows::{self, RowOptions};
 use super::scan::EventRef;
 use super::time::{Clock, Unit};
 use super::{Format, Problem, ReadError, ReadOptions, detect_format};
@@ -34,8 +35,11 @@ pub trait Follow {
 /// See [`ReadError`]; also when the file has another format.
 pub fn follow_file(path: &Path, follower: &mut impl Follow) -> Result<History, ReadError> {
     let mut chunks = Chunks::open(path)?;
-    if detect_format(ReadOptions::default(), chunks.bytes())? != Format::JsonLines {
-        let problem = "only JSON Lines can be followed; read other formats as a whole";
+    let (options, head) = (ReadOptions::default(), chunks.bytes());
+    let has_rows = rows::detect(head, options, RowOptions::default(), &Mapping::default()).is_some();
+    if has_rows || detect_format(options, head)? != Format::JsonLines {
+        let problem =
+            "only JSON Lines can be followed, with one event per line; read other formats as a whole";
         return Err(ReadError::at(1, problem));
     }
     let mut decoder = Decoder::new(&Mapping::default());

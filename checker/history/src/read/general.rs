@@ -72,6 +72,39 @@ impl GeneralDecoder {
 
     /// Decodes one line. The first line of a file may be a header.
     pub fn line(&mut self, line: &[u8], context: LineContext, sink: &mut impl Sink) -> Result<(), Problem> {
+        let decoded = self.decode(line, context, sink);
+        decoded.map_err(|problem| self.explain_other_line(line, problem))
+    }
+
+    /// Proposes to skip a line that is not a damaged event, but another line of a log.
+    #[cold]
+    fn explain_other_line(&self, line: &[u8], problem: Problem) -> Problem {
+        const REQUIRED: [&str; 3] = ["process", "type", "f"];
+        if self.has_header {
+            return problem;
+        }
+        if !line.trim_ascii_start().starts_with(b"{") {
+            return problem.with_skip_advice();
+        }
+        let text = String::from_utf8_lossy(line);
+        let Ok(fields) = Fields::parse(&text, &self.mapping) else {
+            return problem;
+        };
+        let missing: Vec<&str> = REQUIRED
+            .into_iter()
+            .filter(|name| fields.non_null(name).is_none())
+            .collect();
+        let has_other_names = missing
+            .iter()
+            .all(|name| *name == "f" && fields.get("value").is_some() || fields.synonym(name).is_some());
+        if missing.len() < 2 || has_other_names {
+            return problem;
+        }
+        let text = format!("is not an event: it has no field `{}`", missing[0]);
+        Problem::syntax(line, text).with_skip_advice()
+    }
+
+    fn decode(&mut self, line: &[u8], context: LineContext, sink: &mut impl Sink) -> Result<(), Problem> {
         if line.iter().all(u8::is_ascii_whitespace) {
             return Ok(());
         }
@@ -168,15 +201,11 @@ impl GeneralDecoder {
 
     fn event_type(&self, json: &str, line: &[u8]) -> Result<EventType, Problem> {
         let name: Option<String> = parse(json);
-        name.and_then(|name| self.mapping.event_type(&name))
-            .ok_or_else(|| {
-                let problem = format!(
-                    "unknown type {}; expected invoke, ok, fail or info (rename others with --map, such as --map \
-                     call=invoke)",
-                    printable(json)
-                );
-                Problem::syntax(line, problem)
-            })
+        let name = name.as_deref().unwrap_or(json);
+        self.mapping.event_type(name).ok_or_else(|| {
+            let advice = super::names::type_advice(name);
+            Problem::syntax(line, format!("unknown type `{}`; {advice}", printable(name)))
+        })
     }
 
     fn process(&mut self, json: &str, name: Option<&str>, has_numbers: bool) -> Result<u64, Problem> {

@@ -14,6 +14,7 @@ use super::Problem;
 use super::builder::Builder;
 use super::mapping::Mapping;
 use super::nemesis::Nemesis;
+use super::rows::Skipped;
 use super::scan::EventRef;
 use super::time::{Clock, Unit};
 use crate::{EventType, History};
@@ -72,18 +73,20 @@ pub struct Operations {
     final_reads: FinalReads,
     nemesis: Nemesis,
     ignores_time: bool,
+    skipped: Skipped,
 }
 
 impl Operations {
     /// Expects a file of about `size` bytes.
     pub fn new(size: usize, independent: Independent, mapping: &Mapping) -> Operations {
         Operations {
-            builder: Builder::new(size, Clock::new(mapping)),
+            builder: Builder::new(size, Clock::new(mapping)).with_mapping(mapping),
             keys: Keys::new(independent),
             clients: Clients::default(),
             final_reads: FinalReads::default(),
             nemesis: Nemesis::default(),
             ignores_time: mapping.ignores_time(),
+            skipped: Skipped::default(),
         }
     }
 
@@ -97,6 +100,10 @@ impl Operations {
             }
             return Ok(());
         };
+        if self.builder.mapping.skips(&event.f) {
+            self.skipped.add(line);
+            return self.builder.skip_event();
+        }
         // An event without a timestamp inherits the timestamp of the previous event.
         let time_ns = self.time_ns(&event)?.unwrap_or(self.builder.last_ns());
         if event.is_final && event.kind == EventType::Invoke {
@@ -107,7 +114,10 @@ impl Operations {
         }
         let (key, value) = match event.key {
             Some(key) => (key, event.value),
-            None => self.keys.split(event.kind, &event.f, event.value, line)?,
+            None => {
+                let f = self.builder.mapping.function(&event.f);
+                self.keys.split(event.kind, f, event.value, line)?
+            }
         };
         let values = &mut self.builder.history.values;
         let event_ref = EventRef {
@@ -162,6 +172,7 @@ impl Operations {
         let mut history = self.builder.finish();
         self.final_reads.finish(&mut history);
         drain::expand(&mut history);
+        history.remarks.extend(self.skipped.remark());
         history
     }
 }

@@ -79,6 +79,11 @@ impl Decoder {
         }
     }
 
+    /// Sets the number of the next line, for lines that are translated from another file.
+    pub fn set_next_line(&mut self, line: usize) {
+        self.lines = line - 1;
+    }
+
     /// Decodes all complete lines at the beginning of `bytes`, and returns their length.
     #[inline]
     pub fn feed(&mut self, bytes: &[u8], sink: &mut impl Sink) -> Result<usize, ReadError> {
@@ -162,7 +167,7 @@ impl JsonLines {
     pub fn new(size: usize, mapping: &Mapping) -> JsonLines {
         JsonLines {
             decoder: Decoder::new(mapping),
-            builder: Builder::new(size, Clock::new(mapping)),
+            builder: Builder::new(size, Clock::new(mapping)).with_mapping(mapping),
         }
     }
 }

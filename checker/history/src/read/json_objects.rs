@@ -39,7 +39,7 @@ impl JsonObjects {
     pub fn new(size: usize, mapping: &Mapping) -> JsonObjects {
         JsonObjects {
             general: GeneralDecoder::new(mapping),
-            builder: Builder::new(size, Clock::new(mapping)),
+            builder: Builder::new(size, Clock::new(mapping)).with_mapping(mapping),
             lines: 0,
             objects: 0,
             has_array: false,

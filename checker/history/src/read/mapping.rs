@@ -9,12 +9,19 @@ use crate::subscription::WATCH;
 /// The type of the events that a subscription receives.
 pub const WATCH_EVENT: &str = "event";
 
+/// The target that skips the lines of a function or an event type.
+const SKIP: &str = "skip";
+
 /// Pairs of a name in the file and its replacement, from `--map THEIRS=OURS`.
 ///
 /// `OURS` determines the kind of name: a field (`op=f`), an event type (`call=invoke`), or otherwise a
 /// function (`write-set=add`). The name `none` ignores a field, and `time=ms` sets the unit of all
 /// timestamps: `ns`, `us`, `ms` or `s`. `write.result=previous`, `cas.result=applied`, `add.result=none` and
 /// `read.argument=none` say how to interpret the results or arguments of a function.
+///
+/// In JSON and CSV, `THEIRS` may be the path of a nested field (`Input.Key=key`), and `OURS` may be a field of
+/// a record (`t0=start`), also for one function only (`Input.Old=cas.input`). `compact=skip` skips the lines
+/// of a function or an event type.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Mapping(Vec<(String, String)>);
 
@@ -22,12 +29,14 @@ impl Mapping {
     /// Reads the name `theirs` as `ours`.
     ///
     /// # Errors
-    /// When `theirs` is renamed already.
+    /// When `theirs` is renamed already, unless one of the new names is for one function only.
     pub fn add(&mut self, theirs: &str, ours: &str) -> Result<(), String> {
-        if let Some(previous) = self.get(theirs) {
+        if let Some(previous) = self.get(theirs).filter(|_| !is_for_function(ours)) {
             return Err(format!("`{theirs}` cannot be both `{previous}` and `{ours}`"));
         }
-        self.0.push((theirs.to_owned(), ours.to_owned()));
+        if !self.pairs().any(|pair| pair == (theirs, ours)) {
+            self.0.push((theirs.to_owned(), ours.to_owned()));
+        }
         Ok(())
     }
 
@@ -37,8 +46,52 @@ impl Mapping {
     }
 
     fn get(&self, theirs: &str) -> Option<&str> {
-        let pair = self.0.iter().find(|(name, _)| name == theirs);
-        pair.map(|(_, ours)| ours.as_str())
+        let pair = self
+            .pairs()
+            .find(|(name, ours)| *name == theirs && !is_for_function(ours));
+        pair.map(|(_, ours)| ours)
+    }
+
+    /// All pairs, in the order in which they were added.
+    pub(super) fn pairs(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.0
+            .iter()
+            .map(|(theirs, ours)| (theirs.as_str(), ours.as_str()))
+    }
+
+    /// The mapping for events whose fields and types have their standard names already.
+    pub(super) fn only_functions(&self) -> Mapping {
+        let pairs = self
+            .0
+            .iter()
+            .filter(|(theirs, ours)| self.function(theirs) == ours && !is_field(ours));
+        let is_type = |name: &str| EventType::from_name(name).is_some();
+        let meanings = self
+            .0
+            .iter()
+            .filter(|(theirs, _)| theirs.ends_with(".result") || theirs.ends_with(".argument"));
+        Mapping(
+            pairs
+                .filter(|(theirs, _)| !is_type(theirs))
+                .chain(meanings)
+                .cloned()
+                .collect(),
+        )
+    }
+
+    /// Whether the lines of this function or event type are skipped.
+    pub(super) fn skips(&self, name: &str) -> bool {
+        let mut skipped = self.pairs().filter(|(_, ours)| *ours == SKIP);
+        skipped.any(|(theirs, _)| theirs.eq_ignore_ascii_case(name))
+    }
+
+    pub(super) fn has_skips(&self) -> bool {
+        self.pairs().any(|(_, ours)| ours == SKIP)
+    }
+
+    /// The unit from `--map duration=ms`.
+    pub(super) fn duration_unit(&self) -> Option<Unit> {
+        Unit::from_name(self.get("duration")?)
     }
 
     /// Whether the mapping renames a standard field or event type.
@@ -99,6 +152,12 @@ impl Mapping {
 
 fn is_field(ours: &str) -> bool {
     matches!(ours, "none" | REDELIVERED) || EVENT_FIELDS.contains(&ours) || WATCH_FIELDS.contains(&ours)
+}
+
+/// Whether a target is a field of one function's records, such as `cas.input`.
+fn is_for_function(ours: &str) -> bool {
+    let field = ours.rsplit_once('.').map(|(_, field)| field);
+    field.is_some_and(|field| is_field(field) || ["input", "output", "unknown", "found"].contains(&field))
 }
 
 fn unit_of_time(theirs: &str, ours: &str) -> Option<Unit> {

@@ -1,6 +1,7 @@
 //! Names that other recorders give to the fields of an event.
 
 use super::time::Unit;
+use crate::EventType;
 use crate::import::{is_applied, is_success_word};
 use serde_json::Value as Json;
 
@@ -11,7 +12,7 @@ pub const REFUSED: [&str; 5] = ["process", "type", "f", "key", "value"];
 const TIMES: [&str; 4] = ["time", "timestamp", "ts", "datetime"];
 
 /// The words of a name in lower case, so that `timeMs`, `time-ms` and `TIME_MS` compare equal.
-fn words(name: &str) -> Vec<String> {
+pub fn words(name: &str) -> Vec<String> {
     let mut words = vec![String::new()];
     let mut is_after_lower = false;
     for character in name.chars() {
@@ -154,6 +155,51 @@ fn letters(name: &str) -> impl Iterator<Item = u8> {
     letters.map(|letter| letter.to_ascii_lowercase())
 }
 
+/// A name as [`letters`] normalises it.
+pub fn normalized(name: &str) -> String {
+    letters(name).map(char::from).collect()
+}
+
+/// The option `--map THEIRS=OURS`, quoted for a shell if necessary.
+pub fn map_option(theirs: &str, ours: &str) -> String {
+    let pair = crate::text::visible(&format!("{theirs}={ours}"), 200);
+    crate::text::command(&["--map".to_owned(), pair])
+}
+
+/// The event type that another recorder probably means by a name.
+pub fn likely_type(name: &str) -> Option<EventType> {
+    match normalized(name).as_str() {
+        "call" | "invocation" | "invoked" | "start" | "begin" | "request" => Some(EventType::Invoke),
+        "return" | "ret" | "response" | "end" | "complete" | "completed" | "completion" => {
+            Some(EventType::Ok)
+        }
+        "error" | "err" | "failed" | "failure" | "timeout" | "unknown" => Some(EventType::Info),
+        _ => is_success_word(name).then_some(EventType::Ok),
+    }
+}
+
+/// The options for an unknown event type, with the most likely option first.
+pub fn type_advice(name: &str) -> String {
+    let option = |ours| map_option(name, ours);
+    // The status codes of HTTP and of OpenTelemetry.
+    let is_success = matches!(
+        normalized(name).as_str(),
+        "0" | "200" | "201" | "204" | "unset" | "statuscodeok" | "statuscodeunset"
+    );
+    match likely_type(name).or(is_success.then_some(EventType::Ok)) {
+        Some(EventType::Invoke) => format!("pass {} if it begins an operation", option("invoke")),
+        Some(EventType::Ok) => format!("pass {} if the operation took effect", option("ok")),
+        _ => format!(
+            "pass {} if the operation may have taken effect, {} if it certainly did not, {} if it did, or {} to skip \
+             such lines",
+            option("info"),
+            option("fail"),
+            option("ok"),
+            option("skip")
+        ),
+    }
+}
+
 /// Whether one letter is missing, added or changed, or two neighbours are swapped.
 fn is_misspelt(word: &[u8], correct: &[u8]) -> bool {
     let same_start = word.iter().zip(correct).take_while(|(a, b)| a == b).count();
@@ -220,7 +266,7 @@ pub fn advice<'a>(missing: &[&'static str], others: impl Iterator<Item = &'a str
     let pairs: Vec<(String, &str)> = pairs.collect();
     let options: Vec<String> = pairs
         .iter()
-        .map(|(theirs, ours)| format!("--map {theirs}={ours}"))
+        .map(|(theirs, ours)| map_option(theirs, ours))
         .collect();
     match pairs.as_slice() {
         [] => None,

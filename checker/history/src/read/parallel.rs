@@ -106,7 +106,7 @@ fn read_section(
 ) -> Result<Option<Builder>, ReadError> {
     let section_size = section.end.min(size) - section.start;
     let clock = Clock::new(mapping);
-    let (mut decoder, mut builder) = match section.start {
+    let (mut decoder, builder) = match section.start {
         // Allocate for the whole file, because the other sections are appended to this one.
         0 => (Decoder::new(mapping), Builder::new(size as usize, clock)),
         _ => (
@@ -114,6 +114,7 @@ fn read_section(
             Builder::mid_file(section_size as usize, clock),
         ),
     };
+    let mut builder = builder.with_mapping(mapping);
     let mut chunks = Chunks::open_range(path, section)?;
     loop {
         let Ok(consumed) = decoder.feed(chunks.bytes(), &mut builder) else {

@@ -143,7 +143,8 @@ fn contradicting_events_are_refused() {
     let read = lines[1].replace("propose", "read");
     assert_eq!(
         error(&format!("{}\n{read}\n", lines[0])),
-        "line 2: process 0 completes a `read` that it invoked as `propose`"
+        "line 2: process 0 completes a `read` that it invoked as `propose`; pass --map read=propose if they are the \
+         same function"
     );
     assert_eq!(
         error(""),

@@ -70,7 +70,7 @@ impl Unit {
         }
     }
 
-    fn nanoseconds(self) -> u64 {
+    pub fn nanoseconds(self) -> u64 {
         10u64.pow(self.places() as u32)
     }
 
@@ -84,7 +84,7 @@ impl Unit {
     }
 
     /// The unit that makes a number a plausible Unix time.
-    fn of_magnitude(number: u64) -> Option<Unit> {
+    pub fn of_magnitude(number: u64) -> Option<Unit> {
         let is_match = |unit: &Unit| is_within(number, unit.since_1970());
         Unit::ALL.into_iter().find(is_match)
     }
@@ -220,6 +220,19 @@ impl Clock {
     /// Whether all timestamps so far were integers without a hint of their unit.
     pub fn is_undecided(self) -> bool {
         self.scale.is_none()
+    }
+
+    /// Whether an option decided the unit.
+    pub fn is_given(self) -> bool {
+        self.is_given
+    }
+
+    /// The unit of the timestamps; `None` if it is undecided, or they are dates.
+    pub fn unit(self) -> Option<Unit> {
+        match self.scale? {
+            Scale::Numbers { unit, .. } => Some(unit),
+            Scale::Dates | Scale::LocalDates => None,
+        }
     }
 
     /// Converts an integer to nanoseconds; `None` if it does not fit the scale of the earlier timestamps.

@@ -1,11 +1,11 @@
 //! The model for transactions, which depends on their data and on `--isolation`.
 
-use super::odd_responses::line_of_event;
+use super::odd_responses::place;
 use crate::run::analysis::CheckSettings;
 use anyhow::{Result, bail};
 use checker::Model;
-use history::{History, Operation, Outcome};
-use isolation::DataType;
+use history::{History, Operation, Outcome, SourceLines};
+use isolation::{DataType, ReadError};
 use results::text::visible;
 
 /// The model for a history of transactions without a header. `None` if the operations are not transactions,
@@ -18,7 +18,7 @@ pub fn of_transactions(history: &History) -> Option<Model> {
 }
 
 /// Checks that a history of grow-only counters has no decrements.
-pub fn refuse_subtractions(history: &History) -> Result<()> {
+pub fn refuse_subtractions(history: &History, lines: &SourceLines) -> Result<()> {
     let subtracts = |operation: &&Operation| match history.function_name(operation) {
         _ if operation.outcome == Outcome::Fail => false,
         "dec" => true,
@@ -28,13 +28,24 @@ pub fn refuse_subtractions(history: &History) -> Result<()> {
     match history.operations.iter().find(subtracts) {
         None => Ok(()),
         Some(operation) => bail!(
-            "model `g-counter` only grows, but `{} {}` subtracts (line {} if the file has one event per line); use --model \
-             pn-counter",
+            "model `g-counter` only grows, but `{} {}` subtracts ({}); use --model pn-counter",
             history.function_name(operation),
             visible(&history.values.json(operation.input), 40),
-            line_of_event(history, operation.invoke)
+            place(history, lines, operation.invoke)
         ),
     }
+}
+
+/// Corrects the lines in an error about transactions, which assumes one event per line.
+pub fn with_source_lines(mut error: ReadError, history: &History, lines: &SourceLines) -> ReadError {
+    let first_line = 1 + u32::from(history.header.is_some());
+    let correct = |line: &mut u32| *line = lines.line(history, line.saturating_sub(first_line)) as u32;
+    match &mut error {
+        ReadError::Malformed { line, .. } => correct(line),
+        ReadError::WrittenTwice { first, second, .. } => [first, second].into_iter().for_each(correct),
+        _ => {}
+    }
+    error
 }
 
 /// Adjusts a model to the operations of the history and to `--isolation`.

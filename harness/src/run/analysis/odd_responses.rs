@@ -5,7 +5,7 @@
 //! an error. Current runs record these outcomes as unknown themselves, but runs of earlier versions did not.
 
 use checker::{MalformedResponse, Model, Settings};
-use history::History;
+use history::{History, SourceLines};
 use results::text::count;
 
 /// In files from other tools, at most one in this many responses to a function may be malformed.
@@ -15,14 +15,22 @@ const LINES_MAX: usize = 5;
 
 /// Changes the outcomes of operations with malformed responses to unknown. Returns a remark with their lines,
 /// or `None` if there are none or too many.
-pub fn mark_unknown(history: &mut History, model: Model, settings: &Settings) -> Option<String> {
+pub fn mark_unknown(
+    history: &mut History,
+    source: &SourceLines,
+    model: Model,
+    settings: &Settings,
+) -> Option<String> {
     // If the history has other problems too, the caller reports the original error.
     let odd = settings.malformed_responses(history, model).ok()?;
     let problem = odd.first()?.problem;
     if history.header.is_none() && !are_few(history, &odd) {
         return None;
     }
-    let mut lines: Vec<usize> = odd.iter().map(|response| line(history, response)).collect();
+    let mut lines: Vec<usize> = odd
+        .iter()
+        .map(|response| line(history, source, response))
+        .collect();
     lines.sort_unstable();
     for response in &odd {
         history.set_unknown(response.operation, response.problem);
@@ -60,7 +68,12 @@ pub fn unchecked(history: &History, model: Model) -> Option<String> {
 pub fn fitting(history: &History) -> Vec<Model> {
     let fits = |model: &Model| {
         let mut history = history.clone();
-        let odd = mark_unknown(&mut history, *model, &Settings::default());
+        let odd = mark_unknown(
+            &mut history,
+            &SourceLines::default(),
+            *model,
+            &Settings::default(),
+        );
         odd.is_some() && checker::fitting(&history).contains(model)
     };
     Model::ALL.into_iter().filter(fits).collect()
@@ -81,14 +94,17 @@ fn are_few(history: &History, odd: &[MalformedResponse]) -> bool {
     counts.into_iter().all(|(all, odd)| odd * MALFORMED_ONE_IN <= all)
 }
 
-/// The line of a response, if the file has one event per line.
-fn line(history: &History, response: &MalformedResponse) -> usize {
-    line_of_event(history, history.operations[response.operation as usize].complete)
+fn line(history: &History, lines: &SourceLines, response: &MalformedResponse) -> usize {
+    lines.line(history, history.operations[response.operation as usize].complete)
 }
 
-/// The line of an event, if the file has one event per line.
-pub fn line_of_event(history: &History, event: u32) -> usize {
-    event as usize + 1 + usize::from(history.header.is_some())
+/// The line of an event, as a phrase for an error message.
+pub fn place(history: &History, lines: &SourceLines, event: u32) -> String {
+    let line = lines.line(history, event);
+    match lines.are_recorded() {
+        true => format!("line {line}"),
+        false => format!("line {line} if the file has one event per line"),
+    }
 }
 
 #[cfg(test)]
@@ -116,21 +132,37 @@ mod tests {
         let mut few = history(9, "");
         assert_eq!(fitting(&few), [Model::Set]);
         let settings = Settings::default();
-        let remark = mark_unknown(&mut few, Model::Set, &settings).unwrap();
+        let remark = mark_unknown(&mut few, &SourceLines::default(), Model::Set, &settings).unwrap();
         let start =
             "1 response does not fit the model, so its outcome counts as unknown (line 4): a read of a set";
         assert!(remark.starts_with(start), "{remark}");
         assert_eq!(settings.check(&few, Model::Set).unwrap().verdict, Verdict::Valid);
-        assert_eq!(mark_unknown(&mut few, Model::Set, &settings), None);
+        assert_eq!(
+            mark_unknown(&mut few, &SourceLines::default(), Model::Set, &settings),
+            None
+        );
     }
 
     #[test]
     fn many_malformed_responses_are_an_error_unless_a_run_recorded_them() {
         let header = r#"{"schema":"harness.history/v1","run":"r","system":"s","workload":"set","model":"set","seed":1,"nodes":["n1"],"clients":1,"nemesis":[],"client_timeout_ns":1,"started_at":"t"}"#;
         let settings = Settings::default();
-        assert_eq!(mark_unknown(&mut history(8, ""), Model::Set, &settings), None);
+        assert_eq!(
+            mark_unknown(
+                &mut history(8, ""),
+                &SourceLines::default(),
+                Model::Set,
+                &settings
+            ),
+            None
+        );
         assert!(fitting(&history(8, "")).is_empty());
-        let remark = mark_unknown(&mut history(0, &format!("{header}\n")), Model::Set, &settings);
+        let remark = mark_unknown(
+            &mut history(0, &format!("{header}\n")),
+            &SourceLines::default(),
+            Model::Set,
+            &settings,
+        );
         assert!(remark.unwrap().contains("(line 5)"));
     }
 }

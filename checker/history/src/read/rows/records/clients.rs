@@ -1,0 +1,123 @@
+//! Assigns the operations of records to processes.
+//!
+//! A process runs one operation at a time, and ends with an unknown outcome. The clients of records need not
+//! follow these rules, so a client gets a further process whenever its processes are busy or have ended.
+
+use super::super::roles::Role;
+use super::super::row::Row;
+use crate::read::names;
+use crate::text::counted;
+use crate::value::normal;
+use crate::{History, Outcome};
+use indexmap::IndexSet;
+use rustc_hash::FxBuildHasher;
+use std::cmp::Reverse;
+use std::collections::BinaryHeap;
+
+/// Clients keep their numbers if all are below this limit, which leaves room for further processes.
+const NUMBER_MAX: u32 = 1 << 30;
+
+#[derive(Default)]
+pub struct Clients {
+    names: IndexSet<String, FxBuildHasher>,
+    /// For each record, the index of its client's name.
+    of_records: Vec<Option<usize>>,
+    /// The option for a field that may name the client.
+    proposal: Option<String>,
+}
+
+impl Clients {
+    pub fn add(&mut self, row: &Row<'_>) {
+        let name = row.non_null(Role::Process).map(|field| {
+            // Spreadsheets write integers as decimals.
+            let is_decimal =
+                field.json.starts_with(|first: char| first.is_ascii_digit()) && field.json.contains('.');
+            match is_decimal {
+                true => normal::number(&field.json).into(),
+                false => field.text(),
+            }
+        });
+        let index = name.map(|name| match self.names.get_index_of(&*name) {
+            Some(index) => index,
+            None => self.names.insert_full(name.into_owned()).0,
+        });
+        if index.is_none() && self.proposal.is_none() {
+            let field = row.candidate(Role::Process);
+            self.proposal = field.map(|field| names::map_option(&field.column.path, "process"));
+        }
+        self.of_records.push(index);
+    }
+
+    /// Sets the process of each operation. `new_indices` has the operation of each record. With
+    /// `are_processes`, the clients are known to be processes already.
+    pub fn assign(self, history: &mut History, new_indices: &[u32], are_processes: bool) {
+        let mut clients = vec![None; new_indices.len()];
+        for (index, client) in new_indices.iter().zip(&self.of_records) {
+            clients[*index as usize] = *client;
+        }
+        let numbers = self.numbers();
+        let mut next = numbers.iter().max().map_or(0, |last| last + 1);
+        // For each client, its processes by the time at which they become free.
+        let mut processes: Vec<BinaryHeap<Reverse<(u64, u32)>>> = numbers
+            .iter()
+            .map(|number| BinaryHeap::from([Reverse((0, *number))]))
+            .collect();
+        let (mut overlapping, mut anonymous) = (0, 0);
+        for (operation, client) in history.operations.iter_mut().zip(clients) {
+            let mut new_process = || {
+                next += 1;
+                next - 1
+            };
+            let Some(client) = client else {
+                // A shared process would claim a program order that the file does not state.
+                operation.process = new_process();
+                anonymous += 1;
+                continue;
+            };
+            if are_processes {
+                operation.process = numbers[client];
+                continue;
+            }
+            let processes = &mut processes[client];
+            operation.process = match processes.peek().copied() {
+                Some(Reverse((free_ns, process))) if free_ns <= operation.start_ns => {
+                    processes.pop();
+                    process
+                }
+                busy => {
+                    overlapping += usize::from(busy.is_some());
+                    new_process()
+                }
+            };
+            if operation.outcome != Outcome::Info {
+                processes.push(Reverse((operation.end_ns, operation.process)));
+            }
+        }
+        if overlapping > 0 {
+            history.remarks.push(format!(
+                "Operations of the same client overlap, so the history has {} more than the file.",
+                counted(overlapping, "client")
+            ));
+        }
+        if anonymous > 0 {
+            let proposal = self
+                .proposal
+                .map(|option| format!("; pass {option} if that field names the client"));
+            history.remarks.push(format!(
+                "Each record without a client counts as a separate client ({}){}.",
+                counted(anonymous, "record"),
+                proposal.unwrap_or_default()
+            ));
+        }
+    }
+
+    /// The number of each client: its name if all names are small numbers, or else its index.
+    fn numbers(&self) -> Vec<u32> {
+        let number = |name: &String| {
+            let number = name.parse::<u32>().ok();
+            number.filter(|number| *number < NUMBER_MAX && number.to_string() == *name)
+        };
+        let numbers: Option<Vec<u32>> = self.names.iter().map(number).collect();
+        numbers.unwrap_or_else(|| (0..self.names.len() as u32).collect())
+    }
+}
