@@ -4,7 +4,7 @@
 //!
 //! Read next: [`crate::proof::explain`] for how a [`Violation`] is built.
 
-use crate::consistency::RemainingGuarantees;
+use crate::consistency::{Consistency, RemainingGuarantees};
 use crate::elements::ElementSummary;
 use crate::isolation_levels::IsolationLevels;
 use crate::{Finding, Label, Limit, Limits, Model, Sample, Span};
@@ -31,9 +31,12 @@ pub enum Verdict {
 pub struct Analysis {
     /// The model that the history was checked against.
     pub model: Model,
+    /// The consistency model that set the verdict, if the model is checked for a legal order.
+    pub consistency: Consistency,
     /// Verdict over all objects (keys).
     pub verdict: Verdict,
-    /// Number of objects by verdict.
+    /// Number of objects by verdict. Unless the consistency model [is
+    /// compositional](Consistency::is_compositional), the whole history counts as one object.
     pub keys: KeyCounts,
     /// One violation per invalid object, sorted by [`Severity`](crate::Severity) (worst first), then by core
     /// size. Ties go to real-time contradictions, which are easier to follow, then to the earliest violation.
@@ -85,6 +88,14 @@ impl Analysis {
     /// Maximum number of violations that are also checked against weaker consistency models.
     pub const WEAKER_MAX: usize = 5;
 
+    /// Property of a valid history, such as "linearizable" or "regular".
+    pub fn property(&self) -> &'static str {
+        match self.consistency {
+            Consistency::Linearizable => self.model.property(),
+            weaker => weaker.property(),
+        }
+    }
+
     /// Whether the check reached its time limit. The analysis can depend on the speed of the machine only in
     /// that case, or if shrinking ended with [`ShrinkEnd::Time`].
     pub fn reached_time_limit(&self) -> bool {
@@ -95,6 +106,7 @@ impl Analysis {
     pub(crate) fn new(model: Model, keys: KeyCounts, stats: Stats, limits: Limits) -> Analysis {
         Analysis {
             model,
+            consistency: Consistency::Linearizable,
             verdict: keys.verdict(),
             keys,
             violations: Vec::new(),
@@ -170,7 +182,8 @@ impl Stats {
 /// A counterexample for one object, small enough to check on paper.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Violation {
-    /// Index of the object in `History::keys`.
+    /// Index of the object in `History::keys`. If the core is on several objects, the object of its last
+    /// operation.
     pub key: u32,
     /// Stable code of the kind of violation, such as `decree.two-decisions`.
     pub code: &'static str,

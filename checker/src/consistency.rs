@@ -22,16 +22,19 @@
 //! history, only the calls around the contradiction are checked, and the result records their number.
 //!
 //! Read next: `sequential` for the search in client order, `regular`, `versions` for k, `age` for t,
-//! `context` for the part of a long history that is checked.
+//! `context` for the part of a long history that is checked, `verdict` for a [`Consistency`] as the verdict.
 
 mod age;
 mod context;
+mod level;
 mod regular;
 mod sequential;
+pub(crate) mod verdict;
 mod versions;
 
 pub use age::age;
 pub use context::{CONTEXT_CALLS, Context, WHOLE_MAX, context};
+pub use level::Consistency;
 pub use regular::regular;
 pub use sequential::{OrderConstraint, sequential};
 pub use versions::{VERSIONS_MAX, versions};

@@ -43,7 +43,7 @@ impl IsolationLevels {
 const WRITES_STAY: &str = "Acknowledged writes are never lost, at any isolation level.";
 
 /// Codes of violations: a prefix, and the name of the anomaly.
-const CODES: [&str; 25] = [
+const CODES: [&str; 28] = [
     "transactions.G0",
     "transactions.G0-process",
     "transactions.G0-realtime",
@@ -69,6 +69,9 @@ const CODES: [&str; 25] = [
     "transactions.incompatible-order",
     "transactions.unwritten-read",
     "transactions.cyclic-versions",
+    "transactions.fractured-read",
+    "transactions.missed-session-write",
+    "transactions.causality-violation",
 ];
 
 pub(crate) fn has_transactions(history: &History) -> bool {

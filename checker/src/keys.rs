@@ -62,6 +62,7 @@ pub(crate) fn check_all<'h>(
     let key_sizes = (0..total as u32).map(|key| by_key.get(key).len());
     Ok(Analysis {
         model,
+        consistency: crate::Consistency::Linearizable,
         verdict: keys.verdict(),
         keys,
         findings: severity::findings(model, &explained),

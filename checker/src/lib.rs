@@ -103,6 +103,7 @@ pub use algorithms::Algorithm;
 pub use analysis::*;
 pub use budget::{Budget, Limit, Limits, ShrinkBudget};
 pub use call::{Call, CallOf, Calls, check_calls, explain};
+pub use consistency::Consistency;
 pub use fitting::fitting;
 pub use history::{DeliveryOrder, Promises, Redelivery};
 pub use initial::{Initial, InitialError};

@@ -1,8 +1,8 @@
 //! The settings of a check beyond [`Options`], and checks with them.
 
 use crate::{
-    Algorithm, Analysis, CheckError, Limits, Model, Options, ShrinkBudget, Watch, anomalies, eventual,
-    history_check, initial, keys, unchecked,
+    Algorithm, Analysis, CheckError, Consistency, Limits, Model, Options, ShrinkBudget, Watch, anomalies,
+    consistency, eventual, history_check, initial, keys, unchecked,
 };
 use history::{History, Promises};
 use std::time::Instant;
@@ -37,6 +37,9 @@ pub struct Settings {
     pub strict_fail: bool,
     /// Isolation level of [`Model::ListAppend`] and [`Model::RwRegister`].
     pub isolation: isolation::Level,
+    /// The consistency model that sets the verdict, for the models that it [applies
+    /// to](Consistency::applies_to). [`Analysis::consistency`] names the consistency model that was used.
+    pub consistency: Consistency,
     /// Whether a hold ends when the owner invokes a release, even if the release fails. By default, a failed
     /// release has no effect.
     pub holds_end_with_release: bool,
@@ -111,6 +114,9 @@ impl Settings {
             return eventual::check(history, model, settings, watch);
         }
         let check = history_check::new(history, model, settings)?;
+        if settings.consistency != Consistency::Linearizable && settings.consistency.applies_to(model) {
+            return consistency::verdict::check(history, model, &*check, settings, watch);
+        }
         keys::check_all(history, model, &*check, settings, watch)
     }
 }

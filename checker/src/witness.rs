@@ -1,5 +1,6 @@
 //! Evidence that other tools can check: legal orders, and counterexamples as histories.
 
+use crate::consistency::verdict;
 use crate::groups::Groups;
 use crate::objects::register::functions::without_swaps;
 use crate::proof::counterexample::{self, Context};
@@ -60,7 +61,8 @@ pub fn counterexample_events(
 }
 
 impl Settings {
-    /// As [`witnesses`]. The limits do not apply.
+    /// As [`witnesses`]. The limits do not apply, and the orders respect real time regardless of
+    /// [`Settings::consistency`].
     ///
     /// # Errors
     /// See [`CheckError`].
@@ -102,6 +104,9 @@ impl Settings {
             _ => eventual::reduced(history, model),
         };
         let check = history_check::new(&history, model, self)?;
+        if verdict::is_about_whole_history(violation) {
+            return verdict::exported_events(&history, &*check, violation);
+        }
         let context = check.context(violation, &operations_of(&history, violation.key))?;
         let exported_input = |operation: &history::Operation| check.exported_input(operation);
         Ok(counterexample::events(

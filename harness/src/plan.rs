@@ -20,7 +20,10 @@ use crate::process;
 use anyhow::{Context, Result, anyhow, bail};
 use checker::Model;
 use cluster::{Backend, Capabilities, Need, Placement, Site};
-use config::{RunConfig, Seed, parse_bug, parse_consistency_models, parse_isolation};
+use config::{
+    RunConfig, Seed, check_consistency, parse_bug, parse_consistency, parse_consistency_models,
+    parse_isolation,
+};
 use descriptor::{
     CommandLine, NodeInfo, NodeVariables, Operations, Redelivery, ServedBy, SubscriptionRecipe, System,
     WATCH, WATCH_ALL, WorkloadPromises, WorkloadRecipe,
@@ -81,6 +84,8 @@ pub struct Plan {
     pub has_rounds: bool,
     /// The isolation level that the workload's transactions must satisfy, if any.
     pub isolation: Option<isolation::Level>,
+    /// The consistency model that the workload's objects must satisfy.
+    pub consistency: checker::Consistency,
     pub workload: Arc<dyn Workload>,
     /// The workload's functions in the system's protocol.
     pub operations: Arc<Operations>,
@@ -158,6 +163,7 @@ impl Plan {
         }
         let workers = config.concurrency.clients(servers.len());
         let isolation = isolation_level(&config, &chosen, &system)?;
+        let consistency = consistency(&config, &chosen, &system)?;
         let rewrites = system.promises(&chosen.section).rewrites.unwrap_or(true);
         let subscriptions = subscriptions(&config, &chosen, &system)?;
         let Mix { workload, readers } =
@@ -182,6 +188,7 @@ impl Plan {
             readers,
             clients: workers.max(servers.len()),
             isolation,
+            consistency,
             workload,
             is_keyless: chosen.is_keyless(),
             workload_name: chosen.name,
@@ -466,6 +473,20 @@ fn subscriptions(config: &RunConfig, chosen: &Chosen, system: &System) -> Result
         Ok((name, Arc::new(recipe)))
     });
     checked.collect()
+}
+
+/// The consistency model of a workload: from `--consistency`, or else from the descriptor.
+fn consistency(config: &RunConfig, chosen: &Chosen, system: &System) -> Result<checker::Consistency> {
+    let checked = |consistency| check_consistency(consistency, chosen.kind.model).map(|()| consistency);
+    if let Some(consistency) = config.consistency {
+        return checked(consistency).map_err(|error| anyhow!("--workload {}: {error}", chosen.name));
+    }
+    let recipe = system.workloads.get(&chosen.section);
+    let Some(name) = recipe.and_then(|recipe| recipe.consistency.as_deref()) else {
+        return Ok(checker::Consistency::default());
+    };
+    let consistency = parse_consistency(name).and_then(checked);
+    consistency.map_err(|error| anyhow!("{}: [workload.{}]: {error}", config.system, chosen.section))
 }
 
 /// The isolation level at which a workload's transactions are checked: from `--isolation` or

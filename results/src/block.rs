@@ -380,7 +380,10 @@ pub fn call(member: &CoreRow, violation: &ViolationRow) -> String {
         },
         _ => "?".to_owned(),
     };
-    format!("{invocation} → {result}")
+    match &member.key {
+        Some(key) => format!("{invocation} on {} → {result}", value(key)),
+        None => format!("{invocation} → {result}"),
+    }
 }
 
 /// Formats a transaction: `append x 5, r y [1,2]`. `None` for other operations.

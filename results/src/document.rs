@@ -168,6 +168,10 @@ pub struct Results {
     /// Model that the history was checked against, such as `decree` or `cas-register`.
     #[serde(default)]
     pub model: String,
+    /// Consistency model that set the verdict: `sequential`, `ordered-sequential` or `regular`. Absent for
+    /// linearizability. The first two count the whole history as one object.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consistency: Option<String>,
     /// Checks and their results. The first is the check against the model.
     pub checks: Vec<Check>,
     /// Violations with an explanation.

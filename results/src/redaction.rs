@@ -143,7 +143,7 @@ fn mask_ranges(text: &str, part: Range<usize>, ranges: &[Range<usize>]) -> Strin
 
 /// Document sections that are skipped: those without free text, and `run` and `system`, which
 /// [`Results::redact`] redacts as command lines.
-const KEPT_SECTIONS: [&str; 12] = [
+const KEPT_SECTIONS: [&str; 13] = [
     "schema",
     "verdict",
     "run",
@@ -152,6 +152,7 @@ const KEPT_SECTIONS: [&str; 12] = [
     "phases",
     "ops",
     "model",
+    "consistency",
     "isolation",
     "witness",
     "replays",

@@ -102,15 +102,17 @@ pub fn rules(
 
 fn checker_finished(analysis: &Analysis) -> Rule {
     let decided = analysis.keys.valid + analysis.keys.invalid;
-    Rule::new(
-        "checker-finished",
-        analysis.verdict != Verdict::Unknown,
-        format!(
+    let is_finished = analysis.verdict != Verdict::Unknown;
+    let value = match (analysis.consistency.is_compositional(), is_finished) {
+        (true, _) => format!(
             "{} of {} objects decided",
             count(decided),
             count(analysis.keys.total)
         ),
-    )
+        (false, true) => "the whole history was decided".to_owned(),
+        (false, false) => "the history was not decided".to_owned(),
+    };
+    Rule::new("checker-finished", is_finished, value)
 }
 
 /// Joins names from the system under test: `propose, read`.

@@ -1,12 +1,12 @@
-//! The setup of a run whose nodes have different roles, or are restarted without data for each round.
+//! The setup of a run: the roles of its nodes, its rounds, and the consistency model that it tests.
 //!
-//! The setup never affects whether a history is legal, only which operations could be expected to succeed. A
-//! run stores its setup in the [header line](crate::Header).
+//! Roles and rounds never affect whether a history is legal, only which operations could be expected to
+//! succeed. A run stores its setup in the [header line](crate::Header).
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-/// The roles and rounds of a run.
+/// The roles, rounds and consistency model of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[non_exhaustive]
 pub struct Setup {
@@ -20,6 +20,9 @@ pub struct Setup {
     /// indicate unavailability.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reads_may_lag: bool,
+    /// The consistency model that the run tests, such as `sequential`. Absent for linearizability.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub consistency: Option<String>,
 }
 
 /// A group of nodes that run the same program.
@@ -45,7 +48,7 @@ impl Role {
 }
 
 impl Setup {
-    /// Whether all nodes are alike and run from start to end.
+    /// Whether all nodes are alike, run from start to end, and promise linearizability.
     pub fn is_default(&self) -> bool {
         *self == Setup::default()
     }

@@ -24,6 +24,8 @@ impl Anomaly {
     /// Whether a level forbids the anomaly.
     pub fn breaks(&self, level: Level) -> bool {
         match self.edges.is_empty() {
+            // Snapshot isolation and read atomic do not imply each other, and both forbid this anomaly.
+            true if self.name == "internal" && level.implies(Level::ReadAtomic) => true,
             true => level.implies(self.level),
             false => level.forbids_cycles_of(self.level),
         }

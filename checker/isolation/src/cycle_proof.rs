@@ -3,6 +3,8 @@
 //! All dependencies are derived again from the texts of these transactions alone, by comparing all pairs. If
 //! they form no cycle, no violation is reported.
 
+mod visible_writes;
+
 use crate::level::{Base, Order};
 use crate::link::Link;
 use crate::record::{Record, RecordStep};
@@ -93,6 +95,9 @@ impl<'t, 'h> CycleProof<'t, 'h> {
     /// The links of the forbidden cycle that is easiest to follow. `None` if there is no cycle, or if the
     /// time limit was reached first.
     pub fn cycle(mut self) -> Option<Vec<Link<'h>>> {
+        if self.level.is_about_visibility() {
+            return self.cycle_of_visible_writes();
+        }
         loop {
             if let Some(cycle) = self.cheapest_cycle() {
                 return Some(cycle);
@@ -134,7 +139,7 @@ impl<'t, 'h> CycleProof<'t, 'h> {
     }
 
     fn has_rw_edges(&self) -> bool {
-        !matches!(self.level.base(), Base::Writes | Base::Reads)
+        matches!(self.level.base(), Base::Snapshots | Base::Everything)
     }
 
     fn start(&self, member: usize) -> usize {

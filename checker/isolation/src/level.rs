@@ -18,6 +18,10 @@ pub enum Level {
     SessionReadCommitted,
     /// Read committed, in an order that respects real time.
     StrongReadCommitted,
+    /// A transaction sees all writes or no write of another transaction, and all earlier writes of its session.
+    ReadAtomic,
+    /// Read atomic, and a transaction also sees everything that the transactions that it sees had seen.
+    Causal,
     /// Each transaction reads from one snapshot, and no update is lost.
     SnapshotIsolation,
     /// Snapshot isolation, and a session sees its own writes.
@@ -41,6 +45,10 @@ pub(crate) enum Base {
     Writes,
     /// ww and wr edges.
     Reads,
+    /// ww and wr edges, and one rw edge to a directly visible transaction; see [`crate::visibility`].
+    Atomic,
+    /// ww and wr edges, and one rw edge to a transitively visible transaction.
+    Causal,
     /// ww, wr and rw edges, except for cycles with two consecutive rw edges.
     Snapshots,
     /// ww, wr and rw edges.
@@ -140,13 +148,15 @@ static PRODUCTS: [ProductLevels; 11] = [
 
 impl Level {
     /// All levels. Each level comes after the levels that it implies.
-    pub const ALL: [Level; 13] = [
+    pub const ALL: [Level; 15] = [
         Level::ReadUncommitted,
         Level::SessionReadUncommitted,
         Level::StrongReadUncommitted,
         Level::ReadCommitted,
         Level::SessionReadCommitted,
         Level::StrongReadCommitted,
+        Level::ReadAtomic,
+        Level::Causal,
         Level::SnapshotIsolation,
         Level::SessionSnapshotIsolation,
         Level::StrongSnapshotIsolation,
@@ -170,6 +180,8 @@ impl Level {
             Level::ReadCommitted => &["read-committed", "rc", "pl-2"],
             Level::SessionReadCommitted => &["strong-session-read-committed", "strong-session-pl-2"],
             Level::StrongReadCommitted => &["strong-read-committed", "strong-pl-2"],
+            Level::ReadAtomic => &["read-atomic", "ra"],
+            Level::Causal => &["causal", "cc", "causal-consistency"],
             Level::SnapshotIsolation => &["snapshot-isolation", "si", "snapshot", "pl-si"],
             Level::SessionSnapshotIsolation => &["strong-session-snapshot-isolation", "strong-session-si"],
             Level::StrongSnapshotIsolation => &["strong-snapshot-isolation", "strong-si"],
@@ -222,6 +234,8 @@ impl Level {
             Level::ReadCommitted => (Base::Reads, Order::Any),
             Level::SessionReadCommitted => (Base::Reads, Order::Process),
             Level::StrongReadCommitted => (Base::Reads, Order::RealTime),
+            Level::ReadAtomic => (Base::Atomic, Order::Process),
+            Level::Causal => (Base::Causal, Order::Process),
             Level::SnapshotIsolation => (Base::Snapshots, Order::Any),
             Level::SessionSnapshotIsolation => (Base::Snapshots, Order::Process),
             Level::StrongSnapshotIsolation => (Base::Snapshots, Order::RealTime),
@@ -233,6 +247,11 @@ impl Level {
 
     pub(crate) fn base(self) -> Base {
         self.definition().0
+    }
+
+    /// Whether [`crate::visibility`] decides the level, rather than the solver.
+    pub(crate) fn is_about_visibility(self) -> bool {
+        matches!(self.base(), Base::Atomic | Base::Causal)
     }
 
     pub(crate) fn order(self) -> Order {
@@ -336,6 +355,10 @@ mod tests {
         assert!(!Level::StrongSnapshotIsolation.implies(Level::RepeatableRead));
         assert!(Level::SessionSerializable.implies(Level::RepeatableRead));
         assert!(!Level::Serializable.implies(Level::SessionReadUncommitted));
+        assert!(Level::SessionSnapshotIsolation.implies(Level::Causal));
+        assert!(Level::Causal.implies(Level::ReadAtomic));
+        assert!(Level::ReadAtomic.implies(Level::SessionReadCommitted));
+        assert!(!Level::Serializable.implies(Level::ReadAtomic));
     }
 
     #[test]

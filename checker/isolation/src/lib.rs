@@ -27,7 +27,8 @@
 //!
 //! Read next: `transactions` for how a history is parsed, `direct` for anomalies that single reads show,
 //! `solver` for cycles, `cycle_proof` for the proof of a violation, `replay` for the proof that a level
-//! holds, and `losses` for lost data, which is independent of the level.
+//! holds, `visibility` for read atomic and causal consistency, and `losses` for lost data, which is
+//! independent of the level.
 
 mod accesses;
 mod anomaly;
@@ -53,6 +54,7 @@ mod report;
 mod solver;
 mod steps;
 mod transactions;
+mod visibility;
 
 pub use anomaly::{Anomaly, Edge, EdgeKind, Part, Sentence};
 pub use cycles::find_cycle;

@@ -9,6 +9,9 @@ use history::{Operation, Outcome};
 
 /// Names a cycle by its kinds of edges and by the steps of its transactions, the `records`.
 pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: &[Link<'_>]) -> &'static str {
+    if level.is_about_visibility() {
+        return visibility_name(level, cycle);
+    }
     if data == DataType::Registers && cyclic_versions(level, records, cycle).is_some() {
         return "cyclic-versions";
     }
@@ -23,6 +26,17 @@ pub(crate) fn name(data: DataType, level: Level, records: &[Record<'_>], cycle: 
         (false, false) => 0,
     };
     names(cycle)[suffix]
+}
+
+/// Names a violation of read atomic or causal consistency by the reason why the missed write was visible.
+fn visibility_name(level: Level, cycle: &[Link<'_>]) -> &'static str {
+    let is_missed_in_session = has(cycle, EdgeKind::Overwritten) && has(cycle, EdgeKind::Process)
+        || cycle.iter().any(|link| has(&link.because, EdgeKind::Process));
+    match level {
+        Level::Causal => "causality-violation",
+        _ if is_missed_in_session => "missed-session-write",
+        _ => "fractured-read",
+    }
 }
 
 /// The transactions of some links and of all their supporting links, in invocation order.

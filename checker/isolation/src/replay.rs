@@ -107,6 +107,7 @@ impl Run<'_, '_> {
             let state = &self.states[read.key as usize];
             match (self.level.base(), self.transactions.data) {
                 (Base::Writes, _) => true,
+                (Base::Atomic | Base::Causal, _) => unreachable!("`visibility` replays these levels"),
                 (Base::Reads, DataType::Lists) => read.length <= state.length,
                 (Base::Reads, DataType::Registers) => {
                     read.writer == NONE || self.has_committed[read.writer as usize]

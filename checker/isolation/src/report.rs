@@ -7,9 +7,15 @@ use crate::direct::{Direct, Kind};
 use crate::losses::losses;
 use crate::solver::{Decision, Solver};
 use crate::transactions::Transactions;
+use crate::visibility::{Outcome, Visibility};
 use crate::{Anomaly, DataType, IsLate, Level, Loss, ReadError, explain, explain_reads, strongest, weakest};
 use history::History;
 use rustc_hash::FxHashSet;
+
+/// Read atomic and causal consistency are decided for longer histories only on request.
+const UNREQUESTED_TRANSACTIONS_MAX: usize = 100_000;
+/// The same limit for the entries of the vector clocks, which grow with the number of processes.
+const UNREQUESTED_CLOCK_ENTRIES_MAX: usize = 16 << 20;
 
 /// Whether a history satisfies a level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -57,7 +63,8 @@ impl Report {
     }
 }
 
-/// Checks the transactions of a history against a level, and decides all other levels too.
+/// Checks the transactions of a history against a level, and decides the other levels too. In a very long
+/// history, [`Level::ReadAtomic`] and [`Level::Causal`] may stay undecided unless one of them is requested.
 ///
 /// # Errors
 /// If an operation is not a transaction, or reads are ambiguous.
@@ -94,6 +101,7 @@ pub fn check_until(
     };
     check.examine_reads();
     check.decide_all();
+    check.decide_visibility(&accesses);
     Ok(check.report(accesses.has_dependencies()))
 }
 
@@ -103,7 +111,7 @@ struct Check<'a, 'h> {
     solver: Solver<'a, 'h>,
     is_late: IsLate<'a>,
     anomalies: Vec<Anomaly>,
-    /// The weakest levels that single reads break.
+    /// The levels that single reads break.
     broken_by_reads: Vec<Level>,
     /// Levels with a forbidden cycle.
     broken_by_cycles: Vec<Level>,
@@ -126,7 +134,9 @@ impl Check<'_, '_> {
             let others = count.saturating_sub(anomalies.len());
             if let Some(first) = anomalies.first_mut() {
                 first.others = others;
-                self.broken_by_reads.push(kind.level());
+                let levels = Level::ALL.into_iter();
+                self.broken_by_reads
+                    .extend(levels.filter(|level| first.breaks(*level)));
             }
             self.anomalies.append(&mut anomalies);
         }
@@ -138,10 +148,11 @@ impl Check<'_, '_> {
         let first = self.solver.decide(strictest);
         if matches!(first, Decision::Holds) {
             self.held = Level::ALL.to_vec();
-            self.order = self.solver.proof(self.transactions, self.level);
+            self.order = self.solver.proof(self.transactions, self.proven_level());
             return;
         }
-        for level in Level::ALL.into_iter().filter(|level| *level != strictest) {
+        let is_for_solver = |level: &Level| *level != strictest && !level.is_about_visibility();
+        for level in Level::ALL.into_iter().filter(is_for_solver) {
             if self.is_implied(level) {
                 self.find_others(level);
             } else {
@@ -152,6 +163,64 @@ impl Check<'_, '_> {
         match self.is_implied(strictest) {
             true => self.find_others(strictest),
             false => self.add(strictest, first),
+        }
+    }
+
+    /// The level whose order the solver provides as the proof of the requested level.
+    fn proven_level(&self) -> Level {
+        match self.level.is_about_visibility() {
+            true => Level::SessionSnapshotIsolation,
+            false => self.level,
+        }
+    }
+
+    /// Decides read atomic and causal consistency, unless the other levels imply the result.
+    fn decide_visibility(&mut self, accesses: &Accesses<'_>) {
+        const LEVELS: [Level; 2] = [Level::ReadAtomic, Level::Causal];
+        // Both levels forbid all anomalies of single reads.
+        if !self.direct.counts.is_empty() || self.is_implied(Level::ReadAtomic) {
+            return;
+        }
+        if self.held.contains(&Level::SessionSnapshotIsolation) {
+            self.held.extend(LEVELS);
+            return;
+        }
+        let is_requested = self.level.is_about_visibility();
+        if !is_requested && self.transactions.count() > UNREQUESTED_TRANSACTIONS_MAX {
+            return;
+        }
+        let Some(visibility) = Visibility::new(self.transactions, accesses, self.is_late) else {
+            return;
+        };
+        for level in LEVELS {
+            let is_costly =
+                level == Level::Causal && visibility.clock_entries() > UNREQUESTED_CLOCK_ENTRIES_MAX;
+            if is_costly && level != self.level {
+                return;
+            }
+            match visibility.decide(level) {
+                Outcome::Holds(order) => {
+                    self.held.push(level);
+                    if level == self.level && visibility.is_explained(level, &order) {
+                        self.order = Some(order);
+                    }
+                }
+                Outcome::Broken(core) => return self.add_visibility_violation(level, core),
+                Outcome::Open => return,
+            }
+        }
+    }
+
+    fn add_visibility_violation(&mut self, level: Level, core: Vec<u32>) {
+        // Stronger levels report the same transactions under another name, such as G-single.
+        let is_repetition =
+            !self.level.is_about_visibility() && self.is_implied(Level::SessionSnapshotIsolation);
+        let reported = self.anomalies.len();
+        if self.explain(level, &Cycles::new(vec![core])) {
+            self.broken_by_cycles.push(level);
+        }
+        if is_repetition {
+            self.anomalies.truncate(reported);
         }
     }
 
@@ -166,7 +235,7 @@ impl Check<'_, '_> {
             Decision::Holds => {
                 self.held.push(level);
                 // Build the proof now, because deciding other levels changes the candidate order.
-                if level == self.level {
+                if level == self.proven_level() {
                     self.order = self.solver.proof(self.transactions, level);
                 }
             }
@@ -218,13 +287,10 @@ impl Check<'_, '_> {
 
     fn report(self, has_dependencies: bool) -> Report {
         let level = self.level;
-        let is_broken = |level: &Level| {
-            self.broken_by_cycles.contains(level)
-                || self.broken_by_reads.iter().any(|broken| level.implies(*broken))
-        };
+        let is_broken = |level: &Level| self.is_implied(*level) || self.broken_by_reads.contains(level);
         let broken: Vec<Level> = Level::ALL.into_iter().filter(is_broken).collect();
-        let mut held = self.held;
-        held.retain(|level| !broken.contains(level));
+        let mut held = Level::ALL.to_vec();
+        held.retain(|level| self.held.contains(level) && !broken.contains(level));
         let order = self.order.filter(|_| held.contains(&level));
         if order.is_none() {
             held.retain(|held| !held.implies(level));

@@ -14,6 +14,8 @@ pub(crate) struct Context {
     pub free: Vec<u32>,
     /// Numbers of the operations that determine the possible states before the core.
     pub unchanged: Vec<u32>,
+    /// Whether core operations with an unknown outcome stay in their processes, because process order matters.
+    pub keeps_processes: bool,
 }
 
 /// Builds the events of the export: the configuration and setup, the free updates with an unknown outcome,
@@ -75,8 +77,10 @@ pub(crate) fn events(
             Outcome::Info => EventType::Info,
         };
         if kind == EventType::Info || !answer_counts {
-            last_process += 1;
-            invoke.process = last_process;
+            if !context.keeps_processes {
+                last_process += 1;
+                invoke.process = last_process;
+            }
         } else {
             events.push((
                 u64::from(operation.complete) + 1,

@@ -67,6 +67,8 @@ pub struct WorkloadRecipe {
     pub promises: WorkloadPromises,
     /// Isolation level of the transactions, under Elle's name or a product-specific name.
     pub isolation: Option<String>,
+    /// The consistency model that the system promises for the objects of the workload.
+    pub consistency: Option<String>,
     /// For decrees: the values that clients propose.
     pub values: Values,
     /// For decrees: whether a read returns a learner's view, which may still be null after the decision.
@@ -217,6 +219,12 @@ impl JsonSchema for WorkloadRecipe {
                     "description": "Whether a transaction may write a key several times. Default: true.",
                     "type": "boolean",
                 },
+                "consistency": {
+                    "description": "The consistency model that the operations have to satisfy, as for --consistency. \
+                                    Default: linearizable.",
+                    "type": "string",
+                    "examples": ["linearizable", "sequential", "ordered-sequential", "regular"],
+                },
                 "isolation": {
                     "description": "The level that transactions have to satisfy, as for --isolation: snapshot-isolation, \
                                     postgres:repeatable-read. Default: strict-serializable.",
@@ -261,6 +269,7 @@ impl<'de> Visitor<'de> for WorkloadVisitor {
                 "overdraft" => recipe.promises.overdraft = Some(table.next_value()?),
                 "rewrites" => recipe.promises.rewrites = Some(table.next_value()?),
                 "isolation" => recipe.isolation = Some(table.next_value()?),
+                "consistency" => recipe.consistency = Some(table.next_value()?),
                 "promises" => recipe.event_promises = Some(table.next_value()?),
                 WATCH | WATCH_ALL => drop(recipe.subscriptions.insert(name, table.next_value()?)),
                 _ => drop(recipe.operations.insert(name, table.next_value()?)),

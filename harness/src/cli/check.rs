@@ -13,12 +13,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 /// The flags that `--stream` does not support.
-const NOT_WITH_STREAM: [&str; 11] = [
+const NOT_WITH_STREAM: [&str; 12] = [
     "key",
     "evidence",
     "algorithm",
     "initial",
     "isolation",
+    "consistency",
     "redelivery",
     "queue_order",
     "at_most_once",
@@ -116,6 +117,11 @@ pub struct ModelArgs {
     /// [default: strict-serializable]
     #[arg(long, value_name = "LEVEL", value_parser = crate::plan::config::parse_isolation)]
     pub isolation: Option<isolation::Level>,
+
+    /// Consistency model that sets the verdict: linearizable, sequential, ordered-sequential or regular
+    /// [default: as in the run, or linearizable]
+    #[arg(long, value_name = "MODEL", value_parser = crate::plan::config::parse_consistency)]
+    pub consistency: Option<checker::Consistency>,
 }
 
 impl ModelArgs {
@@ -126,6 +132,7 @@ impl ModelArgs {
             promises: self.promises.promises(),
             initial: self.initial.clone(),
             isolation: self.isolation,
+            consistency: self.consistency,
             ..settings
         }
     }
@@ -133,7 +140,8 @@ impl ModelArgs {
     /// Whether any of the flags is set.
     pub fn is_set(&self) -> bool {
         let has_promises = !self.promises.promises().is_default();
-        self.model.is_some() || self.initial.is_some() || self.isolation.is_some() || has_promises
+        let has_level = self.isolation.is_some() || self.consistency.is_some();
+        self.model.is_some() || self.initial.is_some() || has_level || has_promises
     }
 }
 

@@ -12,7 +12,7 @@ use super::values::{
 };
 use crate::plan::config::{
     Concurrency, EventPromises, LatencyDistribution, Nemesis, Origin, Origins, RunConfig, Seed, nodes,
-    parse_isolation, parse_nemesis,
+    parse_consistency, parse_isolation, parse_nemesis,
 };
 use clap::{Args, ValueEnum};
 use cluster::Backend;
@@ -205,6 +205,11 @@ pub struct RunArgs {
     #[arg(long, value_name = "LEVEL", value_parser = parse_isolation, help_heading = "Checking")]
     pub isolation: Option<isolation::Level>,
 
+    /// Consistency model that sets the verdict: linearizable, sequential, ordered-sequential or regular
+    /// [default: from the descriptor, or linearizable]
+    #[arg(long, value_name = "MODEL", value_parser = parse_consistency, help_heading = "Checking")]
+    pub consistency: Option<checker::Consistency>,
+
     /// Delivery guarantees to check in --workload watch: a list such as ordered,unique,reliable (see `harness
     /// docs watches`), or exactly-once, at-least-once or at-most-once [default: from the descriptor]
     #[arg(long, value_name = "LIST", value_parser = EventPromises::parse, conflicts_with = "maelstrom", help_heading = "Checking")]
@@ -366,6 +371,7 @@ impl RunArgs {
             recovery_time: self.recovery_time,
             availability: self.availability,
             isolation: self.isolation,
+            consistency: self.consistency,
             promises: self.promises,
             consistency_models: self.consistency_models,
             fail_fast: self.fail_fast,

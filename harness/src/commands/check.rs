@@ -46,11 +46,14 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
     Ok(print_results(results, directory, options.format).into())
 }
 
-/// Whether the options override the run's model, isolation level or promises.
+/// Whether the options override the run's model, isolation level, consistency model or promises.
 fn overrides_run_settings(options: &CheckOptions, analysis: &RunAnalysis) -> bool {
     let settings = &options.settings.to_settings();
     let has_other_model = settings.model().is_some() && settings.model() != analysis.stored_model();
-    has_other_model || settings.isolation.is_some() || !settings.promises.is_default()
+    has_other_model
+        || settings.isolation.is_some()
+        || analysis.has_other_consistency()
+        || !settings.promises.is_default()
 }
 
 /// Checks the history. The verdict of a whole run is saved in its directory.

@@ -13,8 +13,8 @@ mod values;
 pub use consistency_models::parse_consistency_models;
 pub use event_promises::EventPromises;
 pub use values::{
-    Concurrency, LatencyDistribution, NamedModel, Nemesis, Seed, parse_bug, parse_isolation, parse_model,
-    parse_nemesis, topology,
+    Concurrency, LatencyDistribution, NamedModel, Nemesis, Seed, check_consistency, parse_bug,
+    parse_consistency, parse_isolation, parse_model, parse_nemesis, topology,
 };
 
 use super::systems::scenarios;
@@ -81,6 +81,7 @@ pub struct RunConfig {
     pub recovery_time: Duration,
     pub availability: Option<f64>,
     pub isolation: Option<isolation::Level>,
+    pub consistency: Option<checker::Consistency>,
     pub promises: Option<EventPromises>,
     pub consistency_models: Option<String>,
     pub fail_fast: bool,
@@ -144,6 +145,7 @@ impl Default for RunConfig {
             recovery_time: Duration::from_secs(10),
             availability: None,
             isolation: None,
+            consistency: None,
             promises: None,
             consistency_models: None,
             fail_fast: false,

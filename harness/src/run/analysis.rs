@@ -10,7 +10,7 @@ mod settings;
 pub use settings::CheckSettings;
 
 use anyhow::{Context, Result, bail};
-use checker::{Analysis, CheckError, Model, ShrinkBudget, Verdict, Watch};
+use checker::{Analysis, CheckError, Consistency, Model, ShrinkBudget, Verdict, Watch};
 use evidence::coverage::Coverage;
 use evidence::{Strictness, Writer};
 use history::{History, Import, Imported, Note, Promises, SourceLines};
@@ -41,7 +41,30 @@ pub fn complete_settings(mut settings: checker::Settings, history: &History) -> 
     settings.isolation = isolation
         .and_then(isolation::Level::from_name)
         .unwrap_or_default();
+    settings.consistency = stored_consistency(history).unwrap_or_default();
     settings
+}
+
+/// The consistency model in the header of a history.
+fn stored_consistency(history: &History) -> Result<Consistency> {
+    let name = history.setup.consistency.as_deref();
+    let consistency = name.map(crate::plan::config::parse_consistency).transpose();
+    Ok(consistency
+        .context("the header of the history")?
+        .unwrap_or_default())
+}
+
+/// The requested consistency model, or else the run's. It has to apply to the model.
+fn consistency(requested: &CheckSettings, history: &History, model: Model) -> Result<Consistency> {
+    let consistency = requested
+        .consistency
+        .map_or_else(|| stored_consistency(history), Ok)?;
+    let is_default = consistency == Consistency::default();
+    // `--consistency linearizable` also cancels the consistency model of a run.
+    if !is_default || requested.consistency.is_some() && history.setup.consistency.is_none() {
+        crate::plan::config::check_consistency(consistency, model)?;
+    }
+    Ok(consistency)
 }
 
 /// Rejects promises that do not apply to the model.
@@ -189,6 +212,7 @@ fn check(
     }
     let mut settings = complete_settings(settings, &history);
     settings.isolation = requested.isolation.unwrap_or(settings.isolation);
+    settings.consistency = consistency(requested, &history, model)?;
     // The evidence rules read the promises from the history.
     history.promises.at_most_once = settings.promises.at_most_once;
     let mut analysis = settings.check_watched(&history, model, watch);
@@ -379,6 +403,11 @@ impl RunAnalysis {
         self.directory = None;
     }
 
+    /// Whether the check used another consistency model than the run itself.
+    pub fn has_other_consistency(&self) -> bool {
+        stored_consistency(&self.history).ok() != Some(self.analysis.consistency)
+    }
+
     /// The model that the run itself is checked against.
     pub fn stored_model(&self) -> Option<Model> {
         let header = self.history.header.as_ref()?;
@@ -428,8 +457,10 @@ impl RunAnalysis {
             // The search for a witness has no time limit, and would continue where the check gave up.
             return Ok(());
         }
-        if self.analysis.model.has_anomalies() && is_valid {
-            // No single order proves the absence of anomalies.
+        let has_linearizations =
+            !self.analysis.model.has_anomalies() && self.analysis.consistency == Consistency::Linearizable;
+        if is_valid && !has_linearizations {
+            // An order for each key proves neither the absence of anomalies nor a weaker consistency model.
             return Ok(());
         }
         let name = match is_valid {

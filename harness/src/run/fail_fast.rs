@@ -23,6 +23,11 @@ use tokio::sync::watch;
 const PAUSE_MIN: Duration = Duration::from_millis(250);
 /// The pause after a check, as a multiple of its duration: checks use at most a sixth of one core.
 const PAUSE_FACTOR: u32 = 5;
+/// Limits for one check of a weaker consistency model, whose search might otherwise outlast the run.
+const WEAKER_MODEL_LIMITS: checker::Limits = checker::Limits {
+    time: Some(Duration::from_secs(5)),
+    memory_bytes: Some(256 << 20),
+};
 
 pub struct ViolationMonitor {
     pub history: PathBuf,
@@ -107,7 +112,10 @@ fn pause_after(duration: Duration) -> Duration {
 
 fn check(file: &Path, model: Model) -> Result<Option<Finding>> {
     let history = history::read_file(file).context("cannot read the history so far")?;
-    let settings = complete_settings(Settings::default(), &history);
+    let mut settings = complete_settings(Settings::default(), &history);
+    if settings.consistency != checker::Consistency::Linearizable {
+        settings.limits = WEAKER_MODEL_LIMITS;
+    }
     let analysis = settings
         .check(&history, model)
         .context("cannot check the history so far")?;

@@ -13,6 +13,7 @@ mod campaign;
 mod clients;
 mod config;
 mod conformance;
+mod consistency;
 mod crashes;
 mod documents;
 mod earlier;

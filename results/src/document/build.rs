@@ -9,7 +9,7 @@ use super::violation::violation_row;
 use super::*;
 use super::{availability, efficiency, short_partitions, time_limit};
 use crate::text::{self, count, counted};
-use checker::{Analysis, Limit, Verdict};
+use checker::{Analysis, Consistency, Limit, Verdict};
 use evidence::coverage::{Coverage, Tally};
 use evidence::{Crash, Strictness, Writer};
 use history::{History, Note, StopReason, Value};
@@ -69,9 +69,12 @@ impl Results {
         remarks.extend(extra_answers_remark(history));
         remarks.extend(invalid_output_remarks(history));
         remarks.extend(super::verdict::isolation::remarks(analysis));
+        let is_weaker = analysis.consistency != Consistency::Linearizable;
         // Only valid histories have legal orders.
-        let has_witness =
-            info.is_some() && analysis.verdict == Verdict::Valid && !analysis.model.has_anomalies();
+        let has_witness = info.is_some()
+            && analysis.verdict == Verdict::Valid
+            && !analysis.model.has_anomalies()
+            && !is_weaker;
         let proof: &[_] = match analysis.violations.is_empty() {
             _ if has_witness => &[("witness", WITNESS_FILE)],
             false => &[
@@ -87,6 +90,7 @@ impl Results {
             stopped: stop_reason(history, coverage.main_ns),
             unknown_updates: UnknownUpdatesRow::new(history, analysis),
             model: analysis.model.name().to_owned(),
+            consistency: is_weaker.then(|| analysis.consistency.to_string()),
             checks: checks(analysis, &rules, &crashes),
             violations: violations
                 .map(|violation| violation_row(history, analysis.model, violation, &base.faults))
@@ -146,6 +150,7 @@ impl Results {
             versions: VersionsRow::new(history, &coverage.faults),
             coverage: coverage_row(coverage),
             model: String::new(),
+            consistency: None,
             checks: Vec::new(),
             violations: Vec::new(),
             elements: None,
@@ -295,13 +300,18 @@ fn model_check(analysis: &Analysis) -> Check {
     let objects = counted(keys.total, analysis.model.noun());
     let undecided = least_progress(&analysis.undecided);
     Check {
-        name: analysis.model.property().into(),
+        name: analysis.property().into(),
         verdict: match analysis.verdict {
             Verdict::Valid => "valid".into(),
             Verdict::Invalid => "invalid".into(),
             Verdict::Unknown => "unknown".into(),
         },
         result: match (keys.invalid, &analysis.isolation) {
+            _ if !analysis.consistency.is_compositional() => match analysis.verdict {
+                Verdict::Valid => "the whole history".to_owned(),
+                Verdict::Invalid => "the history is not".to_owned(),
+                Verdict::Unknown => "not decided".to_owned(),
+            },
             (0, _) if keys.unknown > 0 => format!("{} of {objects} not decided", count(keys.unknown)),
             (0, Some(levels)) => levels.level.to_string(),
             (_, Some(levels)) if levels.holds() => format!("{}, but data was lost", levels.level),

@@ -14,7 +14,9 @@ const SOURCES_MAX: usize = 4;
 /// Finds the updates outside a counterexample that wrote a value which one of its operations returned.
 pub(super) fn sources(history: &History, violation: &Violation) -> Vec<CoreRow> {
     let core: Vec<&Operation> = core_operations(history, violation).collect();
-    let results = core.iter().filter(|member| member.outcome == Outcome::Ok);
+    let results = core
+        .iter()
+        .filter(|member| member.outcome == Outcome::Ok && member.key == violation.key);
     let mut values: Vec<Value> = results.map(|member| member.output).collect();
     values
         .retain(|value| *value != Value::NULL && !core.iter().any(|member| writes(history, member, *value)));

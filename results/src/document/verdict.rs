@@ -133,7 +133,7 @@ pub(super) fn reason(kind: &str, code: &str, sentence: String, detail: Vec<Strin
 }
 
 fn violation_reason(history: &History, analysis: &Analysis, violation: &Violation) -> ReasonGiven {
-    let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.model.property());
+    let (keys, noun, property) = (&analysis.keys, analysis.model.noun(), analysis.property());
     let headline = match evidence::counts_jobs(history) {
         true => Some("Two jobs held the same lock at once, and an addition was lost.".to_owned()),
         false => findings_sentence(analysis),
@@ -144,6 +144,7 @@ fn violation_reason(history: &History, analysis: &Analysis, violation: &Violatio
     detail.extend(evidence::missing(analysis).map(|missing| format!("{missing}.")));
     detail.extend(still(history, violation));
     detail.extend(match (keys.invalid, keys.valid) {
+        _ if !analysis.consistency.is_compositional() => Some(format!("The history is not {property}.")),
         (1, 0) => None,
         (1, 1) => Some(format!("The other {noun} is {property}.")),
         (1, valid) => Some(format!("The other {} are {property}.", counted(valid, noun))),
@@ -191,7 +192,7 @@ fn findings_sentence(analysis: &Analysis) -> Option<String> {
     // Some invalid objects have no explanation.
     let others = invalid.saturating_sub(counted_objects);
     if others > 0 {
-        let property = analysis.model.property();
+        let property = analysis.property();
         let verb = if others == 1 { "is" } else { "are" };
         clauses.push(format!("{} more {verb} not {property}", count(others)));
     }
@@ -201,6 +202,13 @@ fn findings_sentence(analysis: &Analysis) -> Option<String> {
 /// The reason kind and sentence for an unknown verdict, given the first failed rule.
 fn unknown_reason(analysis: &Analysis, failed: &Rule) -> (&'static str, String) {
     match failed.rule.as_str() {
+        "checker-finished" if !analysis.consistency.is_compositional() => (
+            "checker-limit",
+            format!(
+                "The checker could not decide whether the history is {}; raise --checker-memory.",
+                analysis.property()
+            ),
+        ),
         "checker-finished" => (
             "checker-limit",
             format!(
@@ -239,7 +247,7 @@ fn without_faults(history: &History) -> &'static str {
 
 /// `All 21,372 operations on 342 decrees are linearizable, without faults.`
 fn valid_sentence(history: &History, analysis: &Analysis, coverage: &Coverage) -> String {
-    let property = analysis.model.property();
+    let property = analysis.property();
     let without_faults = without_faults(history);
     if analysis.model == Model::Watch {
         let events = history.watch_events.iter().filter(|event| event.kind.is_change());
@@ -250,12 +258,16 @@ fn valid_sentence(history: &History, analysis: &Analysis, coverage: &Coverage) -
             counted(coverage.operations.total(), "operation")
         );
     }
+    let objects = match analysis.consistency.is_compositional() {
+        true => analysis.keys.total,
+        false => history.keys.len(),
+    };
     match coverage.operations.total() {
         1 => format!("The only operation is {property}{without_faults}."),
         operations => format!(
             "All {} on {} are {property}{without_faults}.",
             counted(operations, "operation"),
-            counted(analysis.keys.total, analysis.model.noun())
+            counted(objects, analysis.model.noun())
         ),
     }
 }

@@ -27,7 +27,7 @@ pub struct ViolationRow {
     /// omitted. If data was lost, there is a sentence only if no weaker model holds.
     #[serde(default)]
     pub still: Vec<String>,
-    /// Key of the object.
+    /// Key of the object; of the last operation if the counterexample is on several objects.
     pub key: serde_json::Value,
     /// Stable code of the kind of violation, such as `register.stale-read`.
     pub code: String,
@@ -217,6 +217,9 @@ pub struct CoreRow {
     pub process: u32,
     /// Node that handled the operation; null if it is not known.
     pub node: Option<String>,
+    /// Key of the object. Only present if the operations of the counterexample are on several objects.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<serde_json::Value>,
     /// Name of the function.
     pub f: String,
     /// Argument. A value over 4,096 bytes is replaced by a string with its prefix and size.
@@ -361,11 +364,17 @@ pub(super) fn violation_row(
     violation: &Violation,
     faults: &[FaultRow],
 ) -> ViolationRow {
-    let core: Vec<CoreRow> = violation
+    let mut core: Vec<CoreRow> = violation
         .core
         .iter()
         .map(|member| core_row(history, member))
         .collect();
+    let operations = || core_operations(history, violation);
+    if !model.has_anomalies() && operations().any(|operation| operation.key != violation.key) {
+        for (row, operation) in core.iter_mut().zip(operations()) {
+            row.key = Some(bounded(history, history.keys[operation.key as usize]));
+        }
+    }
     let label = |index: usize| core[index].label.clone();
     let labels = |order: &[usize]| -> Vec<String> { order.iter().map(|index| label(*index)).collect() };
     let edge = |reason: &checker::Reason| {
@@ -477,6 +486,7 @@ pub(super) fn operation_row(history: &History, number: u32) -> CoreRow {
         client: history.client(operation),
         process: operation.process,
         node: history.node_name(operation).map(str::to_owned),
+        key: None,
         f: history.function_name(operation).to_owned(),
         input: bounded(history, operation.input),
         output: bounded(history, operation.output),

@@ -223,7 +223,7 @@ fn heading(results: &Results) -> Vec<StyledSpan> {
 fn eyebrow(data: &Run<'_>, results: &Results) -> String {
     let guarantee = data
         .analysis
-        .map_or("linearizable", |analysis| analysis.model.property())
+        .map_or("linearizable", |analysis| analysis.property())
         .to_uppercase();
     let has_violation = data.analysis.is_some_and(|analysis| analysis.keys.invalid > 0);
     match results.verdict {

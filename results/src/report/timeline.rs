@@ -75,6 +75,8 @@ struct Drawing<'a> {
     history: &'a History,
     /// Whether the axis shows times. Some histories from other tools record only the order of events.
     has_times: bool,
+    /// Whether labels include the key, because the counterexample is on several objects.
+    names_keys: bool,
     axis: Axis,
     lanes: Vec<Lane>,
     top: f64,
@@ -119,6 +121,7 @@ pub fn draw(history: &History, coverage: &Coverage, ops: &VisibleOps<'_>, contex
         top_layer: Svg::new(WIDTH, height),
         history,
         has_times,
+        names_keys: row.core.iter().any(|member| member.key.is_some()),
         axis: axis(history, coverage, &shown),
         lanes,
         top,

@@ -10,3 +10,4 @@ mod oracle;
 mod public;
 mod random;
 mod simulation;
+mod visibility;

@@ -153,7 +153,8 @@ impl<'a> Oracle<'a> {
     pub fn holds(&self, level: Level) -> bool {
         let name = level.name();
         let is_broken = |broken: &&str| level.implies(Level::from_name(broken).unwrap());
-        if self.broken.iter().any(is_broken) {
+        let is_about_visibility = matches!(level, Level::ReadAtomic | Level::Causal);
+        if self.broken.iter().any(is_broken) || is_about_visibility && !self.broken.is_empty() {
             return false;
         }
         let has_committed = |number: &Number| match self.transactions[*number].outcome {
@@ -162,6 +163,14 @@ impl<'a> Oracle<'a> {
             _ => false,
         };
         let committed: Vec<Number> = (0..self.transactions.len()).filter(has_committed).collect();
+        if is_about_visibility {
+            return crate::visibility::holds(
+                self.transactions,
+                self.data,
+                &committed,
+                level == Level::Causal,
+            );
+        }
         let keys: BTreeSet<char> = self.writers.keys().map(|(key, _)| *key).collect();
         let versions: Vec<(char, Vec<Number>, Vec<Number>)> = keys
             .difference(&self.contradictory)

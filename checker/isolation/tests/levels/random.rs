@@ -9,7 +9,7 @@ use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use std::collections::BTreeMap;
 
-fn from_environment(name: &str, default: u64) -> u64 {
+pub fn from_environment(name: &str, default: u64) -> u64 {
     let value = std::env::var(name).ok();
     value.and_then(|text| text.parse().ok()).unwrap_or(default)
 }
@@ -31,7 +31,7 @@ enum Store {
 }
 
 /// Random transactions with their events, but without read results.
-fn transactions(rng: &mut ChaCha8Rng) -> Vec<Transaction> {
+pub fn transactions(rng: &mut ChaCha8Rng) -> Vec<Transaction> {
     let count = rng.random_range(2..=7);
     let clients = rng.random_range(1..=4);
     let keys = ['x', 'y', 'z'];

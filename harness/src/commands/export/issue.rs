@@ -215,11 +215,11 @@ fn requests(system: &System, info: &RunInfo, results: &Results) -> Vec<(String, 
     let Some(operations) = operations(system, info) else {
         return Vec::new();
     };
-    let key = match &violation.key {
-        Value::String(text) => text.clone(),
-        key => key.to_string(),
-    };
     let request = |member: &CoreRow| {
+        let key = match member.key.as_ref().unwrap_or(&violation.key) {
+            Value::String(text) => text.clone(),
+            key => key.to_string(),
+        };
         let title = match member.label.as_str() {
             "" => format!("the {} of client {}", member.f, member.client),
             label => label.to_owned(),

@@ -6,6 +6,7 @@ use isolation::Level;
 
 /// Elle's models that have no equivalent level here, each with the strongest level that it implies. Where
 /// Elle forbids more, such as lost updates in `cursor-stability`, the results list the anomalies found.
+/// Unlike the levels of the same names, Elle's `read-atomic` and `causal` do not order sessions.
 const WEAKER: [(Level, &[&str]); 3] = [
     (
         Level::ReadCommitted,
@@ -51,7 +52,9 @@ const WEAKER: [(Level, &[&str]); 3] = [
 /// Parses a list of models, and returns the level that satisfies all of them.
 pub fn parse_consistency_models(text: &str) -> Result<Level> {
     // A single name may contain spaces and commas, as for --isolation.
-    if let Ok(level) = parse_isolation(text) {
+    if let Ok(level) = parse_isolation(text)
+        && weaker(&text.trim().to_lowercase()).is_none()
+    {
         return Ok(level);
     }
     let names = text.split(|c: char| c == ',' || c.is_whitespace());
@@ -69,12 +72,13 @@ pub fn parse_consistency_models(text: &str) -> Result<Level> {
     }
 }
 
+fn weaker(name: &str) -> Option<Level> {
+    let mut levels = WEAKER.iter().filter(|(_, names)| names.contains(&name));
+    levels.next().map(|(level, _)| *level)
+}
+
 fn find(name: &str) -> Result<Level> {
     let lower = name.to_lowercase();
-    let weaker = |name: &str| {
-        let mut levels = WEAKER.iter().filter(|(_, names)| names.contains(&name));
-        levels.next().map(|(level, _)| *level)
-    };
     let with_order = |prefix: &str| {
         let level = weaker(lower.strip_prefix(prefix)?)?;
         Level::from_name(&format!("{prefix}{level}"))
@@ -113,6 +117,7 @@ mod tests {
     fn a_list_requires_all_of_its_models() {
         for (models, level) in [
             ("read-uncommitted,read-committed", Level::ReadCommitted),
+            ("read-atomic", Level::ReadCommitted),
             ("PL-2 , cursor-stability", Level::ReadCommitted),
             ("repeatable-read, snapshot-isolation", Level::Serializable),
             ("strong-session-consistent-view", Level::SessionReadCommitted),

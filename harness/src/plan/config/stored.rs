@@ -68,6 +68,7 @@ impl RunConfig {
             setting("topology", self.topology.clone(), "topology", self.topology.clone()),
             setting("availability", self.availability.map(|share| share.to_string()), "availability", self.availability),
             setting("isolation", self.isolation.map(|level| level.name().to_owned()), "isolation", self.isolation.map(isolation::Level::name)),
+            setting("consistency", self.consistency.map(|model| model.to_string()), "consistency", self.consistency.map(checker::Consistency::name)),
             setting("promises", promises.clone(), "promises", promises),
             setting("consistency-models", self.consistency_models.clone(), "consistency_models", self.consistency_models.clone()),
             setting("concurrency", self.concurrency.to_string(), "concurrency", Value::Null),

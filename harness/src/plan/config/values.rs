@@ -1,6 +1,7 @@
 //! Option values and their lookup by name. Errors suggest the closest known name.
 
 use anyhow::{Result, anyhow};
+use checker::Consistency;
 use cluster::network::Latency;
 use descriptor::suggest;
 use nemesis::{Package, PackageError};
@@ -139,6 +140,37 @@ pub fn parse_isolation(text: &str) -> Result<isolation::Level> {
         let unknown = suggest::unknown("isolation level", text, levels);
         anyhow!("{unknown}, or the name that a product has for it, such as postgres:repeatable-read")
     })
+}
+
+pub fn parse_consistency(text: &str) -> Result<Consistency> {
+    Ok(suggest::find(
+        "consistency model",
+        text,
+        Consistency::ALL,
+        Consistency::name,
+    )?)
+}
+
+/// Refuses a consistency model that does not apply to a model.
+pub fn check_consistency(consistency: Consistency, model: checker::Model) -> Result<()> {
+    if consistency.applies_to(model) {
+        return Ok(());
+    }
+    let models = checker::Model::ALL.into_iter();
+    let models = models.filter(|model| Consistency::Sequential.applies_to(*model));
+    let models: Vec<&str> = models.map(checker::Model::name).collect();
+    let remedy = match (model, Consistency::Linearizable.applies_to(model)) {
+        (checker::Model::ListAppend | checker::Model::RwRegister | checker::Model::MultiRegister, _) => {
+            "for transactions, use --isolation, such as strong-session-serializable"
+        }
+        (_, true) => "use `linearizable`",
+        (_, false) => "omit the consistency model",
+    };
+    Err(anyhow!(
+        "consistency `{consistency}` is not defined for the model {}; {remedy}. The weaker consistency models are for {}",
+        model.name(),
+        results::text::listed(&models, "and")
+    ))
 }
 
 pub fn parse_bug(text: &str) -> Result<paxos::Bug> {

@@ -72,7 +72,9 @@ pub(super) fn sections(results: &Results, repetition: &Repetition) -> Vec<String
         sections.push(format!("{faults} came before."));
     }
     sections.extend(violation.and_then(ViolationRow::hidden));
-    if let Some(violation) = violation.filter(|violation| !violation.key.is_null()) {
+    let has_one_key = |violation: &&ViolationRow| violation.core.iter().all(|member| member.key.is_none());
+    if let Some(violation) = violation.filter(|violation| !violation.key.is_null() && has_one_key(violation))
+    {
         let key = prose(&visible(&violation.key.to_string(), 80));
         sections.push(format!("The violation is on key {key}."));
     }

@@ -25,15 +25,22 @@ fn meaning(term: &str) -> &'static str {
 }
 
 /// The glossary terms that a report may use, and whether this report uses each.
-fn terms(results: &Results, coverage: &Coverage) -> [(&'static str, bool); 12] {
+fn terms(results: &Results, coverage: &Coverage) -> [(&'static str, bool); 15] {
     let model = Model::from_name(&results.model);
+    let consistency = results.consistency.as_deref();
     let has_faults = !coverage.faults.is_empty();
     let any_fault = |is_wanted: fn(&Fault) -> bool| coverage.faults.iter().any(|span| is_wanted(&span.fault));
     [
         (
             "linearizable",
-            model.is_none_or(|model| model.property() == "linearizable"),
+            consistency.is_none() && model.is_none_or(|model| model.property() == "linearizable"),
         ),
+        ("sequentially consistent", consistency == Some("sequential")),
+        (
+            "ordered sequentially consistent",
+            consistency == Some("ordered-sequential"),
+        ),
+        ("regular", consistency == Some("regular")),
         ("seen in the end", model.is_some_and(Model::is_eventual)),
         ("ok, failed, unknown", true),
         ("real time, value", !results.violations.is_empty()),
@@ -63,11 +70,14 @@ pub fn glossary(results: &Results, history: &History, coverage: &Coverage) -> Ve
         .collect();
     let noun = text::noun(history);
     if noun != "object" && !text::is_whole_database(history) {
+        let mut models = checker::Consistency::ALL.iter();
+        let checked = match models.find(|model| results.consistency.as_deref() == Some(model.name())) {
+            Some(model) if !model.is_compositional() => "All are checked together. The key of each",
+            _ => "Each is checked separately. Its key",
+        };
         entries.push((
             format!("{noun}, object, key"),
-            format!(
-                "The objects of this run are {noun}s. Each is checked separately. Its key is its name; search for it as key:147."
-            ),
+            format!("The objects of this run are {noun}s. {checked} is its name; search for it as key:147."),
         ));
     }
     entries

@@ -90,8 +90,10 @@ fn operations(results: &Results) -> Tile {
 
 fn objects(data: &Run<'_>) -> Tile {
     let note = data.analysis.map(|analysis| {
-        let guarantee = analysis.model.property();
+        let guarantee = analysis.property();
         match (analysis.keys.invalid, analysis.keys.unknown) {
+            (0, 1) if !analysis.consistency.is_compositional() => "not decided".to_owned(),
+            (1, _) if !analysis.consistency.is_compositional() => format!("together not {guarantee}"),
             (0, 0) => format!("all {guarantee}"),
             (0, unknown) => format!("{} not decided", count(unknown)),
             (invalid, _) => format!("{} not {guarantee}", count(invalid)),

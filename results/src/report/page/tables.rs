@@ -179,7 +179,16 @@ pub fn checker_note(analysis: &Analysis) -> String {
             binary(analysis.stats.peak_bytes)
         ),
     };
-    let limit = match analysis.undecided.is_empty() && !analysis.reached_time_limit() {
+    let objects = match analysis.consistency.is_compositional() {
+        true => format!(
+            "{} in parallel",
+            counted(analysis.keys.total, analysis.model.noun())
+        ),
+        false => format!("all {}s together", analysis.model.noun()),
+    };
+    let is_undecided = !analysis.undecided.is_empty()
+        || !analysis.consistency.is_compositional() && analysis.keys.unknown > 0;
+    let limit = match !is_undecided && !analysis.reached_time_limit() {
         true => "no limit was reached",
         false => "a limit was reached",
     };
@@ -188,8 +197,7 @@ pub fn checker_note(analysis: &Analysis) -> String {
         false => "",
     };
     format!(
-        "Checker: {} in parallel, the largest with {}; algorithm “{}”; {searched}; {limit}{verified}.",
-        counted(analysis.keys.total, analysis.model.noun()),
+        "Checker: {objects}, the largest with {}; algorithm “{}”; {searched}; {limit}{verified}.",
         counted(analysis.stats.largest_key_ops, "operation"),
         analysis.stats.algorithm
     )

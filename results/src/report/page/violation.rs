@@ -126,7 +126,8 @@ pub fn violation_view(
     let size = counted(row.core.len(), "operation");
     let nearby = timeline::context_ops(history, violation, Context::Nearby).len();
     let all = timeline::context_ops(history, violation, Context::All).len();
-    let others = on_object.len() - violation.core.len();
+    let members = core_operations(history, violation).filter(|member| member.key == violation.key);
+    let others = on_object.len() - members.count();
     ViolationView {
         tab_note: match similar {
             0 => size.clone(),
@@ -178,7 +179,9 @@ fn subtitle(history: &History, ops: &VisibleOps<'_>, key_name: &str) -> String {
         true => format!("{:.digits$} – {:.digits$} s · ", seconds(from), seconds(to)),
         false => String::new(),
     };
-    format!("{times}{key_name} · {hidden}a lane per node, a row per client")
+    let has_other_keys = ops.row.core.iter().any(|member| member.key.is_some());
+    let other_keys = if has_other_keys { " and others" } else { "" };
+    format!("{times}{key_name}{other_keys} · {hidden}a lane per node, a row per client")
 }
 
 /// The options for which operations to draw beside the core. `others` is the number of operations on the

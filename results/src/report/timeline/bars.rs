@@ -25,6 +25,17 @@ impl Drawing<'_> {
         }
     }
 
+    fn call(&self, operation: &Operation) -> String {
+        let call = call(self.history, operation);
+        match self.names_keys {
+            true => format!(
+                "{}: {call}",
+                crate::text::visible(&self.history.key_name(operation.key), 20)
+            ),
+            false => call,
+        }
+    }
+
     /// Draws one operation. The bar of an unknown outcome is open at its right end.
     fn bar(&mut self, operation: &Operation, group: &str, letter: Option<Label>) {
         let Some(area) = self.bar_area(operation) else {
@@ -43,7 +54,7 @@ impl Drawing<'_> {
         let title = format!(
             "client {}: {}{time}",
             self.history.client(operation),
-            call(self.history, operation)
+            self.call(operation)
         );
         match operation.outcome {
             Outcome::Info => self.svg.path_titled(&class, &open_bar(&area), &title),
@@ -72,7 +83,7 @@ impl Drawing<'_> {
         let Some(bar) = self.bar_area(operation) else {
             return;
         };
-        let (call, result) = (call(self.history, operation), result(self.history, operation));
+        let (call, result) = (self.call(operation), result(self.history, operation));
         let (size, weight) = match letter {
             Some(_) => (12.5, "strong"),
             None => (11.5, "light"),
