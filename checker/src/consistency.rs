@@ -151,6 +151,9 @@ const PART_SIZES: [usize; 3] = [0, 30, 200];
 const PART_SHARE: usize = 4;
 /// Step limit for checking k-atomicity on an excerpt. With many clients, that check rarely reaches a verdict.
 const VERSIONS_OF_A_PART: u64 = 200_000;
+/// The step limit for k-atomicity of a whole object is the square of its number of calls, but at least this.
+/// A few unknown outcomes make it infeasible to rule out a k, so the check often uses all its steps.
+const VERSIONS_STEPS_MIN: u64 = 5_000;
 
 /// Checks which consistency models still hold for one non-linearizable object.
 ///
@@ -167,6 +170,10 @@ pub fn remaining_guarantees<S: SequentialSpec + ?Sized>(
     let of = context.as_ref().map(|context| context.kept);
     let calls = context.map_or(Cow::Borrowed(calls), |context| Cow::Owned(context.calls));
     let mut findings = Findings::new();
+    if !history.has_times() {
+        // Without times, it only matters whether any delay explains the reads.
+        findings.age_min_ns = u64::MAX;
+    }
     let mut smallest_part = None;
     for size in PART_SIZES
         .into_iter()
@@ -180,8 +187,17 @@ pub fn remaining_guarantees<S: SequentialSpec + ?Sized>(
     }
     let whole = TimedCalls::new(spec, history, &calls);
     findings.check(&whole, budget);
+    let steps = match budget.has_shrink_deadline() {
+        true => u64::MAX,
+        false => (calls.len() as u64)
+            .pow(2)
+            .max(VERSIONS_STEPS_MIN)
+            .max(history.operations.len() as u64),
+    };
+    let budget = &budget.at_most_steps(steps);
     if let Some(part) = smallest_part {
-        findings.check_versions(&part, budget);
+        // The excerpt only gives a lower bound, so most steps are left for the whole history.
+        findings.check_versions(&part, &budget.at_most_steps(steps / 4));
     }
     match of {
         Some(_) => findings.check_versions(&whole, &budget.at_most_steps(VERSIONS_OF_A_PART)),

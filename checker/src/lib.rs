@@ -43,6 +43,7 @@
 mod algorithms;
 pub mod analysis;
 pub mod anomalies;
+mod beam;
 pub mod call;
 pub mod consistency;
 mod damage;

@@ -36,14 +36,17 @@ pub(crate) fn search_each<R: Send, T: Send>(
         budget.add_statistics(&own);
         keep(result)
     };
-    let attempts: Vec<Attempt<R, T>> = (0..count)
-        .into_par_iter()
-        .with_min_len(per_task)
-        .filter_map(|object| match attempt(object) {
-            (result, own) if own.was_crowded() => Some(Attempt::Contended(Box::new((object, result, own)))),
-            done => finish(done).map(Attempt::Done),
-        })
-        .collect();
+    let first_attempt = |object: usize| match attempt(object) {
+        (result, own) if own.was_crowded() => Some(Attempt::Contended(Box::new((object, result, own)))),
+        done => finish(done).map(Attempt::Done),
+    };
+    // Starting the thread pool takes longer than checking a short history.
+    let attempts: Vec<Attempt<R, T>> = if count < 2 * per_task {
+        (0..count).filter_map(first_attempt).collect()
+    } else {
+        let objects = (0..count).into_par_iter().with_min_len(per_task);
+        objects.filter_map(first_attempt).collect()
+    };
     let settle = |first: Attempt<R, T>| match first {
         Attempt::Done(kept) => Some(kept),
         Attempt::Contended(contended) => match *contended {

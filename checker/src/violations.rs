@@ -164,20 +164,23 @@ fn contradicts_real_time(violation: &Violation) -> bool {
 
 /// The budget for the weaker consistency models of an object with `calls` calls.
 ///
-/// These checks are optional, so they are short. For long histories they take about as long as the verdict
-/// did, but at least as long as most checks need for an object of this size.
+/// These checks are optional, so their effort follows the size of the input. An object gets a quadratic number
+/// of steps, because regularity needs one search per read. For long histories they take about as long as the
+/// verdict did. A time limit for shrinking asks for a thorough explanation, and raises the limit to its maximum.
 fn consistency_budget(budget: &Budget, calls: usize, operations: usize) -> Budget {
     const STEPS_MAX: u64 = 10_000_000;
-    const WHOLE_OBJECT_MIN: u64 = 2_000_000;
+    const STEPS_PER_PAIR_OF_CALLS: u64 = 3;
+    const WHOLE_OBJECT_MIN: u64 = 30_000;
+    const WHOLE_OBJECT_MAX: u64 = 2_000_000;
     const CONTEXT_MIN: u64 = 500_000;
     const STEPS_PER_OPERATION: u64 = 5;
     const MEMORY_BYTES: usize = 32 << 20;
-    let steps_min = if calls > WHOLE_MAX {
-        CONTEXT_MIN
-    } else if operations > WHOLE_MAX {
-        WHOLE_OBJECT_MIN
-    } else {
+    let steps_min = if budget.has_shrink_deadline() {
         STEPS_MAX
+    } else if calls > WHOLE_MAX {
+        CONTEXT_MIN
+    } else {
+        (STEPS_PER_PAIR_OF_CALLS * (calls * calls) as u64).clamp(WHOLE_OBJECT_MIN, WHOLE_OBJECT_MAX)
     };
     let steps = (STEPS_PER_OPERATION * operations as u64).clamp(steps_min, STEPS_MAX);
     budget.at_most_bytes(MEMORY_BYTES).with_step_limit(steps)

@@ -122,6 +122,7 @@ impl<'a, S: SequentialSpec + ?Sized> Search<'a, S> {
             }
             let mut next: Vec<(u32, usize)> = Vec::new();
             for (complete, mut successor) in self.successors(configuration) {
+                account.add_steps(self.clients.len() / 2);
                 self.execute_reads(&mut successor);
                 if visited.len() < max
                     && let (index, true) = visited.insert_full(successor)

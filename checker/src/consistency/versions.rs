@@ -1,12 +1,15 @@
 //! k-atomicity: the smallest k such that every read observed one of the last k states.
 
 use super::Bound;
+use crate::call::metered_search;
 use crate::search::frontier;
-use crate::{Budget, CallOf, SearchResult, SequentialSpec};
+use crate::{Budget, CallOf, SearchResult, SequentialSpec, beam};
 use std::collections::VecDeque;
 
 /// Largest k that is tried.
 pub const VERSIONS_MAX: u32 = 8;
+/// With at most this many calls, tracking all configurations is as fast as finding one order.
+const FEW_CALLS: usize = 32;
 
 /// Returns the smallest k; 1 if the calls are linearizable.
 ///
@@ -20,7 +23,20 @@ pub fn versions<S: SequentialSpec + ?Sized>(
     budget: &Budget,
 ) -> Bound<u32> {
     for k in *min..=VERSIONS_MAX {
-        match frontier::search(&LastStates { spec, k }, calls, budget) {
+        let last_states = LastStates { spec, k };
+        let result = if k == 1 {
+            metered_search(spec, calls, budget)
+        } else if let Some(order) = (calls.len() > FEW_CALLS)
+            .then(|| beam::find_order(&last_states, calls, budget))
+            .flatten()
+        {
+            SearchResult::Legal { order }
+        } else if budget.is_late() {
+            return Bound::Unknown;
+        } else {
+            frontier::search(&last_states, calls, budget)
+        };
+        match result {
             SearchResult::Legal { .. } => return Bound::AtMost(k),
             SearchResult::Illegal { .. } => *min = k + 1,
             SearchResult::Unknown(_) => return Bound::Unknown,

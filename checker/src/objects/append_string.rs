@@ -58,11 +58,11 @@ pub enum Text {
 }
 
 impl AppendString<'_> {
-    fn state_of(&self, text: Arc<str>) -> Text {
+    fn state_of(&self, text: impl std::ops::Deref<Target = str> + Into<Arc<str>>) -> Text {
         let index = self.seen.partition_point(|seen| **seen < *text);
         let is_prefix = text.is_empty() || self.seen.get(index).is_some_and(|seen| seen.starts_with(&*text));
         if is_prefix {
-            Text::Known(text)
+            Text::Known(text.into())
         } else {
             Text::Unseen
         }
@@ -86,7 +86,7 @@ impl SequentialSpec for AppendString<'_> {
         };
         fits.then(|| match (input, state) {
             (Op::Put(text), _) => self.state_of(text.clone()),
-            (Op::Append(more), Text::Known(text)) => self.state_of(format!("{text}{more}").into()),
+            (Op::Append(more), Text::Known(text)) => self.state_of([&**text, &**more].concat()),
             (Op::Get, _) | (Op::Append(_), Text::Unseen) => state.clone(),
         })
     }

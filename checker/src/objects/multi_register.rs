@@ -7,8 +7,8 @@
 //! initial values are known, reads are pure.
 //!
 //! [`super::register`] checks each register separately first: if one register has no legal order, neither has
-//! the whole history. Then [`graph`] decides if each value is written once, and the general search decides
-//! otherwise.
+//! the whole history. Then [`graph`] decides if each value is written once. If values repeat, [`beam`] finds
+//! an order for most legal histories, and the general search decides the rest.
 //!
 //! Read next: [`transactions`] for the format in histories, `explain` for the explanations.
 
@@ -20,8 +20,8 @@ use super::register::{self, op_table};
 use crate::call::select;
 use crate::history_model::{HistoryModel, ParsedCall};
 use crate::proof::format::value;
-use crate::search;
 use crate::{Budget, CallOf, CheckError, Explanation, SearchResult, SequentialSpec, Settings};
+use crate::{beam, search};
 use history::{History, Operation, Outcome, Value, Values};
 use rustc_hash::{FxHashMap, FxHashSet};
 use smallvec::SmallVec;
@@ -36,6 +36,8 @@ const NO_RESPONSE: &str = "the response must be the transaction, with the values
 
 /// With at most this many calls, the general search is faster than the graph.
 const FEW_CALLS: usize = 12;
+/// With at least this many completed calls, the beam search runs before the general search.
+const BEAM_CALLS_MIN: usize = 100;
 
 /// One read or write of a transaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -111,6 +113,7 @@ impl SequentialSpec for MultiRegister<'_> {
             (calls.len() > FEW_CALLS).then(|| graph::decide(&self.with_known_initials(calls), calls, budget));
         by_graph
             .flatten()
+            .or_else(|| self.search_beam(calls, budget))
             .unwrap_or_else(|| search::search(self, calls, budget))
     }
 
@@ -275,12 +278,24 @@ impl<'h> HistoryModel<'h> for MultiRegister<'h> {
         }
         match graph::decide(&known, calls, budget) {
             Some(result) => ("dependency graph", result),
-            None => search::decide(&known, calls, budget),
+            None => match self.search_beam(calls, budget) {
+                Some(result) => ("beam search", result),
+                None => search::decide(&known, calls, budget),
+            },
         }
     }
 }
 
 impl MultiRegister<'_> {
+    /// Searches a long history for a legal order; `None` if the beam search finds none.
+    fn search_beam(&self, calls: &[CallOf<Self>], budget: &Budget) -> Option<SearchResult> {
+        if calls.iter().filter(|call| call.is_required()).count() < BEAM_CALLS_MIN {
+            return None;
+        }
+        let order = beam::find_order(&self.with_known_initials(calls), calls, budget)?;
+        Some(SearchResult::Legal { order })
+    }
+
     /// The same object with all initial values that follow from the calls.
     fn with_known_initials(&self, calls: &[CallOf<Self>]) -> Self {
         Self {

@@ -225,14 +225,20 @@ impl Register<'_> {
     /// Returns the last few of the first `begun` calls, if they have no legal order even when all other calls
     /// may take effect at any time or never.
     fn recent(&self, calls: &[CallOf<Self>], begun: u32, budget: &Budget) -> Option<Vec<u32>> {
-        RECENT.into_iter().find_map(|count| {
-            let kept: Vec<u32> = (begun.saturating_sub(count)..begun).collect();
-            let mut calls_alone = shrink::free(self, calls, &kept);
-            calls_alone.extend(kept.iter().map(|index| calls[*index as usize]));
-            let table = OpTable::new(&calls_alone, self.initial)?;
-            let (_, judgement) = beam::judge(&table, budget, &|_, _| None)?;
-            judgement.is_illegal().then_some(kept)
-        })
+        // A window with all completed calls would only repeat the search.
+        let completed = calls[..begun as usize].iter().filter(|call| call.is_required());
+        let completed = completed.take(RECENT[RECENT.len() - 1] as usize + 1).count() as u32;
+        RECENT
+            .into_iter()
+            .filter(|count| *count < completed)
+            .find_map(|count| {
+                let kept: Vec<u32> = (begun.saturating_sub(count)..begun).collect();
+                let mut calls_alone = shrink::free(self, calls, &kept);
+                calls_alone.extend(kept.iter().map(|index| calls[*index as usize]));
+                let table = OpTable::new(&calls_alone, self.initial)?;
+                let (_, judgement) = beam::judge(&table, budget, &|_, _| None)?;
+                judgement.is_illegal().then_some(kept)
+            })
     }
 
     /// Whether explanations call an update to this value a deletion.

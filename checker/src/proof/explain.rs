@@ -204,9 +204,14 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
             return orders;
         }
         let updates = FreeUpdates::new(&self.free);
-        for order in permutations(size) {
+        let may_follow =
+            |earlier: usize, later: usize| size <= PERMUTED_MAX || !self.precedes(later, earlier);
+        for order in permutations(size, may_follow) {
             if self.is_late() {
                 return Vec::new();
+            }
+            if orders.len() == ORDERS_MAX {
+                break;
             }
             let violates_real_time = order.iter().enumerate().find_map(|(position, early)| {
                 let mut later = order[position + 1..].iter();
@@ -214,15 +219,11 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
                 Some((*late, *early))
             });
             let broken = match (violates_real_time, self.break_at_response(&updates, &order)) {
-                (real_time, Some(Some(broken))) if real_time.is_none() || size <= PERMUTED_MAX => {
-                    Some(broken)
-                }
-                (Some((late, early)), _) if size <= PERMUTED_MAX => {
-                    Some(parts::too_early(&order, late, early))
-                }
-                _ => None,
+                (_, Some(Some(broken))) => Some(broken),
+                (Some((late, early)), _) => Some(parts::too_early(&order, late, early)),
+                (None, _) => None,
             };
-            orders.extend(broken.filter(|_| orders.len() < ORDERS_MAX));
+            orders.extend(broken);
         }
         orders
     }
@@ -284,13 +285,19 @@ impl<'a, S: SequentialSpec + ?Sized> Counterexample<'a, S> {
     }
 }
 
-/// All orders of `size` members, in lexicographic order. `size` has to be small.
-fn permutations(size: usize) -> Vec<Vec<usize>> {
+/// All orders of `size` members in which `may_follow(earlier, later)` holds for every pair, in lexicographic
+/// order. `size` has to be small.
+fn permutations(size: usize, may_follow: impl Fn(usize, usize) -> bool) -> Vec<Vec<usize>> {
     let mut orders: Vec<Vec<usize>> = vec![Vec::new()];
     for _ in 0..size {
         let mut longer: Vec<Vec<usize>> = Vec::new();
         for order in &orders {
-            for index in (0..size).filter(|index| !order.contains(index)) {
+            let fits = |index: &usize| {
+                order
+                    .iter()
+                    .all(|earlier| earlier != index && may_follow(*earlier, *index))
+            };
+            for index in (0..size).filter(fits) {
                 longer.push(order.iter().copied().chain([index]).collect());
             }
         }

@@ -3,10 +3,50 @@
 
 use crate::{CallOf, SequentialSpec};
 use indexmap::IndexMap;
-use rustc_hash::{FxBuildHasher, FxHashSet};
+use rustc_hash::{FxBuildHasher, FxHashMap, FxHashSet};
+use std::hash::Hash;
 
 /// Maximum number of combinations of updates that are tracked exactly.
 const COMBINATIONS_MAX: u32 = 512;
+
+/// Maximum number of earlier combinations that a new combination is compared with.
+const COMPARED_MAX: usize = 32;
+
+/// The visited points of a search, each with the numbers of updates that were used to reach it.
+///
+/// An unused update need not take effect. So a point that was already reached with a subset of the updates
+/// offers nothing new.
+pub(super) struct Visited<P> {
+    first: FxHashMap<P, Vec<Vec<u32>>>,
+    /// The combinations beyond [`COMPARED_MAX`], which are only checked for equality.
+    others: FxHashSet<(P, Vec<u32>)>,
+}
+
+impl<P: Clone + Eq + Hash> Visited<P> {
+    pub fn new() -> Self {
+        Visited {
+            first: FxHashMap::default(),
+            others: FxHashSet::default(),
+        }
+    }
+
+    /// Records a visit. Returns `false` if it offers nothing new.
+    pub fn insert(&mut self, point: &P, used: &[u32]) -> bool {
+        let Some(earlier) = self.first.get_mut(point) else {
+            self.first.insert(point.clone(), vec![used.to_vec()]);
+            return true;
+        };
+        let is_subset = |other: &Vec<u32>| other.iter().zip(used).all(|(other, used)| other <= used);
+        if earlier.iter().any(is_subset) {
+            return false;
+        }
+        if earlier.len() == COMPARED_MAX {
+            return self.others.insert((point.clone(), used.to_vec()));
+        }
+        earlier.push(used.to_vec());
+        true
+    }
+}
 
 /// Updates that may each take effect at any time or never.
 pub(super) struct FreeUpdates<'a, S: SequentialSpec + ?Sized> {
@@ -41,10 +81,16 @@ impl<'a, S: SequentialSpec + ?Sized> FreeUpdates<'a, S> {
         (vec![0; counted], spec.initial())
     }
 
-    /// Adds all states that the updates can lead to; `None` if there are more than `max`.
+    /// Adds all states that the updates can lead to, and omits detours that only use up updates. `None` if
+    /// there are more than `max`.
     pub fn spread(&self, spec: &S, reached: &mut FxHashSet<ReachedState<S>>, max: usize) -> Option<()> {
-        let mut pending: Vec<ReachedState<S>> = reached.iter().cloned().collect();
-        while let Some((used, state)) = pending.pop() {
+        let mut all: Vec<ReachedState<S>> = reached.drain().collect();
+        all.sort_by_key(|(used, _)| used.iter().sum::<u32>());
+        let mut visited = Visited::new();
+        all.retain(|(used, state)| visited.insert(state, used));
+        let mut expanded = 0;
+        while let Some((used, state)) = all.get(expanded).cloned() {
+            expanded += 1;
             for (group, (input, times)) in self.all.iter().enumerate() {
                 if used.get(group) == Some(times) {
                     continue;
@@ -56,15 +102,31 @@ impl<'a, S: SequentialSpec + ?Sized> FreeUpdates<'a, S> {
                 if let Some(used) = used.get_mut(group) {
                     *used += 1;
                 }
-                let next = (used, next);
-                if reached.insert(next.clone()) {
-                    pending.push(next);
+                if visited.insert(&next, &used) {
+                    all.push((used, next));
                 }
             }
-            if reached.len() > max {
+            if all.len() > max {
                 return None;
             }
         }
+        reached.extend(all);
         Some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_visit_is_new_unless_an_earlier_visit_used_a_subset_of_its_updates() {
+        let mut visited = Visited::new();
+        assert!(visited.insert(&'a', &[1, 1]));
+        assert!(!visited.insert(&'a', &[1, 1]) && !visited.insert(&'a', &[2, 1]));
+        assert!(visited.insert(&'a', &[2, 0]) && visited.insert(&'b', &[2, 1]));
+        let count = 2 * COMPARED_MAX as u32;
+        assert!((0..count).all(|used| visited.insert(&'c', &[used, count - used])));
+        assert!((0..count).all(|used| !visited.insert(&'c', &[used, count - used])));
     }
 }

@@ -5,9 +5,8 @@
 //! effect at any time or never. The real history allows at most that much freedom, so if no order works even
 //! then, the history has no legal order.
 
-use super::free_updates::FreeUpdates;
+use super::free_updates::{FreeUpdates, Visited};
 use crate::{CallOf, SequentialSpec};
-use rustc_hash::FxHashSet;
 use std::cell::Cell;
 
 /// Maximum number of states that the updates around a core may lead to at one point.
@@ -133,7 +132,8 @@ pub(crate) fn some_order_within<S: SequentialSpec + ?Sized>(
             core,
             free: &updates.all,
             before,
-            seen: FxHashSet::default(),
+            visited: Visited::new(),
+            tried: 0,
             remaining,
             is_late,
             order: Vec::new(),
@@ -156,7 +156,9 @@ struct Search<'a, S: SequentialSpec + ?Sized> {
     /// Distinct inputs of the updates around the core, with the number of each.
     free: &'a [(&'a S::Input, u32)],
     before: &'a dyn Fn(usize, usize) -> bool,
-    seen: FxHashSet<(u32, Vec<u32>, S::State)>,
+    /// The placed calls and the state.
+    visited: Visited<(u32, S::State)>,
+    tried: usize,
     /// Number of configurations that may still be tried.
     remaining: &'a Cell<usize>,
     is_late: &'a dyn Fn() -> bool,
@@ -172,47 +174,49 @@ impl<S: SequentialSpec + ?Sized> Search<'_, S> {
         if !(0..self.core.len()).any(is_pending) {
             return Ok(true);
         }
-        // All states that the updates can lead to from here, with the updates that they use.
+        if !self.visited.insert(&(placed, state.clone()), &used) {
+            return Ok(false);
+        }
+        let is_blocked = |index: usize| {
+            (0..self.core.len())
+                .any(|other| is_pending(other) && other != index && (self.before)(other, index))
+        };
+        let candidates = (0..self.core.len()).filter(|index| !is_placed(*index) && !is_blocked(*index));
+        let candidates: Vec<usize> = candidates.collect();
+        // All new states that the updates can lead to from here, with the updates that they use.
         let mut reachable = vec![(used, state)];
         let mut next_state = 0;
-        let mut known: FxHashSet<(Vec<u32>, S::State)> = reachable.iter().cloned().collect();
         while next_state < reachable.len() {
             let (used, state) = reachable[next_state].clone();
             next_state += 1;
-            if !self.seen.insert((placed, used.clone(), state.clone())) {
-                continue;
-            }
+            self.tried += 1;
             let Some(remaining) = self.remaining.get().checked_sub(1) else {
                 return Err("there are too many orders of the core to try".to_owned());
             };
             self.remaining.set(remaining);
-            if self.seen.len().is_multiple_of(CONFIGURATIONS_PER_CHECK) && (self.is_late)() {
+            if self.tried.is_multiple_of(CONFIGURATIONS_PER_CHECK) && (self.is_late)() {
                 return Err("the time limit was reached".to_owned());
             }
             for (group, (input, times)) in self.free.iter().enumerate() {
                 if used.get(group).is_some_and(|used| used == times) {
                     continue;
                 }
-                let Some(next) = self.spec.step(&state, input, None) else {
+                let Some(next) = self.spec.step(&state, input, None).filter(|next| *next != state) else {
                     continue;
                 };
                 let mut used = used.clone();
                 if let Some(used) = used.get_mut(group) {
                     *used += 1;
                 }
-                if next != state && known.insert((used.clone(), next.clone())) {
-                    reachable.push((used, next));
+                let point = (placed, next);
+                if self.visited.insert(&point, &used) {
+                    reachable.push((used, point.1));
                 }
             }
-            if known.len() > STATES_MAX {
+            if reachable.len() > STATES_MAX {
                 return Err("the updates around the core lead to too many states".to_owned());
             }
-            for index in (0..self.core.len()).filter(|index| !is_placed(*index)) {
-                let blocked =
-                    |other: usize| is_pending(other) && other != index && (self.before)(other, index);
-                if (0..self.core.len()).any(blocked) {
-                    continue;
-                }
+            for index in candidates.iter().copied() {
                 let call = &self.core[index];
                 if let Some(next) = self.spec.step(&state, &call.input, call.output.as_ref()) {
                     self.order.push(index);

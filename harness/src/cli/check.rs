@@ -32,9 +32,14 @@ const NOT_WITH_STREAM: [&str; 12] = [
 #[derive(Clone, Debug, Args)]
 pub struct CheckOptions {
     /// Run (latest, latest:invalid, -1, a seed, a prefix of its id, a directory), history file
-    /// (JSON Lines, EDN or log), or directory of a Jepsen or Maelstrom run
-    #[arg(default_value = "latest", allow_hyphen_values = true, value_name = "RUN|FILE")]
-    pub what: String,
+    /// (JSON Lines, EDN or log), or directory of a Jepsen or Maelstrom run. Several are checked in
+    /// parallel, with one line for each
+    #[arg(
+        default_value = "latest",
+        allow_negative_numbers = true,
+        value_name = "RUN|FILE"
+    )]
+    pub what: Vec<String>,
 
     /// Check a single object, named as in the report, without evidence rules. The verdict is
     /// printed but not saved

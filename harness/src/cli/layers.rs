@@ -17,6 +17,7 @@ use clap::error::ErrorKind;
 use clap::parser::ValueSource;
 use clap::{Arg, ArgAction, ArgMatches, Command};
 use descriptor::suggest;
+use std::borrow::Cow;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -56,10 +57,13 @@ pub fn resolve(base: &Command, typed: &[OsString]) -> Result<Layered, clap::Erro
     let invalid = |message: anyhow::Error| base.clone().error(ErrorKind::ValueValidation, message);
     let sources = Sources::read(base, command, matches).map_err(invalid)?;
     let (merged, origins) = sources.merge().map_err(invalid)?;
-    let mut matches = merged.clone().try_get_matches_from(typed)?;
+    let mut matches = match &merged {
+        Cow::Borrowed(_) => plain.clone(),
+        Cow::Owned(merged) => merged.clone().try_get_matches_from(typed)?,
+    };
     let of_scenario = scenario_options(&matches).unwrap_or_default();
     if !of_scenario.is_empty() {
-        let merged = sources.with_defaults(merged, &origins, of_scenario);
+        let merged = sources.with_defaults(merged.into_owned(), &origins, of_scenario);
         matches = merged.try_get_matches_from(typed)?;
     }
     Ok(Layered {
@@ -101,10 +105,10 @@ impl<'a> Sources<'a> {
     }
 
     /// Returns the command with the configured values as its defaults, and the origin of each
-    /// option.
-    fn merge(&self) -> Result<(Command, Origins)> {
+    /// option. Copying the command takes as long as checking a short history, so it is copied only if needed.
+    fn merge(&self) -> Result<(Cow<'a, Command>, Origins)> {
         let name = self.command.get_name();
-        let mut merged = self.base.clone();
+        let mut merged = Cow::Borrowed(self.base);
         let mut origins = Origins::new();
         for &arg in &self.args {
             let origin = if self.is_typed(arg) {
@@ -115,12 +119,12 @@ impl<'a> Sources<'a> {
                     std::env::var(&variable).map_err(|_| anyhow!("{variable}: the value is not UTF-8"))?;
                 check_values(self.base, name, arg, std::slice::from_ref(&value))
                     .map_err(|error| anyhow!("{variable}: {error}"))?;
-                merged = with_default(merged, name, arg, vec![value]);
+                merged = Cow::Owned(with_default(merged.into_owned(), name, arg, vec![value]));
                 Origin::Environment(variable)
             } else if let Some(entry) = find_entry(&self.file, name, arg)
                 && !self.is_overridden(arg, |other| self.is_typed(other) || self.is_in_environment(other))
             {
-                merged = with_default(merged, name, arg, entry.values.clone());
+                merged = Cow::Owned(with_default(merged.into_owned(), name, arg, entry.values.clone()));
                 Origin::File(format!("{}:{}", self.file.name, entry.line))
             } else {
                 Origin::Default
@@ -128,7 +132,7 @@ impl<'a> Sources<'a> {
             origins.insert(arg.get_id().to_string(), origin);
         }
         if name == "test" && origins["maelstrom"] != Origin::Default {
-            merged = self.with_defaults(merged, &origins, &maelstrom::DEFAULTS);
+            merged = Cow::Owned(self.with_defaults(merged.into_owned(), &origins, &maelstrom::DEFAULTS));
         }
         self.check_conflicts(&origins)?;
         Ok((merged, origins))
@@ -152,9 +156,9 @@ impl<'a> Sources<'a> {
         let origin = |arg: &Arg| &origins[arg.get_id().as_str()];
         let is_configured = |arg: &Arg| !matches!(origin(arg), Origin::Default | Origin::CommandLine);
         let describe = |arg: &Arg| format!("{} ({})", key(arg), origin(arg));
-        for &arg in &self.args {
+        for &arg in self.args.iter().filter(|arg| is_configured(arg)) {
             for &other in &self.args {
-                if is_configured(arg) && is_configured(other) && self.excludes(arg, other) {
+                if is_configured(other) && self.excludes(arg, other) {
                     let (one, other) = (describe(arg), describe(other));
                     bail!("{one} cannot be used with {other}");
                 }
@@ -346,6 +350,9 @@ fn with_default(base: Command, command: &str, arg: &Arg, values: Vec<String>) ->
 /// Returns a note for each variable that looks like a misspelt option. Other programs may use the
 /// prefix too, so only names that are close to a known one count.
 fn misspelt_variables(base: &Command) -> Vec<String> {
+    if variables_set().is_empty() {
+        return Vec::new();
+    }
     let mut known: Vec<String> = vec![format!("{PREFIX}CONFIG")];
     for command in commands(base) {
         known.extend(configurable_args(base, command).map(variable));

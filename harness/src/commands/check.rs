@@ -1,11 +1,14 @@
 //! `harness check`: checks the history of a stored run or a file, or a single object of it.
 //!
-//! Read next: `stream` for `--stream`, `crate::run::analysis` for the check itself.
+//! Read next: `several` for more than one history, `stream` for `--stream`, `crate::run::analysis` for the
+//! check itself.
 
+mod several;
 mod stream;
 
 use super::{find_history, print_results};
 use crate::cli::CheckOptions;
+use crate::process::mutex::lock;
 use crate::run::analysis::{self, RunAnalysis};
 use crate::ui::ci;
 use crate::ui::events::{Event, Events};
@@ -17,14 +20,18 @@ use evidence::Writer;
 use history::Import;
 use results::Store;
 use std::process::ExitCode;
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 /// The time between two progress lines on stderr.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
+    let [what] = options.what.as_slice() else {
+        return Ok(several::check(options, is_quiet));
+    };
     if options.stream
-        && let Some(code) = stream::check(options, is_quiet)?
+        && let Some(code) = stream::check(options, what, is_quiet)?
     {
         return Ok(code);
     }
@@ -37,7 +44,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<ExitCode> {
         line.iter().for_each(|line| eprintln!("{line}"));
     };
     let analysis = with_heartbeat(PROGRESS_INTERVAL, print_progress, || {
-        events.with_check_progress(&watch, || analyse(options, &watch))
+        events.with_check_progress(&watch, || analyse(options, what, &watch))
     })?;
     let (results, directory) = (&analysis.results, analysis.directory.as_deref());
     events.emit_check_results(results);
@@ -57,9 +64,11 @@ fn overrides_run_settings(options: &CheckOptions, analysis: &RunAnalysis) -> boo
 }
 
 /// Checks the history. The verdict of a whole run is saved in its directory.
-fn analyse(options: &CheckOptions, watch: &Watch) -> Result<RunAnalysis> {
+fn analyse(options: &CheckOptions, what: &str, watch: &Watch) -> Result<RunAnalysis> {
+    /// Parallel checks of stored runs share the links and the index of the store.
+    static SAVING: Mutex<()> = Mutex::new(());
     let store = Store::at(&options.store);
-    let (file, run) = find_history(&options.what, &store)?;
+    let (file, run) = find_history(what, &store)?;
     let import = match run {
         None => options.input.import()?,
         Some(_) => Import::default(),
@@ -75,7 +84,10 @@ fn analyse(options: &CheckOptions, watch: &Watch) -> Result<RunAnalysis> {
     let mut analysis = analysis::check_run(run, settings, writer, watch)?;
     match writer {
         Writer::Gone if overrides_run_settings(options, &analysis) => analysis.leave_unsaved(),
-        Writer::Gone => analysis.save_or_warn(&store, run),
+        Writer::Gone => {
+            let _saving = lock(&SAVING);
+            analysis.save_or_warn(&store, run);
+        }
         // The run is in progress, and writes these files when it ends.
         Writer::Writing => analysis.directory = None,
     }

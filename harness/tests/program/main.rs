@@ -60,6 +60,7 @@ mod seaweedfs;
 mod secrets;
 mod series;
 mod serve;
+mod several_files;
 mod shrink;
 mod shrinking;
 mod signals;

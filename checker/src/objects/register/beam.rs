@@ -18,8 +18,8 @@
 //!
 //! The search starts by keeping only the most promising configuration, and lets calls with an unknown outcome
 //! take effect only if the completing call needs them. At a dead end, it backtracks a little and keeps more
-//! configurations until it has passed that event ([`backtrack`]). This finds an order for most legal
-//! histories in linear time.
+//! configurations until it has passed that event ([`backtrack`]). If that fails, it also lets those calls take
+//! effect earlier. This finds an order for most legal histories in linear time.
 //!
 //! If the dead end remains, relaxed searches let calls take effect repeatedly: first all pending updates,
 //! then only the calls with an unknown outcome, and then, for each value in turn, the calls with an unknown

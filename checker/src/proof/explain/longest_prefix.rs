@@ -2,7 +2,7 @@
 //!
 //! For small cores, every order is reported instead.
 
-use super::super::free_updates::{FreeUpdates, ReachedState};
+use super::super::free_updates::{FreeUpdates, ReachedState, Visited};
 use super::super::verify::CORE_MAX;
 use super::{Counterexample, STATES_MAX};
 use crate::proof::parts;
@@ -80,7 +80,7 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         let mut total_states = 0;
         loop {
             let mut longer: Vec<Prefix<S>> = Vec::new();
-            let mut known = FxHashSet::default();
+            let mut known = Visited::new();
             for prefix in &prefixes {
                 let mut reached = FxHashSet::from_iter([prefix.state.clone()]);
                 updates.spread(self.spec, &mut reached, STATES_MAX)?;
@@ -95,7 +95,7 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
                     let order: Vec<usize> = prefix.order.iter().copied().chain([index]).collect();
                     let members: u64 = order.iter().map(|index| 1 << index).sum();
                     for state in reached.iter().filter_map(|state| self.state_after(state, index)) {
-                        if known.insert((members, state.clone())) {
+                        if known.insert(&(members, state.1.clone()), &state.0) {
                             let order = order.clone();
                             longer.push(Prefix { order, state });
                         }

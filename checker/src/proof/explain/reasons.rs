@@ -13,7 +13,7 @@ use crate::sentence::{SpanKind, split, unmarked};
 use crate::{CallOf, Reason, ReasonKind, SequentialSpec};
 use history::text::listed;
 use petgraph::graph::NodeIndex;
-use std::cell::Cell;
+use std::cell::{Cell, LazyCell};
 
 /// Larger cores get only a general reason.
 pub(super) const REASONED_MAX: usize = 8;
@@ -57,6 +57,11 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
         if size > REASONED_MAX {
             return argument;
         }
+        // Whether the responses alone, without real time, force the first member before the second.
+        let has_any_order = LazyCell::new(|| self.has_order(&|_, _| false) == Some(true));
+        let is_forced_by_value = |first: usize, second: usize| {
+            *has_any_order && self.has_order(&|a, b| (a, b) == (second, first)) == Some(false)
+        };
         for (first, second) in pairs(size) {
             if self.precedes(first, second) {
                 let kind = self
@@ -70,17 +75,11 @@ impl<S: SequentialSpec + ?Sized> Counterexample<'_, S> {
                 if !(0..size).any(is_between) && self.has_order(&without_edge) == Some(true) {
                     argument.before(nodes[second], nodes[first], ReasonKind::Value, 20);
                 }
-            } else if !self.precedes(second, first) && self.is_forced_by_value(first, second) {
+            } else if !self.precedes(second, first) && is_forced_by_value(first, second) {
                 argument.before(nodes[first], nodes[second], ReasonKind::Value, 10);
             }
         }
         argument
-    }
-
-    /// Whether the responses alone, without real time, force the first member before the second.
-    fn is_forced_by_value(&self, first: usize, second: usize) -> bool {
-        self.has_order(&|_, _| false) == Some(true)
-            && self.has_order(&|a, b| (a, b) == (second, first)) == Some(false)
     }
 
     fn general_reason(&self) -> Reason {

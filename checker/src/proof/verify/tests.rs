@@ -6,6 +6,7 @@ use crate::Call;
 use history::NEVER;
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
+use rustc_hash::FxHashSet;
 
 /// A stock of items. Only items in stock can be taken.
 struct Stock;

@@ -17,7 +17,7 @@ use std::time::Instant;
 
 /// Reads the history once. Returns `None` if the normal check has to read it again: for the proof of a
 /// violation, because a node crashed, or because the run was cut off.
-pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<Option<ExitCode>> {
+pub fn check(options: &CheckOptions, what: &str, is_quiet: bool) -> Result<Option<ExitCode>> {
     if let Some(model) = options
         .settings
         .to_settings()
@@ -29,7 +29,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<Option<ExitCode>>
             model.name()
         ))));
     }
-    if history_file(Path::new(&options.what)).is_some_and(|file| !file.is_file()) {
+    if history_file(Path::new(what)).is_some_and(|file| !file.is_file()) {
         return Ok(Some(refuse(
             "--stream cannot read from a pipe, because it reads a history with a violation twice; use a file or omit --stream",
         )));
@@ -37,7 +37,7 @@ pub fn check(options: &CheckOptions, is_quiet: bool) -> Result<Option<ExitCode>>
     if options.format != Format::Human {
         return Ok(Some(refuse("--stream supports only --format human")));
     }
-    match read_once(options)? {
+    match read_once(options, what)? {
         Outcome::Valid(text) => Ok(Some(print_text(&text))),
         Outcome::NeedsFullCheck(reason) => {
             if !is_quiet {
@@ -76,9 +76,9 @@ fn is_cut_off(path: &Path) -> io::Result<bool> {
     Ok(contains(SeekFrom::Start(0), br#""value":"set-up""#)? && !contains(end, br#""value":"tear-down""#)?)
 }
 
-fn read_once(options: &CheckOptions) -> Result<Outcome> {
+fn read_once(options: &CheckOptions, what: &str) -> Result<Outcome> {
     let started = Instant::now();
-    let (path, _) = find_history(&options.what, &Store::at(&options.store))?;
+    let (path, _) = find_history(what, &Store::at(&options.store))?;
     let unreadable = || format!("cannot read the history {}", path.display());
     let mut decrees = Decrees::default();
     let names = decrees.follow(&path).with_context(unreadable)?;

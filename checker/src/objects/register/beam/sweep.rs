@@ -33,6 +33,8 @@ pub struct Beam<'a> {
     trail: Trail<Effect>,
     backtrack: Backtrack,
     width: usize,
+    /// [`Effort::on_demand`], except near a persistent dead end.
+    on_demand: bool,
     /// Whether no configuration that could have survived was pruned.
     exhaustive: bool,
     steps: usize,
@@ -52,6 +54,7 @@ impl<'a> Beam<'a> {
             trail: Trail::default(),
             backtrack: Backtrack::new(effort.backtracks),
             width: effort.width,
+            on_demand: effort.on_demand,
             exhaustive: !effort.on_demand,
             steps: 0,
         }
@@ -65,6 +68,7 @@ impl<'a> Beam<'a> {
         let (mut completed, mut begun) = (0, 0);
         while completed < ends.len() {
             self.width = self.backtrack.width(completed, self.effort.width);
+            self.on_demand = self.effort.on_demand && !self.backtrack.tries_all_unknown(completed);
             self.backtrack
                 .keep(completed, begun, &self.frontier, &mut self.trail);
             let completing = ends[completed];
@@ -269,7 +273,7 @@ impl<'a> Beam<'a> {
         Context {
             writes: self.pending.writes,
             swaps: self.pending.swaps,
-            on_demand: self.effort.on_demand,
+            on_demand: self.on_demand,
         }
     }
 

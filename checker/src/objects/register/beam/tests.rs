@@ -296,3 +296,31 @@ fn a_relaxed_search_refutes_wrong_responses_with_many_clients() {
         assert!(budget.states() < STATES_MAX, "{seed}: {}", budget.states());
     }
 }
+
+/// The unknown write has to take effect before the write of 3 completes, although only a later completion
+/// needs it.
+#[test]
+fn backtracking_places_an_unknown_write_before_the_completing_call() {
+    let [one, three] = [1, 3].map(|number| Value::integer(number).unwrap());
+    let mut calls = Calls::new();
+    calls.invoke(Op::Write(one));
+    let (write, read) = (calls.invoke(Op::Write(three)), calls.invoke(Op::Read));
+    calls.ok(write, Response::Done);
+    calls.ok(read, Response::Value(one));
+    let later = calls.invoke(Op::Read);
+    calls.ok(later, Response::Value(three));
+    let table = OpTable::new(calls.as_slice(), Value::NULL).unwrap();
+    let budget = Budget::new(&Limits::default());
+    let finds_order = |backtracks: bool| {
+        let effort = Effort {
+            backtracks,
+            on_demand: true,
+            ..Effort::new(1)
+        };
+        matches!(
+            Beam::new(&table, effort, &budget).run(|_| None),
+            Attempt::Legal(_)
+        )
+    };
+    assert!(finds_order(true) && !finds_order(false));
+}

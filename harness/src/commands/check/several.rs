@@ -1,0 +1,161 @@
+//! `harness check FILE...`: checks several histories in parallel, and prints one line for each.
+
+use super::super::{history_file, json, refuse};
+use super::analyse;
+use crate::batch::series::Tally;
+use crate::cli::CheckOptions;
+use crate::process::error_text;
+use crate::process::stdout::print;
+use crate::ui::{Format, ci};
+use checker::Watch;
+use results::text::{count, counted, line, verdicts};
+use results::{Outcome, Results};
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZero;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::Path;
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+use std::sync::mpsc::{self, RecvTimeoutError};
+use std::thread;
+
+/// The result of one history, and an element of the array that `--format json` prints.
+#[derive(Serialize)]
+struct Checked<'a> {
+    /// The file or run, as on the command line.
+    file: &'a str,
+    verdict: Outcome,
+    exit_code: u8,
+    /// The reason for the verdict, or the error.
+    sentence: String,
+    /// `None` after an error.
+    results: Option<Results>,
+    #[serde(skip)]
+    directory: Option<String>,
+}
+
+pub fn check(options: &CheckOptions, is_quiet: bool) -> ExitCode {
+    if let Some(problem) = usage_problem(options) {
+        return refuse(problem);
+    }
+    let is_human = options.format == Format::Human;
+    let names = options.what.iter().map(|name| line(name).chars().count());
+    let width = names.max().unwrap_or(0);
+    let all = check_in_parallel(options, is_quiet, |checked| {
+        if is_human {
+            let (verdict, file) = (checked.verdict.word(), line(checked.file));
+            print(&format!(
+                "{verdict:7}  {file:width$}  {}\n",
+                line(&checked.sentence)
+            ));
+        }
+    });
+    let runs = all
+        .iter()
+        .filter_map(|it| Some((it.results.as_ref()?, it.directory.as_deref())));
+    let runs: Vec<(&Results, Option<&str>)> = runs.collect();
+    if !runs.is_empty() {
+        ci::publish(&runs, None, None);
+    }
+    if !is_human {
+        print(&json(&all));
+    } else if !is_quiet {
+        let verdicts = verdicts(all.iter().map(|checked| checked.verdict));
+        eprintln!(
+            "{}: {verdicts}. Check a single file to see its details.",
+            counted(all.len(), "file")
+        );
+    }
+    let mut tally = Tally::default();
+    all.iter().for_each(|checked| tally.add(checked.exit_code));
+    tally.exit_code().into()
+}
+
+fn usage_problem(options: &CheckOptions) -> Option<String> {
+    if options.stream {
+        return Some(
+            "--stream supports only one file; omit --stream or check each file separately".to_owned(),
+        );
+    }
+    if options.format == Format::Ndjson {
+        return Some("--format ndjson supports only one file; use --format json".to_owned());
+    }
+    // Two readers of one pipe would each get a part of the history.
+    let files = options
+        .what
+        .iter()
+        .filter_map(|name| history_file(Path::new(name)));
+    let mut pipes = BTreeSet::new();
+    let repeated = files
+        .filter(|file| !file.is_file())
+        .find(|pipe| !pipes.insert(pipe.clone()))?;
+    let name = line(&repeated.to_string_lossy());
+    Some(format!(
+        "{name} is a pipe and can be read only once; name it once"
+    ))
+}
+
+/// Checks all histories, one per processor at a time. Calls `report` for each result as soon as possible, in
+/// the order of the command line.
+fn check_in_parallel(options: &CheckOptions, is_quiet: bool, report: impl Fn(&Checked)) -> Vec<Checked<'_>> {
+    let files = &options.what;
+    let processors = thread::available_parallelism().map_or(1, NonZero::get);
+    let next = AtomicUsize::new(0);
+    let (sender, receiver) = mpsc::channel();
+    thread::scope(|scope| {
+        for sender in std::iter::repeat_n(sender, processors.min(files.len())) {
+            let next = &next;
+            scope.spawn(move || {
+                while let index = next.fetch_add(1, Relaxed)
+                    && let Some(file) = files.get(index)
+                    && sender.send((index, check_one(options, file))).is_ok()
+                {}
+            });
+        }
+        let (mut reported, mut early) = (Vec::new(), BTreeMap::new());
+        loop {
+            match receiver.recv_timeout(super::PROGRESS_INTERVAL) {
+                Ok((index, checked)) => drop(early.insert(index, checked)),
+                Err(RecvTimeoutError::Disconnected) => return reported,
+                Err(RecvTimeoutError::Timeout) if is_quiet => {}
+                Err(RecvTimeoutError::Timeout) => {
+                    let done = count(reported.len() + early.len());
+                    eprintln!("checked {done} of {}", counted(files.len(), "file"));
+                }
+            }
+            while let Some(checked) = early.remove(&reported.len()) {
+                report(&checked);
+                reported.push(checked);
+            }
+        }
+    })
+}
+
+/// Checks one history. An error or a panic becomes its result, so that it cannot hide a violation in another
+/// history.
+fn check_one<'a>(options: &CheckOptions, file: &'a str) -> Checked<'a> {
+    let analysis = catch_unwind(AssertUnwindSafe(|| analyse(options, file, &Watch::default())));
+    match analysis.unwrap_or_else(|_| Err(anyhow::anyhow!("the checker panicked; see the message on stderr")))
+    {
+        Ok(analysis) => Checked {
+            file,
+            verdict: analysis.results.verdict,
+            exit_code: analysis.results.exit_code,
+            sentence: analysis.results.reason.sentence.clone(),
+            results: Some(analysis.results),
+            directory: analysis.directory,
+        },
+        Err(error) => Checked {
+            file,
+            verdict: Outcome::Error,
+            exit_code: Outcome::Error.exit_code(),
+            sentence: error_text(&error)
+                .split_whitespace()
+                .collect::<Vec<_>>()
+                .join(" "),
+            results: None,
+            directory: None,
+        },
+    }
+}
