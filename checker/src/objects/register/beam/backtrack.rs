@@ -15,10 +15,10 @@ use std::collections::VecDeque;
 pub const WIDTH: usize = 1;
 /// For each attempt to pass an event: how many completed calls to go back, and how many
 /// configurations to keep.
-const STEPS: [(usize, usize); 4] = [(16, 8), (256, 64), (2048, 256), (8192, 1024)];
-/// The first attempt, counted from 1, to which [`Backtrack::tries_all_unknown`] applies. It is slower, and the
-/// attempts before it pass most dead ends.
-const ALL_UNKNOWN_FROM_ATTEMPT: usize = 2;
+const STEPS: [(usize, usize); 5] = [(16, 8), (256, 16), (256, 64), (2048, 256), (8192, 1024)];
+/// The attempt, counted from 1, to which [`Backtrack::tries_all_unknown`] applies. The first attempt passes most
+/// dead ends without it. It would be too slow in the wider attempts, which every violation goes through.
+const ALL_UNKNOWN_ATTEMPT: usize = 2;
 /// The number of completed calls between two snapshots.
 const STRIDE: usize = 16;
 /// Older snapshots are never needed again.
@@ -69,7 +69,7 @@ impl Backtrack {
     /// Whether calls with an unknown outcome may take effect for any pending call, not only for the completing
     /// call. Some dead ends need this, and no number of configurations passes them otherwise.
     pub fn tries_all_unknown(&self, completed: usize) -> bool {
-        self.attempts >= ALL_UNKNOWN_FROM_ATTEMPT && completed < self.dead_end_at + self.margin()
+        self.attempts == ALL_UNKNOWN_ATTEMPT && completed < self.dead_end_at + self.margin()
     }
 
     /// How far beyond the dead end more configurations are kept.
