@@ -102,8 +102,9 @@ fn a_run_remembers_its_consistency_model() {
 fn a_consistency_model_is_refused_where_it_is_not_defined() {
     let place = Place::new();
     let file = history(&place, &[(0, "enqueue", "q", json!(1))]);
-    let descriptor = |consistency: &str| {
-        let workload = format!("[workload.queue]\nclient = [\"true\"]\nconsistency = \"{consistency}\"\n");
+    let descriptor = |workload: &str, consistency: &str| {
+        let workload =
+            format!("[workload.{workload}]\nclient = [\"true\"]\nconsistency = \"{consistency}\"\n");
         let node = "name = \"weak\"\ndescription = \"weak\"\n[node]\ncommand = [\"true\"]\nready = { port = 7000 }\n";
         place.write(&format!("{consistency}.toml"), &format!("{node}{workload}"))
     };
@@ -117,15 +118,18 @@ fn a_consistency_model_is_refused_where_it_is_not_defined() {
             "did you mean `sequential`?",
         ),
         (
-            "test minidb --workload txn --consistency sequential".to_owned(),
+            format!(
+                "test {} --consistency sequential",
+                descriptor("txn", "linearizable")
+            ),
             "for transactions, use --isolation",
         ),
         (
-            format!("test {}", descriptor("regular")),
+            format!("test {}", descriptor("queue", "regular")),
             "[workload.queue]: consistency `regular` is not defined",
         ),
         (
-            format!("test {}", descriptor("regulr")),
+            format!("test {}", descriptor("queue", "regulr")),
             "did you mean `regular`?",
         ),
     ] {

@@ -94,6 +94,7 @@ fn state_that_survives_the_reset_is_an_error_and_not_a_violation() {
         nodes = 1
         [node]
         command = ["sh", "-c", "echo ready; exec sleep 600"]
+        ports = [7000]
         ready.log = "ready"
         [workload.decree.propose]
         command = ["sh", "-c", "ln -s {value} decision; readlink decision"]

@@ -48,6 +48,7 @@ fn a_command_is_an_operation() {
     let tables = r#"
         [node]
         command = ["sh", "-c", "echo ready; exec sleep 600"]
+        ports = [7000]
         ready.log = "ready"
         [workload.decree]
         values = "strings"
@@ -67,6 +68,7 @@ fn a_line_on_the_stdin_of_a_node_is_an_operation() {
     let tables = r#"
         [node]
         command = ["sh", "-c", 'echo ready; while read value; do : ${first:=$value}; echo "elected ${settings.bug}"; done']
+        ports = [7000]
         ready.log = "ready"
         [workload.decree]
         values = ["M1", "M2", "M3"]
