@@ -84,6 +84,8 @@ impl PortOwners {
             ("ip_local_reserved_ports", listed.join(",")),
             // Closed connections would use up the small range.
             ("tcp_max_tw_buckets", "0".to_owned()),
+            // As on a real loopback interface, every datagram to a closed port is refused, not only one per second.
+            ("icmp_ratemask", "0".to_owned()),
             (&format!("conf/{interface}/route_localnet"), "1".to_owned()),
             (&format!("conf/{interface}/accept_local"), "1".to_owned()),
         ] {

@@ -15,6 +15,11 @@ def decide(request: bytes) -> bytes:
     return os.readlink(f"{DATA}/{key}").encode()
 
 
+def log(name: str, outcome: object) -> None:
+    """Writes a line in one piece, so that the lines of threads do not mix."""
+    os.write(1, f"{name} {outcome}\n".encode())
+
+
 def ask(name: str, kind: socket.SocketKind, request: bytes) -> bytes:
     with socket.socket(type=kind) as connection:
         connection.settimeout(0.2)
@@ -23,9 +28,9 @@ def ask(name: str, kind: socket.SocketKind, request: bytes) -> bytes:
             connection.send(request)
             response = connection.recv(100)
         except OSError as error:
-            print(name, {ConnectionRefusedError: "refused", TimeoutError: "timeout"}.get(type(error), error))
+            log(name, {ConnectionRefusedError: "refused", TimeoutError: "timeout"}.get(type(error), error))
             return b""
-    print(name, "ok")
+    log(name, "ok")
     return response
 
 
