@@ -57,9 +57,16 @@ fn each_round_decides_a_new_value_on_an_empty_cluster() {
 fn a_violation_in_a_round_is_reported_with_stdout_and_replayed() {
     let place = Place::new();
     let path = one_decree(&place, &format!("args = ['--bug', '{CERTAIN_BUG}']"));
+    // The report shows only the lines near the violation, so the nodes keep printing.
+    let text = std::fs::read_to_string(&path).unwrap();
+    let repeated = r#"while echo "hello from stdout"; do sleep 0.05; done &"#;
+    place.write(
+        "system.toml",
+        &text.replace(r#"echo "hello from stdout";"#, repeated),
+    );
     place.expect(
         1,
-        &format!("test {path} --nemesis none --op-limit 20 --client-timeout 20s --seed 1"),
+        &format!("test {path} --nemesis none --op-limit 200 --fail-fast --client-timeout 20s --seed 1"),
     );
     assert!(place.read("report.html").contains("hello from stdout"));
     place.expect(1, "replay latest");
