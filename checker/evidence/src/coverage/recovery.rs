@@ -177,11 +177,7 @@ mod tests {
         let to_the_end = kind("write", &[(1_030, false), (3_000, false)]);
         assert_eq!(recovered_ms(&[reads.clone(), to_the_end]), Some(2_010));
         let tried_late = kind("write", &[(900, false), (9_000, true), (9_100, false)]);
-        assert_eq!(
-            recovered_ms(&[reads, tried_late]),
-            Some(30),
-            "nobody tried before"
-        );
+        assert_eq!(recovered_ms(&[reads, tried_late]), Some(30), "no earlier attempt");
         assert_eq!(recovered_ms(&[kind("write", &[(1_030, false)])]), None);
     }
 }

@@ -33,7 +33,7 @@ impl<'h> CycleProof<'_, 'h> {
         self.cheapest_cycle()
     }
 
-    /// Replaces the links by those of process order and of reads.
+    /// Replaces all links with process-order links and read links.
     fn keep_visibility_links(&mut self) {
         self.edges.clear();
         self.known.clear();

@@ -93,7 +93,7 @@ fn idle_or_paused_clients_do_not_cause_a_stall() {
     };
     assert_eq!(stall_message(&run, pause), None);
     let never = |ms: u64, _, f: &str| if f == "write" && ms >= 8_000 { "" } else { "ok" };
-    assert_eq!(stall_message(&run, never), None, "nobody tried");
+    assert_eq!(stall_message(&run, never), None, "no attempts");
     let pause = json!({"kind": "client-pause", "clients": "half"});
     let run = Run::new(3).fault(&pause, 9_000, 17_000);
     assert_eq!(stall_message(&run, no_writes(8_000, 18_000)), None);
