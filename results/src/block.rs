@@ -30,7 +30,9 @@ pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOpt
         format!("{verdict} {}", line(&results.reason.sentence)),
         String::new(),
     ];
-    crashes(results, &mut lines);
+    if results.verdict != Outcome::Error {
+        crashes(results, &mut lines);
+    }
     match results.verdict {
         // The history is legal, but a node crashed or a required rule failed.
         Outcome::Invalid if results.violations.is_empty() => {
@@ -47,7 +49,13 @@ pub fn final_block(results: &Results, directory: Option<&str>, options: BlockOpt
             // An early end may be why evidence is missing.
             lines.extend(numbers_block(results));
         }
-        Outcome::Error => lines.extend(indented(&results.reason.detail)),
+        // The details continue the headline, so nothing may come between them.
+        Outcome::Error => {
+            lines.extend(indented(&results.reason.detail));
+            lines.push(String::new());
+            crashes(results, &mut lines);
+            lines.pop();
+        }
     }
     errors(results, &mut lines);
     if !results.remarks.is_empty() {
@@ -78,7 +86,7 @@ fn crashes(results: &Results, lines: &mut Vec<String>) {
 }
 
 /// The crash details that the headline omits. Each crash has a sentence, unless the headline covers it, and
-/// its last log lines, unless an earlier crash had the same signature.
+/// its last log lines, unless an earlier crash had the same signature. A crash that an error quotes is omitted.
 pub fn crash_details(results: &Results) -> Vec<(Option<String>, Vec<String>)> {
     let first = results.crashes.first();
     // If the headline describes the first crash, it also names the other nodes with the same signature.
@@ -86,6 +94,9 @@ pub fn crash_details(results: &Results) -> Vec<(Option<String>, Vec<String>)> {
     let mut signatures: Vec<&str> = Vec::new();
     let mut details = Vec::new();
     for (index, crash) in results.crashes.iter().enumerate() {
+        if results.verdict == Outcome::Error && crash.is_quoted_by(&results.reason) {
+            continue;
+        }
         let is_known = signatures.contains(&crash.signature.as_str());
         signatures.push(&crash.signature);
         let is_in_headline = is_headline && (index == 0 || is_known);

@@ -63,7 +63,11 @@ fn runs_table(runs: &[(&Results, Option<&str>)]) -> String {
 pub fn markdown(results: &Results, directory: Option<&str>) -> String {
     let heading = prose(&line(&results.reason.sentence));
     let mut sections = vec![format!("### {} {heading}", results.verdict.word())];
-    sections.extend(crashes(results, usize::MAX));
+    // The details of an error continue the heading, so its crashes follow them.
+    let is_error = results.verdict == Outcome::Error;
+    if !is_error {
+        sections.extend(crashes(results, usize::MAX));
+    }
     match (results.verdict, results.violations.first()) {
         (Outcome::Invalid, Some(violation)) => counterexample(results, violation, &mut sections),
         (Outcome::Unknown, _) => sections.push(missing(results)),
@@ -71,6 +75,9 @@ pub fn markdown(results: &Results, directory: Option<&str>) -> String {
             let detail = results.reason.detail.iter().take(ROWS_MAX);
             sections.extend(detail.map(|sentence| prose(&line(sentence))));
         }
+    }
+    if is_error {
+        sections.extend(crashes(results, usize::MAX));
     }
     let remarks = results.remarks.iter().take(ROWS_MAX);
     sections.extend(remarks.map(|remark| prose(&line(remark))));

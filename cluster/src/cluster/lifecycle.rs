@@ -77,6 +77,7 @@ pub(super) enum Phase {
     Starting,
     Up,
     Paused,
+    /// The node received SIGTERM, or was stopped during its start. It may exit in any way.
     Terminating,
     Killing,
     /// The node is being killed while its disk loses power.
@@ -99,6 +100,8 @@ impl Phase {
             (Phase::Up | Phase::Paused, Event::LosePower) => Phase::LosingPower,
             (Phase::Unpowered, Event::RestorePower) => Phase::Down,
             (Phase::Down | Phase::Unpowered, Event::Stop | Event::Exit) => return None,
+            // The start reports the exit of a node that was never up, even if the node exits before the SIGKILL arrives.
+            (Phase::Starting | Phase::Terminating, Event::Stop) => Phase::Terminating,
             (Phase::LosingPower, Event::Stop) => Phase::LosingPower,
             (Phase::LosingPower, Event::Exit) => Phase::Unpowered,
             (_, Event::Stop) => Phase::Killing,
@@ -162,16 +165,16 @@ mod tests {
     /// The next phase for each event and phase; `-` means that the event is refused. The columns are
     /// `PHASES`.
     const TABLE: &str = "
-        start          Starting  -        -            -            -        -        -            -
-        ready          -         Up       -            -            -        -        -            -
-        pause          -         -        Paused       -            -        -        -            -
-        resume         -         -        -            Up           -        -        -            -
-        terminate      -         -        Terminating  -            -        -        -            -
-        kill           -         -        Killing      Killing      -        -        -            -
-        lose-power     -         -        LosingPower  LosingPower  -        -        -            -
-        restore-power  -         -        -            -            -        -        -            Down
-        stop           -         Killing  Killing      Killing      Killing  Killing  LosingPower  -
-        exit           -         Down     Down         Down         Down     Down     Unpowered    -
+        start          Starting  -            -            -            -            -        -            -
+        ready          -         Up           -            -            -            -        -            -
+        pause          -         -            Paused       -            -            -        -            -
+        resume         -         -            -            Up           -            -        -            -
+        terminate      -         -            Terminating  -            -            -        -            -
+        kill           -         -            Killing      Killing      -            -        -            -
+        lose-power     -         -            LosingPower  LosingPower  -            -        -            -
+        restore-power  -         -            -            -            -            -        -            Down
+        stop           -         Terminating  Killing      Killing      Terminating  Killing  LosingPower  -
+        exit           -         Down         Down         Down         Down         Down     Unpowered    -
     ";
 
     #[test]
@@ -204,6 +207,13 @@ mod tests {
             expected(false),
             [false, true, false, false, true, false, false, false]
         );
+    }
+
+    #[test]
+    fn a_node_that_exits_while_its_start_is_abandoned_has_not_crashed() {
+        let stopped = |phase: Phase| phase.next(Event::Stop).unwrap();
+        assert!(stopped(Phase::Starting).expects_exit(false));
+        assert!(!stopped(Phase::Up).expects_exit(false));
     }
 
     #[test]

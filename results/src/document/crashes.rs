@@ -106,6 +106,12 @@ impl CrashRow {
         reason.sentence.starts_with(self.sentence.trim_end_matches('.'))
     }
 
+    /// Whether the details of the verdict's reason quote the last line of this crash's log.
+    pub fn is_quoted_by(&self, reason: &ReasonGiven) -> bool {
+        let last = self.log.last().filter(|last| !last.is_empty());
+        last.is_some_and(|last| reason.detail.iter().any(|line| line.ends_with(last)))
+    }
+
     /// Fills in the log excerpt and extends the signature from the program's last output.
     fn add_output(&mut self, output: &[String]) {
         let reason = output.iter().rposition(|line| is_panic(line));

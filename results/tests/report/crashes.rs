@@ -87,3 +87,24 @@ fn a_crash_that_shows_a_bug_makes_a_legal_history_invalid() {
     );
     assert!(!unknown.reason.sentence.contains("violation"), "{block}");
 }
+
+#[test]
+fn crashes_neither_interrupt_nor_repeat_an_error() {
+    let mut script = Script::new(&[]);
+    script.phase(0, "set-up");
+    exit(&mut script, 200, "n1", "exit status 1");
+    exit(&mut script, 300, "n3", "exit status 2");
+    let sentence = "n2 ended during the start: exit status 1 after 132 ms.".to_owned();
+    let detail = ["its last lines:", "  | no licence"].map(str::to_owned);
+    let mut results = Results::error(None, &script.history(), sentence, detail.into());
+    results.crashes[0].log = vec!["no licence".to_owned()];
+    results.crashes[1].log = vec!["no space".to_owned()];
+    let block = results::final_block(&results, None, results::BlockOptions { color: false });
+    let expected = " after 132 ms.\n\n   its last lines:\n     | no licence\n\n   \
+                    n3 crashed 0.3 s after the start: exit status 2.\n   | no space\n─";
+    assert!(block.contains(expected), "{block}");
+    let summary = results::markdown(&results, None);
+    let position = |words: &str| summary.find(words).unwrap_or_else(|| panic!("{summary}"));
+    assert!(position("no licence") < position("n3 crashed"), "{summary}");
+    assert!(!summary.contains("n1 crashed"), "{summary}");
+}
