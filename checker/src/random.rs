@@ -82,7 +82,7 @@ macro_rules! compare {
 pub(crate) use compare;
 
 /// Number of random histories for each object in the live tier.
-const LIVE_HISTORIES: u64 = 2_000;
+const LIVE_HISTORIES: u64 = 1_000;
 
 /// Number of random histories for each object.
 fn histories() -> u64 {
@@ -132,11 +132,13 @@ fn history(events: &[Event]) -> History {
 
 #[test]
 #[ignore = "needs a long run"]
-fn all_comparisons_hold_for_thousands_of_histories() {
+fn all_comparisons_hold_for_a_thousand_histories() {
     // Use a new process, because all tests share this process's environment.
     let mut tests = std::process::Command::new(std::env::current_exe().unwrap());
     tests
         .arg("::random::")
+        // With so few histories, this test would only repeat the default tier.
+        .args(["--skip", "a_limit_makes_no_verdict_wrong"])
         .env("CHECKER_RANDOM_HISTORIES", LIVE_HISTORIES.to_string());
     let output = tests.output().unwrap();
     let text = String::from_utf8_lossy(&output.stdout);

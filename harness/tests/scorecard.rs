@@ -47,7 +47,9 @@ fn a_small_scorecard_finds_its_bugs_and_the_correct_system_is_clean() {
         "--schedules",
         "none",
         "--time-limit",
-        "10",
+        "5",
+        "--rate",
+        "300",
         "--jobs",
         "2",
         "--format",
@@ -134,7 +136,16 @@ fn each_bug_gets_its_scenario_and_the_correct_system_gets_all_in_turn() {
     let store = place.path().join("store");
     let bugs = "skip-phase-1,learn-from-one-accept";
     let output = scorecard(&store, &["--bugs", bugs, "--seeds", "2", "--seed", "5"])
-        .args(["--schedules", "scenario", "--time-limit", "5", "--jobs", "2"])
+        .args([
+            "--schedules",
+            "scenario",
+            "--time-limit",
+            "5",
+            "--rate",
+            "100",
+            "--jobs",
+            "2",
+        ])
         .args(["--format", "json"])
         .output()
         .unwrap();
@@ -239,7 +250,7 @@ fn start_long_scorecard(store: &Path) -> Child {
         "--progress",
         "lines",
     ])
-    .args(["--jobs", "2"])
+    .args(["--jobs", "2", "--rate", "50"])
     .stdout(Stdio::piped())
     .stderr(Stdio::piped())
     .spawn()
@@ -248,7 +259,7 @@ fn start_long_scorecard(store: &Path) -> Child {
     assert!(lines.any(|line| line.unwrap().contains("[1/6] ")));
     // Drain the rest, so that the pipe stays open.
     std::thread::spawn(move || lines.count());
-    let deadline = Instant::now() + Duration::from_secs(20);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while runs_of(child.id()).is_empty() {
         assert!(Instant::now() < deadline, "no run goes on");
         std::thread::sleep(Duration::from_millis(20));
@@ -265,7 +276,7 @@ fn runs_of(scorecard: u32) -> Vec<String> {
 }
 
 fn all_gone(scorecard: u32) {
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while !runs_of(scorecard).is_empty() {
         assert!(Instant::now() < deadline, "left behind: {:?}", runs_of(scorecard));
         std::thread::sleep(Duration::from_millis(20));

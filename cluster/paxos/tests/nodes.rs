@@ -70,7 +70,10 @@ impl Cluster {
     fn options(&self, node: usize) -> NodeOptions {
         let id = self.peers[node].0.clone();
         let data = self.directory.path().join(&id);
-        NodeOptions::new(id, self.addresses[node], self.peers.clone(), data)
+        let mut options = NodeOptions::new(id, self.addresses[node], self.peers.clone(), data);
+        // A sync on a busy machine can take longer than the default.
+        options.request_timeout = Duration::from_secs(600);
+        options
     }
 
     async fn start_node(&mut self, node: usize) {
@@ -148,15 +151,15 @@ impl Cluster {
     }
 }
 
-/// Waits up to ten seconds for a condition.
+/// Waits at least a minute for a condition.
 async fn eventually(condition: &str, is_met: impl AsyncFn() -> bool) {
-    for _ in 0..1000 {
+    for _ in 0..6000 {
         if is_met().await {
             return;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    panic!("not met within ten seconds: {condition}");
+    panic!("not met within a minute: {condition}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -234,6 +237,10 @@ async fn a_minority_may_be_down_and_without_a_majority_proposals_fail() {
         (200, json!({ "value": 17 }))
     );
     cluster.stop_node(1).await;
+    cluster.stop_node(0).await;
+    let mut options = cluster.options(0);
+    options.request_timeout = Duration::from_millis(600);
+    cluster.start_with(0, options).await;
     let (status, body) = cluster.propose(0, "2", &json!(17)).await;
     assert_eq!(
         (status, &body["outcome"]),
@@ -348,15 +355,21 @@ async fn memory_and_log_do_not_grow_with_the_number_of_decrees() {
             200
         );
     }
+    // Checkpoints run in the background, and delete log files.
+    eventually(
+        "checkpoints have shortened the log and freed memory",
+        async || {
+            let log_bytes: u64 = std::fs::read_dir(cluster.directory.path().join("n1"))
+                .unwrap()
+                .map(|entry| entry.unwrap())
+                .filter(|entry| entry.file_name().to_string_lossy().ends_with(".log"))
+                .filter_map(|entry| Some(entry.metadata().ok()?.len()))
+                .sum();
+            log_bytes < 128 * 1024 && cluster.metric(0, "paxos_decrees_in_memory").await < 300.0
+        },
+    )
+    .await;
     assert!(cluster.metric(0, "paxos_checkpoints_total").await >= 3.0);
-    assert!(cluster.metric(0, "paxos_decrees_in_memory").await < 300.0);
-    let log_bytes: u64 = std::fs::read_dir(cluster.directory.path().join("n1"))
-        .unwrap()
-        .map(|entry| entry.unwrap())
-        .filter(|entry| entry.file_name().to_string_lossy().ends_with(".log"))
-        .map(|entry| entry.metadata().unwrap().len())
-        .sum();
-    assert!(log_bytes < 128 * 1024, "{log_bytes}");
     for node in 0..3 {
         cluster.stop_node(node).await;
     }
@@ -378,7 +391,10 @@ async fn a_stopping_node_responds_to_waiting_clients() {
     cluster.stop_node(2).await;
     let stop = cluster.nodes[0].take().unwrap().stop;
     let stopping = async {
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        eventually("the request is waiting", async || {
+            cluster.metric(0, "paxos_requests_waiting").await == 1.0
+        })
+        .await;
         stop.send(()).unwrap();
     };
     let url = cluster.url(0, "/decrees/1/propose");

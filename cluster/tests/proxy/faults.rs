@@ -1,7 +1,7 @@
 //! The effects of rules on proxied TCP streams, as real sockets observe them, and their healing.
 
 use crate::suite::{eventually, tests};
-use crate::wire::{Wire, is_silent, link, receive_text, send_text};
+use crate::wire::{Wire, is_silent, link, receive_text, resets_new_connection, send_text};
 use cluster::network::{LinkRule, Network, RuleId};
 use cluster::{Capabilities, Need};
 use history::fault::{Distribution, PacketEffect, PacketMatch};
@@ -131,7 +131,8 @@ fn a_connection_abandoned_during_a_cut_is_never_delivered() {
 fn a_cut_blocks_data_in_flight() {
     let wire = Wire::new(16);
     let (mut ours, mut theirs) = wire.connection("n1");
-    let late = wire.network.install(&rule("n1", "n2", delay(50, 0))).unwrap();
+    // Long enough to install the cut, even if the machine stalls.
+    let late = wire.network.install(&rule("n1", "n2", delay(3000, 0))).unwrap();
     send_text(&mut ours, "under way");
     eventually("the data is delayed", || {
         wire.network.rule(&late).total(|link| link.delayed).packets > 0
@@ -309,8 +310,10 @@ fn a_reset_reaches_both_ends() {
     let reset = wire.network.install(&reset).unwrap();
     send_text(&mut ours, "boom");
     assert!(is_reset(&mut ours) && is_reset(&mut theirs));
-    let mut new_connection = wire.dial("n1");
-    assert!(is_reset(&mut new_connection), "a new connection is refused");
+    assert!(
+        resets_new_connection(&wire.network),
+        "a new connection is refused"
+    );
     assert_eq!(wire.network.heal(reset).total(|link| link.reset).packets, 2);
     send_text(&mut other, "unharmed");
     assert_eq!(receive_text(&mut other_theirs, 8), "unharmed");

@@ -1,7 +1,7 @@
 //! Connections through a proxy without faults.
 
 use crate::suite::{eventually, tests};
-use crate::wire::{PORT, Wire, is_silent, names, receive_text, send_text};
+use crate::wire::{PORT, Wire, is_silent, names, receive_text, resets_new_connection, send_text};
 use cluster::network::Network;
 use std::io::{ErrorKind, Read, Write};
 use std::net::{Shutdown, TcpListener, TcpStream};
@@ -65,13 +65,7 @@ fn a_stopped_node_refuses_and_a_closed_port_resets() {
     assert!(!refused(&wire));
     let Wire { network, server } = wire;
     drop(server);
-    let mut dialled = TcpStream::connect((network.address("n1", "n2"), PORT)).unwrap();
-    let read = dialled.read(&mut [0]);
-    assert!(
-        read.as_ref()
-            .is_err_and(|why| why.kind() == ErrorKind::ConnectionReset),
-        "{read:?}"
-    );
+    assert!(resets_new_connection(&network));
 }
 
 /// Pseudo-random bytes.
@@ -204,7 +198,9 @@ fn link_traffic_is_counted_in_chunks() {
     });
     send_text(&mut ours, "ten bytes!");
     assert_eq!(receive_text(&mut theirs, 10), "ten bytes!");
-    assert_eq!((carried("n1", "n2"), carried("n2", "n1")), ((2, 90), (1, 40)));
+    eventually("the data is counted", || {
+        (carried("n1", "n2"), carried("n2", "n1")) == ((2, 90), (1, 40))
+    });
     assert_eq!(carried("client", "n2"), (0, 0));
 }
 

@@ -74,3 +74,10 @@ pub fn is_silent(stream: &TcpStream) -> bool {
     stream.set_nonblocking(false).unwrap();
     peeked.is_err_and(|why| why.kind() == std::io::ErrorKind::WouldBlock)
 }
+
+/// Whether a new connection from n1 to n2 is reset, which may happen before `connect` returns.
+pub fn resets_new_connection(network: &Network) -> bool {
+    let stream = TcpStream::connect((network.address("n1", "n2"), PORT));
+    let read = stream.and_then(|stream| with_timeout(stream).read(&mut [0]));
+    read.is_err_and(|why| why.kind() == std::io::ErrorKind::ConnectionReset)
+}

@@ -132,14 +132,15 @@ fn losses_are_counted_and_the_same_for_the_same_seed() {
 
 fn a_delay_affects_only_matching_packets() {
     let (network, one, two) = pair(1);
-    let slow = rule("n1", "n2", Some("slow"), constant(300));
+    // Long enough to send the next packet, even if the machine stalls.
+    let slow = rule("n1", "n2", Some("slow"), constant(2000));
     let slow = network.install(&slow).unwrap();
     let begun = Instant::now();
     one.send(b"slow").unwrap();
     one.send(b"fast").unwrap();
     assert_eq!(receive(&two).1, "fast");
     assert_eq!(receive(&two).1, "slow");
-    assert!(begun.elapsed() >= Duration::from_millis(300));
+    assert!(begun.elapsed() >= Duration::from_millis(2000));
     let begun = Instant::now();
     one.send(b"slow and under way").unwrap();
     eventually("it is under way", || matched(&network, &slow) == 2);
@@ -147,7 +148,7 @@ fn a_delay_affects_only_matching_packets() {
     one.send(b"slow no more").unwrap();
     assert_eq!(receive(&two).1, "slow no more");
     assert_eq!(receive(&two).1, "slow and under way");
-    assert!(begun.elapsed() >= Duration::from_millis(300));
+    assert!(begun.elapsed() >= Duration::from_millis(2000));
 }
 
 fn a_duplicate_arrives_twice() {

@@ -43,7 +43,7 @@ pub fn in_namespace_of<T: Send>(network: &Network, host: &str, act: impl FnOnce(
 pub fn udp_socket(network: &Network, host: &str) -> UdpSocket {
     let ip = network.ip(host);
     let socket = in_namespace_of(network, host, || UdpSocket::bind((ip, PORT)).unwrap());
-    socket.set_read_timeout(Some(Duration::from_secs(5))).unwrap();
+    socket.set_read_timeout(Some(Duration::from_secs(20))).unwrap();
     socket
 }
 

@@ -178,12 +178,8 @@ fn a_pause_completes_even_if_its_future_is_dropped() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         let pid = cluster.start("n1").await.unwrap().pid.to_string();
-        let looked_once = tokio::select! {
-            biased;
-            _ = cluster.pause("n1") => false,
-            () = std::future::ready(()) => true,
-        };
-        assert!(looked_once);
+        // Polls the future once, and drops it.
+        drop(futures_util::FutureExt::now_or_never(cluster.pause("n1")));
         eventually("it is paused all the same", || kernel_state(&pid) == "T");
         cluster.resume("n1").await.unwrap();
         assert_eq!(get(&cluster, "n1", "/health").await.unwrap(), "ready");

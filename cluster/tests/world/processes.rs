@@ -278,7 +278,7 @@ fn an_exit_during_startup_is_reported_with_its_output() {
 
 fn a_readiness_timeout_kills_the_node_and_reports_the_last_probe() {
     run(async |dir| {
-        let cluster = cluster(dir, 1, system("hang", "timeout_ms = 2000"));
+        let cluster = cluster(dir, 1, system("hang", "timeout_ms = 2000, try_timeout_ms = 2000"));
         let reported = cluster.start("n1").await.unwrap_err().to_string();
         // A proxy has already accepted the connection when it finds that the port is closed.
         let response = match crate::BACKEND {
@@ -446,8 +446,8 @@ fn a_node_that_is_cut_from_the_client_is_unreachable() {
 fn a_start_completes_even_if_its_future_is_dropped() {
     run(async |dir| {
         let cluster = serving(dir, 1);
-        let impatient = tokio::time::timeout(Duration::ZERO, cluster.start("n1")).await;
-        assert!(impatient.is_err());
+        // Polls the future once, and drops it.
+        drop(futures_util::FutureExt::now_or_never(cluster.start("n1")));
         eventually("it is up all the same", || cluster.state("n1") == NodeState::Up);
         cluster.kill("n1").await.unwrap();
     });

@@ -16,7 +16,16 @@ fn assert_takes_effect_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
         "clock" => Place::in_shared_memory(),
         _ => Place::new(),
     };
-    let faults = ["--nemesis", kind, "--time-limit", "5", "--seed", seed];
+    // On a busy machine, a short fault may get no successful operation, which strict evidence requires.
+    let faults = [
+        "--nemesis",
+        kind,
+        "--time-limit",
+        "5",
+        "--seed",
+        seed,
+        "--evidence=relaxed",
+    ];
     let run = place.run(&[&faults[..], &LOAD[..]].concat());
     assert_eq!(
         (run.code, &run.results["verdict"]),
@@ -24,6 +33,9 @@ fn assert_takes_effect_and_heals(kind: &str, seed: &str, evidence: &[&str]) {
         "{}",
         run.text
     );
+    run.assert_no_violation();
+    let (ok, words) = run.rule("faults-took-effect");
+    assert!(ok, "{words}");
     let is_of_kind = run.faults().iter().all(|fault| fault["kind"] == kind);
     assert!(is_of_kind, "{:?}", run.faults());
     let felt: Vec<String> = run

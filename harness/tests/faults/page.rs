@@ -63,7 +63,7 @@ fn a_capture_has_the_packets_of_the_run_and_grows_with_its_length() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let held = json!([{
-        "start_ms": 100, "end_ms": 400,
+        "start_ms": 100, "end_ms": 1000,
         "fault": {"kind": "packet", "links": [["n1", "n2"]], "effect": {"does": "hold"}},
     }]);
     let capture = |time_limit: &str| {
@@ -92,8 +92,6 @@ fn a_capture_has_the_packets_of_the_run_and_grows_with_its_length() {
     );
     let comments = |file: &[u8]| file.windows(4).any(|bytes| bytes == b"held");
     assert!(comments(&short), "what was held is said");
-    let without = place.run_schedule(&held, &["--rate", "300", "--time-limit", "1"]);
-    assert!(!without.directory.join("capture.pcapng").exists());
 }
 
 #[test]

@@ -16,7 +16,7 @@ fn a_power_failure_is_reported_with_the_lost_data() {
         {"start_ms": 800, "end_ms": 1200, "fault": {"kind": "kill", "nodes": ["n2"], "power": true}},
         {"start_ms": 1300, "end_ms": 1500, "fault": {"kind": "kill", "nodes": ["n1"]}},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "2", "--rate", "1000", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--time-limit", "4", "--rate", "200", "--seed", "6"]);
     run.assert_no_violation();
     let (failure, kill) = (run.fault(2), run.fault(3));
     assert_eq!(
@@ -72,7 +72,7 @@ fn answer_before_durable_is_not_found_by_kills() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let faults = ["--nemesis", "kill", "--time-limit", "3", "--seed", "1"];
-    let run = place.run(&[&faults[..], &["--rate", "500"], &BUG].concat());
+    let run = place.run(&[&faults[..], &["--rate", "300"], &BUG].concat());
     run.assert_no_violation();
     assert!(
         run.faults()

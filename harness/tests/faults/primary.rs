@@ -18,7 +18,7 @@ fn schedule(run: &Run) -> Vec<Value> {
     schedule["faults"].as_array().unwrap().clone()
 }
 
-const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "300", "--seed", "6"];
+const LOAD: [&str; 6] = ["--time-limit", "5", "--rate", "100", "--seed", "6"];
 
 /// A primary query, by exit code, that succeeds only on `node`. The long timeout allows for a busy machine.
 pub fn only(node: &str) -> String {
@@ -215,7 +215,7 @@ fn without_a_primary_faults_are_skipped_and_the_run_is_not_valid() {
     ] {
         let file = descriptor(&place, primary);
         let nemesis = ["--nemesis", "kill:primary", "--time-limit", "2"];
-        let run = place.run(&[&[file.as_str()], &nemesis[..], &["--rate", "200", "--seed", "6"]].concat());
+        let run = place.run(&[&[file.as_str()], &nemesis[..], &["--rate", "50", "--seed", "6"]].concat());
         assert_eq!(run.code, Some(2), "{primary}: {}", run.text);
         assert!(
             run.faults().iter().all(|fault| fault["started_s"].is_null()),

@@ -53,7 +53,7 @@ fn written_and_stored_schedules_are_executed_exactly() {
         {"start_ms": 300, "end_ms": 2300, "fault": third_accept},
         {"start_ms": 1000, "end_ms": 1600, "fault": cut},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "3", "--rate", "500", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--time-limit", "3", "--rate", "300", "--seed", "6"]);
     run.assert_no_violation();
     let expected = [(1, pause), (2, third_accept), (3, cut)];
     assert_eq!(requested(&run), expected);
@@ -95,11 +95,11 @@ fn written_and_stored_schedules_are_executed_exactly() {
         "--time-limit",
         "3",
         "--rate",
-        "500",
+        "300",
         "--seed",
         "6",
     ]);
-    assert_eq!(again.code, Some(0), "{}", again.text);
+    again.assert_no_violation();
     assert_eq!(requested(&again), expected);
     assert_at(&again, 1, 500, 1500);
 }
@@ -125,7 +125,7 @@ fn the_documented_example_schedule_works() {
         "--time-limit",
         "4",
         "--rate",
-        "500",
+        "300",
         "--seed",
         "6",
     ]);
@@ -144,10 +144,10 @@ fn replaying_a_random_schedule_gives_the_same_schedule() {
     require(&[NAMESPACES]);
     let place = Place::new();
     let faults = ["--nemesis", "partition,pause", "--time-limit", "2", "--seed", "8"];
-    let drawn = place.run(&[&faults[..], &["--rate", "300"]].concat());
+    let drawn = place.run(&[&faults[..], &["--rate", "50"]].concat());
     let stored = drawn.directory.join("schedule.json").display().to_string();
     let faults = ["--schedule", &stored, "--time-limit", "2", "--seed", "9"];
-    let fed = place.run(&[&faults[..], &["--rate", "300"]].concat());
+    let fed = place.run(&[&faults[..], &["--rate", "50"]].concat());
     assert_ne!(drawn.directory, fed.directory);
     let schedule = |run: &Run| -> Value { serde_json::from_str(&run.read("schedule.json")).unwrap() };
     assert_eq!(schedule(&drawn), schedule(&fed));
@@ -171,7 +171,7 @@ fn a_slow_start_pauses_the_node_during_startup() {
         {"start_ms": 400, "end_ms": 450, "fault": {"kind": "kill", "nodes": ["n3"], "slow_start": slow(20)}},
         {"start_ms": 500, "end_ms": 550, "fault": {"kind": "kill", "nodes": ["n4"]}},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "3", "--rate", "500", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--time-limit", "3", "--rate", "300", "--seed", "6"]);
     run.assert_no_violation();
     for id in [1, 2] {
         let evidence = Run::evidence(run.fault(id));

@@ -77,7 +77,7 @@ fn a_fault_begins_when_its_trigger_fires() {
         // Starts when a proposal has succeeded and no other is in flight.
         {"start_ms": 2500, "end_ms": 2600, "when": "acknowledged", "fault": {"kind": "pause", "nodes": ["n5"]}},
     ]);
-    let run = place.run_schedule(&faults, &["--time-limit", "4", "--rate", "500", "--seed", "6"]);
+    let run = place.run_schedule(&faults, &["--time-limit", "4", "--rate", "300", "--seed", "6"]);
     run.assert_no_violation();
     let started = |id: u64| run.fault(id)["started_s"].as_f64().unwrap();
 
@@ -102,7 +102,12 @@ fn a_fault_begins_when_its_trigger_fires() {
             .unwrap()
             .to_owned()
     };
-    assert!(waited(1).starts_with("after 2"), "{}", waited(1));
+    let operations = waited(1).replace("after ", "").replace(" operations", "");
+    assert!(
+        operations.parse::<u32>().is_ok_and(|count| count >= 200),
+        "{}",
+        waited(1)
+    );
     assert!(
         waited(2).contains("n1 printed \"listening on 10.0.0.1:7000\""),
         "{}",

@@ -16,7 +16,14 @@ fn sigterm_stops_a_node_cleanly_despite_idle_connections() {
     for connection in idle.iter_mut().skip(25) {
         assert_eq!(connection.read("1").unwrap().value(), None);
     }
-    nodes[0].stop();
+    nodes[0].signal(Signal::SIGTERM);
+    // Idle connections time out after five seconds.
+    assert_eq!(
+        nodes[0].wait(Duration::from_secs(4)).code(),
+        Some(0),
+        "{}",
+        nodes[0].stderr()
+    );
 }
 
 #[test]
@@ -29,9 +36,15 @@ fn sigterm_fails_pending_proposals_that_sent_no_accept() {
             .write(&proposal(&format!("d{number}"), &17.into()))
             .unwrap();
     }
-    // The requests time out after 800 ms, with the same outcome.
-    let began = Instant::now();
-    while cluster.metric(0, "paxos_requests_waiting") < 20.0 && began.elapsed() < Duration::from_millis(600) {
+    // Wait until the node has read every request. Those that time out meanwhile have the same outcome.
+    let received = || -> f64 {
+        let mut samples = samples(&cluster.get(0, "/metrics").body);
+        samples.retain(|name, _| name.starts_with("paxos_requests_"));
+        samples.values().sum()
+    };
+    let deadline = Instant::now() + Duration::from_secs(60);
+    while received() < 20.0 {
+        assert!(Instant::now() < deadline, "the node does not read its requests");
     }
     node.signal(Signal::SIGTERM);
     for connection in &mut waiting {
@@ -155,7 +168,7 @@ fn a_node_with_few_file_descriptors_keeps_some_for_its_log_and_its_peers() {
     drop(stalled);
     nodes[2].assert_up();
     assert!(!nodes[2].stderr().contains("stopped"), "{}", nodes[2].stderr());
-    let deadline = Instant::now() + Duration::from_secs(10);
+    let deadline = Instant::now() + Duration::from_secs(60);
     while cluster.connect(2).and_then(|mut it| it.get("/health")).is_err() {
         assert!(Instant::now() < deadline, "there is room again");
     }

@@ -33,7 +33,7 @@ fn propose_until_unhealthy(
     for number in 0.. {
         assert!(number < 1000, "n{} is never sick", unhealthy + 1);
         let decree = format!("until-n{}-{number}", unhealthy + 1);
-        let response = cluster.propose_json(through, &decree, &large(number));
+        let response = cluster.propose_once(through, &decree, &large(number));
         if response.status == 200 {
             decided.insert(decree, response.json()["value"].clone());
         }
@@ -51,9 +51,8 @@ fn propose_until_unhealthy(
 
 fn assert_all_readable(cluster: &Cluster, decided: &BTreeMap<String, serde_json::Value>) {
     for node in 0..cluster.size() {
-        let mut connection = cluster.connect(node).unwrap();
         for (decree, value) in decided {
-            let response = connection.read(decree).unwrap();
+            let response = cluster.read(node, decree);
             assert_eq!(response.status, 200, "n{}: {decree}: {response:?}", node + 1);
             assert_eq!(&response.json()["value"], value, "n{}: {decree}", node + 1);
         }
@@ -83,12 +82,12 @@ fn a_node_whose_log_cannot_grow_stops_as_an_acceptor_and_the_others_continue() {
     // The node still serves the decisions that it has learned, and rejects other requests with the reason.
     let response = cluster.read(2, "until-n3-0");
     assert_eq!(response.json()["value"], decided["until-n3-0"]);
-    let response = cluster.propose(2, "never-heard-of", 17);
+    let response = cluster.propose_once(2, "never-heard-of", &json!(17));
     assert_eq!(response.outcome(), "failed");
     assert!(response.body.contains("stopped as an acceptor"), "{response:?}");
     // Its promise would complete a majority, but it makes none.
     nodes[1].stop();
-    let response = cluster.propose(0, "with-the-sick-one", 17);
+    let response = cluster.propose_once(0, "with-the-sick-one", &json!(17));
     assert_eq!(response.outcome(), "failed", "no accept was sent: {response:?}");
     nodes[1] = cluster.start(1);
     assert_eq!(cluster.propose(1, "with-the-sick-one", 42).value(), Some(42));
@@ -110,7 +109,7 @@ fn with_two_nodes_of_three_that_cannot_write_nothing_is_acknowledged_and_nothing
     std::thread::scope(|scope| {
         let ask = |number: usize| {
             let decree = format!("in-vain-{number}");
-            let outcome = cluster.propose(number % 3, &decree, 17).outcome();
+            let outcome = cluster.propose_once(number % 3, &decree, &json!(17)).outcome();
             assert!(["failed", "unknown"].contains(&outcome.as_str()), "{outcome}");
             (outcome == "failed").then_some(decree)
         };

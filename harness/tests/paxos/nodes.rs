@@ -19,10 +19,10 @@ const HARNESS: &str = env!("CARGO_BIN_EXE_harness");
 
 /// Time limit for a node to start. It is long because the machine may be busy with other tests.
 const START_TIMEOUT: Duration = Duration::from_secs(20);
-/// Time limit for a node to stop. It is below five seconds, the timeout of idle connections.
-pub const STOP_TIMEOUT: Duration = Duration::from_secs(4);
+/// Time limit for a node to stop, which includes a sync.
+pub const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 /// Time limit for a response. A node normally responds within a second.
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The nodes' addresses and directories. The test starts the nodes itself.
 pub struct Cluster {
@@ -132,21 +132,26 @@ impl Cluster {
         Connection::to(self.address(node))
     }
 
-    /// Proposes a number over a new connection.
+    /// Proposes a number, with retries.
     pub fn propose(&self, node: usize, decree: &str, value: u64) -> Response {
         self.propose_json(node, decree, &value.into())
     }
 
-    /// Proposes a JSON value over a new connection.
+    /// Proposes a JSON value, with retries.
     pub fn propose_json(&self, node: usize, decree: &str, value: &Value) -> Response {
+        with_retries(|| self.propose_once(node, decree, value))
+    }
+
+    /// Proposes a JSON value over a new connection.
+    pub fn propose_once(&self, node: usize, decree: &str, value: &Value) -> Response {
         let mut connection = self.connect(node).unwrap();
         connection.write(&proposal(decree, value)).unwrap();
         connection.response().unwrap()
     }
 
-    /// Reads a decree over a new connection.
+    /// Reads a decree, with retries.
     pub fn read(&self, node: usize, decree: &str) -> Response {
-        self.connect(node).unwrap().read(decree).unwrap()
+        with_retries(|| self.connect(node).unwrap().read(decree).unwrap())
     }
 
     /// Sends a GET request over a new connection.
@@ -165,6 +170,12 @@ impl Cluster {
             .parse()
             .unwrap()
     }
+}
+
+/// Repeats a request while its status is 503. A node gives up after 600 ms, and a busy disk can take longer.
+fn with_retries(request: impl Fn() -> Response) -> Response {
+    let served = (0..30).map(|_| request()).find(|response| response.status != 503);
+    served.unwrap_or_else(request)
 }
 
 fn name(node: usize) -> String {

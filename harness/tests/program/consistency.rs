@@ -74,7 +74,7 @@ fn a_counterexample_on_several_keys_names_the_keys_in_every_format() {
 fn a_run_remembers_its_consistency_model() {
     let place = Place::new();
     let run = format!(
-        "test --bug {CERTAIN_BUG} --nemesis none --time-limit 20 --fail-fast --consistency sequential"
+        "test --bug {CERTAIN_BUG} --nemesis none --time-limit 20 --rate 100 --fail-fast --consistency sequential"
     );
     place.expect(1, &run);
     let assert_stored = || {

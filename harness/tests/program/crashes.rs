@@ -35,7 +35,7 @@ for line in sys.stdin:
 /// Runs three nodes with `ending` as their arguments.
 fn run(place: &Place, options: &str, ending: &str) -> Output {
     let node = place.write("node.py", NODE);
-    let load = "--node-count 3 --time-limit 2 --rate 150 --client-timeout 1s --recovery-time 2s";
+    let load = "--node-count 3 --op-limit 300 --rate 150 --client-timeout 1s --recovery-time 2s";
     let mut command = place.command(&["test", "--progress", "none"]);
     command.args("-w unique-ids --bin python3".split(' '));
     command.args(load.split(' ')).args(options.split(' '));

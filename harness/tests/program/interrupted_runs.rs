@@ -145,7 +145,7 @@ fn a_run_in_a_read_only_or_full_store_can_be_checked() {
     require(&[NAMESPACES]);
     let place = Place::new();
     // The checks cannot replace the files of the run.
-    let script = r#""$2" test -q --time-limit 2 --rate 50 --nemesis none --store "$1/store"
+    let script = r#""$2" test -q --op-limit 50 --rate 50 --evidence off --nemesis none --store "$1/store"
         run=$(readlink -f "$1/store/latest"); sum=$(cat "$run"/*.json* "$run"/report.html | sha256sum)
         mount -o remount,ro "$1"
         "$2" check latest --store "$1/store"; echo "read-only $?"

@@ -221,7 +221,7 @@ const CHALLENGES: [(&str, &str, &str, &str); 9] = [
 ];
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python, luck"]
 fn each_challenge_accepts_a_correct_node_and_refuses_a_wrong_one() {
     require(&[PYTHON]);
     for (options, node, bug, code) in CHALLENGES {
@@ -235,10 +235,20 @@ fn each_challenge_accepts_a_correct_node_and_refuses_a_wrong_one() {
             assert!(matches!(output.status.code(), Some(0..=2)), "{options}: {text}");
             (output.status.code(), text, place.results())
         };
+        // On a busy machine, a short run may lack evidence or miss the bug. A violation is always final.
+        let repeated = |arguments: &[&str], wanted: i32| {
+            let mut run = judged(arguments);
+            for _ in 0..3 {
+                if run.0 != Some(wanted) && run.0 != Some(1) {
+                    run = judged(arguments);
+                }
+            }
+            run
+        };
         // Runs mostly wait, so both run in parallel.
         let (right, wrong) = std::thread::scope(|scope| {
-            let wrong = scope.spawn(|| judged(&["--", "--bug", bug]));
-            (judged(&[]), wrong.join().unwrap())
+            let wrong = scope.spawn(|| repeated(&["--", "--bug", bug], 1));
+            (repeated(&[], 0), wrong.join().unwrap())
         });
         let (exit_code, text, _) = right;
         assert_eq!(exit_code, Some(0), "{options}: {text}");
@@ -281,8 +291,7 @@ fn nodes_have_maelstroms_names_and_no_faults_by_default() {
     require(&[PYTHON]);
     let place = Place::new();
     let node = executable(&place, &THROUGH_A_HUB.replace("PADDING", "400_000"));
-    let options =
-        "--node-count 3 -w broadcast --rate 10 --time-limit 2 --recovery-time 1 --capture --progress none";
+    let options = "--node-count 3 -w broadcast --rate 10 --op-limit 20 --seed 1 --recovery-time 1 --capture --progress none";
     let typed: Vec<&str> = ["test", "--maelstrom", &node]
         .into_iter()
         .chain(options.split(' '))

@@ -2,7 +2,7 @@
 //!
 //! `docs/internals/contributing.md` describes how a page marks its code blocks.
 
-use crate::place::{HARNESS, LIGHT, Place, ROOT, err, out, two_at_a_time};
+use crate::place::{DENSE, HARNESS, Place, ROOT, err, out, two_at_a_time};
 use regex::Regex;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -120,7 +120,7 @@ fn run_script(page: &Page, script: &str) -> Result<(), String> {
     std::os::unix::fs::symlink(Path::new(ROOT).join("docs"), directory.join("docs")).unwrap();
     let mut shell = place.shell(script);
     shell.current_dir(directory).env("HOME", directory);
-    shell.env("PROGRAM", HARNESS).env("HARNESS_RATE", LIGHT);
+    shell.env("PROGRAM", HARNESS).env("HARNESS_RATE", DENSE);
     let output = shell.output().unwrap();
     match output.status.success() {
         true => Ok(()),

@@ -126,9 +126,9 @@ fn every_workload_finds_the_bugs_of_a_server() {
             let output = run(&place, workload, bug);
             (place, output)
         });
-        let mut runs = runs.skip_while(|(_, output)| output.status.code() == Some(0));
+        let mut runs = runs.skip_while(|(_, output)| matches!(output.status.code(), Some(0 | 2)));
         let Some((place, output)) = runs.next() else {
-            panic!("{workload} {bug}: three runs were valid")
+            panic!("{workload} {bug}: three runs had no violation")
         };
         let text = format!("{workload} {bug}: {}{}", out(&output), err(&output));
         assert_eq!(output.status.code(), Some(1), "{text}");

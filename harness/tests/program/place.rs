@@ -16,7 +16,10 @@ pub const GO_CACHE: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/go");
 
 /// Operations per second for runs that do not test load. With the default rate, a run would keep all
 /// processors of a small machine busy.
-pub const LIGHT: &str = "300";
+pub const LIGHT: &str = "100";
+/// Operations per second for runs in which short faults have to hit operations. Five nodes of Paxos then
+/// need most of a processor.
+pub const DENSE: &str = "300";
 
 /// A planted bug that needs no fault and no race: it shows as soon as a decree gets a second proposal.
 pub const CERTAIN_BUG: &str = "answer-own-value";

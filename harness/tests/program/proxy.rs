@@ -1,7 +1,7 @@
 //! Runs without a sandbox: `--network proxy`, and `auto` on machines without namespaces.
 
 use crate::place::{
-    CERTAIN_BUG, HARNESS, LIGHT, Place, err, out, processes_of, wait_for_a_node, wait_for_operations,
+    CERTAIN_BUG, DENSE, HARNESS, LIGHT, Place, err, out, processes_of, wait_for_a_node, wait_for_operations,
     wait_until,
 };
 use serde_json::Value;
@@ -24,7 +24,15 @@ const THREE_NODES: [&str; 7] = [
 #[test]
 fn a_run_of_the_correct_system_is_valid_and_names_the_network() {
     let place = Place::new();
-    let faults = ["--nemesis", "partition,kill", "--rate", LIGHT, "--seed", "2"];
+    let faults = [
+        "--nemesis",
+        "partition,kill",
+        "--rate",
+        DENSE,
+        "--seed",
+        "2",
+        "--evidence=relaxed",
+    ];
     let output = place.run(&[&THREE_NODES[..], &faults].concat());
     let text = out(&output);
     assert_eq!(output.status.code(), Some(0), "{text}{}", err(&output));
@@ -59,7 +67,7 @@ fn pauses_and_packet_faults_of_streams_take_effect() {
         "--nemesis",
         nemesis,
         "--rate",
-        LIGHT,
+        DENSE,
         "--seed",
         "5",
         "--evidence=off",

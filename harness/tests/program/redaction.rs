@@ -100,7 +100,8 @@ fn the_errors_of_nodes_that_do_not_start_are_redacted() {
             .contains("login ███")
     );
     let kept = files_with_secret(&run);
-    assert!(kept.contains(&"nodes/n1/stderr.log".to_owned()), "{kept:?}");
+    // The first node that exits ends the others, perhaps before they print.
+    assert!(kept.iter().any(|file| file.ends_with("/stderr.log")), "{kept:?}");
     // Only the nodes' logs contain the secret.
     let text: Vec<&String> = kept.iter().filter(|file| !file.starts_with("nodes/")).collect();
     assert!(text.is_empty(), "{text:?}");

@@ -95,7 +95,7 @@ fn a_reproduced_violation_is_counted_in_the_original_run() {
 #[test]
 fn a_violation_can_be_confirmed_at_once() {
     let place = Place::new();
-    let options = "test --until-invalid --confirm 2 --nemesis none --time-limit 30 --rate 300 --node-count 3 --fail-fast \
+    let options = "test --until-invalid --confirm 2 --nemesis none --time-limit 30 --rate 100 --node-count 3 --fail-fast \
                    --bug answer-own-value --progress none";
     let arguments: Vec<&str> = options.split_whitespace().collect();
     let output = place.run(&arguments);
@@ -116,7 +116,7 @@ fn a_violation_that_does_not_come_back_is_reported_as_such() {
     let place = Place::new();
     let run = put_invalid(
         &place,
-        r#"["test","--nemesis","kill","--time-limit","1","--rate","300","--node-count","3","--evidence","off"]"#,
+        r#"["test","--nemesis","kill","--time-limit","1","--rate","100","--node-count","3","--evidence","off"]"#,
     );
     // The run's faults came from a scenario.
     let scenario = r#""scenario":{"name":"q5-old-proposer","about":"Late proposals."},"system""#;
@@ -145,7 +145,7 @@ fn a_replay_of_a_part_of_a_run_is_not_counted() {
     let place = Place::new();
     let run = put_invalid(
         &place,
-        r#"["test","--nemesis","kill","--time-limit","1","--rate","300","--node-count","3","--seed","11"]"#,
+        r#"["test","--nemesis","kill","--time-limit","1","--rate","100","--node-count","3","--seed","11"]"#,
     );
     let schedule = json(&run.join("schedule.json"));
     for (flag, words, is_same_seed) in [

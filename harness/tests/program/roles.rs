@@ -72,7 +72,7 @@ fn on_localhost_partitions_drop_packets_and_closed_ports_refuse_them() {
     let schedule = serde_json::json!({"faults": [
         {"start_ms": 0, "end_ms": 1000, "until": after("tcp timeout"),
          "fault": {"kind": "partition", "shape": "one", "sides": [["n1"], ["n2"]], "cut": [["n2", "n1"]]}},
-        {"start_ms": 1500, "end_ms": 2500, "fault": {"kind": "kill", "nodes": ["n1"]}},
+        {"start_ms": 1500, "end_ms": 60_000, "fault": {"kind": "kill", "nodes": ["n1"]}},
     ]});
     let schedule = place.write("faults.json", &schedule.to_string());
     let (_, results) = place.run_test(&[
@@ -83,7 +83,9 @@ fn on_localhost_partitions_drop_packets_and_closed_ports_refuse_them() {
         "--time-limit",
         "3",
         "--rate",
-        "30",
+        "60",
+        "--seed",
+        "1",
     ]);
     assert_valid_history(&results, &["propose"]);
     let log = place.read("nodes/n2/stdout.log");

@@ -57,18 +57,19 @@ fn each_round_decides_a_new_value_on_an_empty_cluster() {
 fn a_violation_in_a_round_is_reported_with_stdout_and_replayed() {
     let place = Place::new();
     let path = one_decree(&place, &format!("args = ['--bug', '{CERTAIN_BUG}']"));
-    // The report shows only the lines near the violation, so the nodes keep printing.
-    let text = std::fs::read_to_string(&path).unwrap();
-    let repeated = r#"while echo "hello from stdout"; do sleep 0.05; done &"#;
-    place.write(
-        "system.toml",
-        &text.replace(r#"echo "hello from stdout";"#, repeated),
-    );
     place.expect(
         1,
         &format!("test {path} --nemesis none --op-limit 200 --fail-fast --client-timeout 20s --seed 1"),
     );
-    assert!(place.read("report.html").contains("hello from stdout"));
+    assert!(place.read("nodes/n1/stdout.log").contains("hello from stdout"));
+    // The report shows only the lines of a few milliseconds, so a line is put there afterwards.
+    let violation = &place.results()["violations"][0];
+    let [from_s, to_s] = [0, 1].map(|end| violation["window_s"][end].as_f64().unwrap());
+    let key = violation["key"].to_string().replace('"', "");
+    let line = format!("{:.6} decree={key} is on stdout\n", from_s.midpoint(to_s));
+    std::fs::write(place.latest().join("nodes/n1/stdout.log"), line).unwrap();
+    place.expect(0, "report latest");
+    assert!(place.read("report.html").contains(" is on stdout"));
     place.expect(1, "replay latest");
     assert!(place.history().setup.rounds);
 }

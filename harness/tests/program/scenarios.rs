@@ -1,7 +1,7 @@
 //! The scenarios of the built-in Paxos: the correct system passes each of them. `tests/scorecard.rs` checks
 //! that they find their bugs. The scenarios of other systems are tested in those systems' modules.
 
-use crate::place::{LIGHT, Place, err, isolated_nodes, out, two_at_a_time};
+use crate::place::{DENSE, Place, err, isolated_nodes, out, two_at_a_time};
 use serde_json::Value;
 use test_support::{FUSE, NAMESPACES, require};
 
@@ -19,7 +19,7 @@ fn passes_with_confirmed_faults(name: &str) -> bool {
     let place = Place::new();
     // One scenario needs five seconds for a single round.
     let seconds = if name.starts_with("q10") { 6 } else { 2 };
-    let typed = format!("test --schedule {name} --time-limit {seconds} --rate {LIGHT} --evidence relaxed");
+    let typed = format!("test --schedule {name} --time-limit {seconds} --rate {DENSE} --evidence relaxed");
     let output = place.run(&typed.split(' ').collect::<Vec<_>>());
     let output_text = format!("{name}: {}{}", out(&output), err(&output));
     assert_eq!(output.status.code(), Some(0), "{output_text}");
@@ -32,9 +32,9 @@ fn passes_with_confirmed_faults(name: &str) -> bool {
     // On a busy machine, not all faults start in so short a run.
     let mut faults = results["faults"].as_array().unwrap().clone();
     faults.retain(|fault| !fault["started_s"].is_null());
-    assert_eq!(faults.is_empty(), name == "q2-contended", "{output_text}");
+
     let confirmed = faults.iter().filter(|fault| fault["confirmed"] == true).count();
-    confirmed * 3 >= faults.len()
+    faults.is_empty() == (name == "q2-contended") && confirmed * 3 >= faults.len()
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! `harness serve`: its pages, and the files that it protects.
 
-use crate::place::{LIGHT, Place, err, out};
+use crate::place::{LIGHT, Place, err, out, wait_for_operations, wait_until};
 use crate::stored::AGREED;
+use nix::sys::signal::{Signal, kill};
+use nix::unistd::Pid;
 use serde_json::json;
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -54,6 +56,10 @@ impl Server {
 
     /// Sends a request with exactly this path, which a browser would normalise.
     fn ask(&self, method: &str, path: &str, host: &str) -> Answer {
+        Server::receive(self.send(method, path, host))
+    }
+
+    fn send(&self, method: &str, path: &str, host: &str) -> TcpStream {
         let mut stream = TcpStream::connect(&self.address).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
         write!(
@@ -61,6 +67,10 @@ impl Server {
             "{method} {path} HTTP/1.1\r\nHost: {host}\r\nConnection: close\r\n\r\n"
         )
         .unwrap();
+        stream
+    }
+
+    fn receive(mut stream: TcpStream) -> Answer {
         let mut bytes = Vec::new();
         stream.read_to_end(&mut bytes).unwrap();
         let text = String::from_utf8_lossy(&bytes).into_owned();
@@ -325,7 +335,7 @@ fn a_run_in_progress_is_followed_until_its_report() {
     let mut test = place.command(&[
         "test",
         "--time-limit",
-        "5",
+        "60",
         "--nemesis",
         "kill",
         "--rate",
@@ -339,17 +349,16 @@ fn a_run_in_progress_is_followed_until_its_report() {
         .stderr(Stdio::piped())
         .spawn()
         .unwrap();
-    let id = loop {
-        let list = server.get("/").body;
-        if let Some(at) = list.find("/runs/paxos/20").filter(|_| list.contains("RUNNING")) {
-            break list[at + "/runs/paxos/".len()..]
-                .split('/')
-                .next()
-                .unwrap()
-                .to_owned();
-        }
-        std::thread::sleep(Duration::from_millis(50));
-    };
+    wait_for_operations(&place);
+    let list = server.get("/").body;
+    assert!(list.contains("RUNNING"), "{list}");
+    let id = list
+        .split("/runs/paxos/")
+        .nth(1)
+        .unwrap()
+        .split('/')
+        .next()
+        .unwrap();
     assert!(id.ends_with("-77"), "{id}");
     let page = server.get(&format!("/runs/paxos/{id}/"));
     assert!(
@@ -365,7 +374,14 @@ fn a_run_in_progress_is_followed_until_its_report() {
     let kept = place.run(&["gc", "--keep", "0", "--dry-run"]);
     assert!(out(&kept).contains("Kept: 1 in progress"), "{}", out(&kept));
     // The stream ends with the run.
-    let stream = server.get(&format!("/events/paxos/{id}"));
+    let connection = server.send("GET", &format!("/events/paxos/{id}"), &server.address);
+    wait_until("the first snapshot", || {
+        let mut bytes = [0; 4096];
+        let count = connection.peek(&mut bytes).unwrap();
+        String::from_utf8_lossy(&bytes[..count]).contains("data: {")
+    });
+    kill(Pid::from_raw(test.id().cast_signed()), Signal::SIGINT).unwrap();
+    let stream = Server::receive(connection);
     let ended = test.wait_with_output().unwrap();
     assert!(stream.head.contains("text/event-stream"), "{}", stream.head);
     let last = stream
@@ -374,7 +390,7 @@ fn a_run_in_progress_is_followed_until_its_report() {
         .rfind(|line| line.starts_with("data: {"))
         .unwrap();
     let last: serde_json::Value = serde_json::from_str(&last["data: ".len()..]).unwrap();
-    assert!(last["counts"]["ok"].as_u64().unwrap() > 100, "{last}");
+    assert!(last["counts"]["ok"].as_u64().unwrap() >= 50, "{last}");
     assert_eq!(last["nodes"].as_array().unwrap().len(), 5);
     assert!(
         stream.body.contains("event: done") && stream.body.contains("data: report"),

@@ -101,7 +101,7 @@ fn assert_ends_at_sigterm(arguments: &str, wait: impl Fn(&Place, &Terminal)) {
 
 #[test]
 fn a_series_ends_at_sigterm_on_a_terminal() {
-    assert_ends_at_sigterm("test --test-count 3 --time-limit 100 --rate 300", |place, _| {
+    assert_ends_at_sigterm("test --test-count 3 --time-limit 100 --rate 100", |place, _| {
         wait_until("an operation", || has_operations(place))
     });
 }
@@ -183,7 +183,7 @@ fn a_closed_pipe_does_not_end_a_run() {
     let place = Place::new();
     let code = place.directory.path().join("code");
     let line = format!(
-        "({HARNESS} test --nemesis none --time-limit 1 --rate 300 --evidence off --store {}; echo $? > {}) 2>&1 | head -n 1",
+        "({HARNESS} test --nemesis none --time-limit 1 --rate 100 --evidence off --store {}; echo $? > {}) 2>&1 | head -n 1",
         place.store().display(),
         code.display()
     );

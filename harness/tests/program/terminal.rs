@@ -144,9 +144,10 @@ fn a_run_draws_four_lines_handles_keys_and_restores_the_terminal() {
     let place = Place::new();
     let mut terminal = Terminal::start(
         &place,
-        "test --nemesis kill --time-limit 60 --seed 3 --rate 300 --evidence off",
+        "test --nemesis kill --time-limit 60 --seed 3 --rate 100 --evidence off",
     );
-    let screen = terminal.wait_for(|screen| screen.contains("  run  ") && screen.contains("p99"));
+    // The screen may show only a part of a frame.
+    let screen = terminal.wait_for(|screen| screen.contains("p99") && live_lines(screen).len() >= 4);
     let lines = live_lines(&screen);
     let heads: Vec<&str> = lines
         .iter()
@@ -163,7 +164,10 @@ fn a_run_draws_four_lines_handles_keys_and_restores_the_terminal() {
     terminal.wait_for(|screen| screen.contains("p pause the load"));
     terminal.press("p");
     terminal.wait_for(|screen| {
-        screen.contains("load paused; p resumes it") && live_lines(screen)[0].contains("load paused")
+        screen.contains("load paused; p resumes it")
+            && live_lines(screen)
+                .first()
+                .is_some_and(|line| line.contains("load paused"))
     });
     terminal.press("p");
     terminal.wait_for(|screen| screen.contains("load resumed"));
@@ -194,7 +198,7 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
     let place = Place::new();
     let mut terminal = Terminal::start(
         &place,
-        "test --nemesis kill --time-limit 60 --rate 300 --evidence off",
+        "test --nemesis kill --time-limit 60 --rate 100 --evidence off",
     );
     wait_for_operations(&place);
     terminal.press("\u{3}");
@@ -208,7 +212,7 @@ fn a_second_ctrl_c_on_the_terminal_ends_a_run() {
     // Ctrl-C.
     let descriptor = place.write("nowhere.toml", &isolated_nodes("nowhere"));
     let arguments = format!(
-        "test '{descriptor}' --node-count 1 --nemesis none --time-limit 60 --recovery-time 60 --rate 300"
+        "test '{descriptor}' --node-count 1 --nemesis none --time-limit 60 --recovery-time 60 --rate 100"
     );
     let mut terminal = Terminal::start(&place, &arguments);
     terminal.wait_for(|screen| screen.contains("  run  "));

@@ -33,7 +33,8 @@ fn every_node_is_upgraded_and_rolled_back_during_other_faults() {
     ];
     let output = place
         .command(&arguments)
-        .args(["--time-limit", "12", "--rate", "100"])
+        // With this seed, the last upgrade is due three seconds before the end.
+        .args(["--time-limit", "12", "--rate", "100", "--seed", "4"])
         .output()
         .unwrap();
     let (output_text, results) = (out(&output), place.results());
@@ -84,7 +85,7 @@ fn a_bug_of_mixed_versions_is_found_only_during_an_upgrade() {
     assert_eq!(found.status.code(), Some(1), "{}{}", out(&found), err(&found));
     assert!(out(&found).contains("At the violation, "), "{}", out(&found));
     for version in ["1", "2"] {
-        let alone = run(&["--from-version", version, "--time-limit", "3", "--evidence=off"]);
+        let alone = run(&["--from-version", version, "--op-limit", "1000", "--evidence=off"]);
         assert_eq!(alone.status.code(), Some(0), "{}", out(&alone));
     }
 }
@@ -106,7 +107,7 @@ fn a_version_that_fails_to_start_is_reported_and_stops_the_rollout() {
         "--nemesis",
         "none",
         "--time-limit",
-        "8",
+        "5",
     ];
     let output = place
         .command(&arguments)
@@ -219,7 +220,8 @@ fn each_way_to_upgrade_leaves_every_node_with_the_new_version() {
         ];
         let output = place
             .command(&arguments)
-            .args(["--time-limit", "10", "--rate", "100"])
+            // With this seed, the last upgrade is due in the first half of the run.
+            .args(["--time-limit", "10", "--rate", "50", "--seed", "3"])
             .output()
             .unwrap();
         let results = place.results();

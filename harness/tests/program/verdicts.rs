@@ -1,6 +1,6 @@
 //! The verdict of a run, its exit code, output and files.
 
-use crate::place::{CERTAIN_BUG, LIGHT, Place, assert_valid_history, err, isolated_nodes, out};
+use crate::place::{CERTAIN_BUG, DENSE, LIGHT, Place, assert_valid_history, err, isolated_nodes, out};
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -18,7 +18,7 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
         "--seed",
         "11",
         "--rate",
-        LIGHT,
+        DENSE,
     ]);
     let text = out(&output);
     assert_eq!(output.status.code(), Some(0), "{text}{}", err(&output));
@@ -48,6 +48,7 @@ fn a_run_of_the_correct_system_is_valid_and_has_all_its_files() {
     ] {
         assert!(place.latest().join(file).is_file(), "{file}");
     }
+    assert!(!place.latest().join("capture.pcapng").exists());
     for node in ["n1", "n5"] {
         let log = fs::read_to_string(place.latest().join("nodes").join(node).join("stderr.log")).unwrap();
         assert!(log.contains("listening on "), "{log}");
@@ -145,6 +146,8 @@ fn a_fault_without_an_effect_is_no_evidence() {
         &descriptor,
         "--nemesis",
         "partition",
+        "--seed",
+        "1",
         "--time-limit",
         "3",
         "--rate",
@@ -196,14 +199,13 @@ fn a_node_that_does_not_start_is_reported_with_its_stderr() {
     let output = place.run(&["test", &descriptor, "--time-limit", "2"]);
     let text = out(&output);
     assert_eq!(output.status.code(), Some(255), "{text}{}", err(&output));
+    // All nodes exit at once, and the first one is reported.
     assert!(
-        text.contains(" ERROR  n1 ended during the start: exit status 255"),
+        text.contains(" ERROR  n") && text.contains(" ended during the start: exit status 255"),
         "{text}"
     );
-    assert!(
-        text.contains("cannot start node nobody: it is not among the peers"),
-        "{text}"
-    );
+    let quoted = " ms.\n\n   its last lines:\n     | cannot start node nobody: it is not among the peers\n";
+    assert!(text.contains(quoted) && !text.contains("crashed"), "{text}");
     assert!(text.contains("No operations were recorded."), "{text}");
     // The report has the same text, which survives regenerating it.
     let directory = text
@@ -330,6 +332,7 @@ fn many_reads_follow_an_update_of_another_client() {
         "3000",
         "--rate",
         "2000",
+        "--evidence=off",
     ]);
     assert_eq!(output.status.code(), Some(0), "{}{}", out(&output), err(&output));
     let (mut latest, mut reads, mut following) = (Value::Null, 0, 0);
