@@ -1,36 +1,32 @@
 //! Clock faults for running nodes: offset, jump, strobe and rate.
 //!
-//! libfaketime reads a control file whenever the node asks for the time of day. The file is replaced
-//! atomically. The monotonic clock is unaffected, as on a real machine. While the rate is not 1, libfaketime
-//! also scales sleeps and timeouts, as a crystal with the wrong frequency would.
+//! A fault changes the wall clock. The monotonic clock never jumps, as on a real machine, but a run can ask for
+//! faults of its rate ([`ClockScope`]).
 //!
-//! Two observations confirm that a fault took effect. A probe program in the node's environment measures the
-//! clock's offset ([`Clock::measure`]), and the kernel reports whether the node has read the clock at all
+//! Two observations confirm that a fault took effect. A probe program measures the clock's offset
+//! ([`Clock::measure`]), and the mechanism reports whether the node has read the clock at all
 //! ([`ClockReading::node_read_clock`]).
 //!
-//! Read next: `setting` for the arithmetic, `library` for the setup and self-test of libfaketime,
-//! `compatibility` for the programs that libfaketime cannot affect, `strobe` for a clock that jumps back and
-//! forth.
+//! Read next: `setting` for the arithmetic, `vdso` for the way into the node's programs, `faketime` for the
+//! fallback, `mechanism` for the choice between them, `strobe` for a clock that jumps back and forth.
 
-mod compatibility;
-mod control;
-mod discovery;
-mod library;
+mod driver;
+mod faketime;
+mod mechanism;
 mod probe;
 mod setting;
 mod strobe;
-mod watcher;
+mod vdso;
 
-pub(crate) use library::Library;
+pub(crate) use mechanism::Mechanism;
 
-use crate::error::{Context, Error, Missing};
+use crate::error::{Context, Error, Missing, failure};
+use crate::kernel::trace::Tracing;
 use crate::threads::{lock, run_blocking};
-use compatibility::Programs;
-use control::Control;
 use descriptor::{CommandLine, SharedDirectory};
+use driver::Driver;
 use history::fault::ClockEffect;
 use setting::Setting;
-use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
 use std::sync::{Arc, Mutex};
@@ -39,9 +35,18 @@ use strobe::Strobe;
 
 const NS_IN_MS: i128 = 1_000_000;
 
-/// Where programs in a container image find libfaketime and the control file.
-const LIBRARY_IN_IMAGE: &str = "/harness-clock/library";
-const CONTROL_IN_IMAGE: &str = "/harness-clock/control";
+/// A command that begins with these words keeps the true time. They remove libfaketime, and mean the same for
+/// the vDSO.
+const EXEMPTION: [&str; 3] = ["env", "-u", "LD_PRELOAD"];
+
+/// The clocks that the faults of a run can change.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
+pub enum ClockScope {
+    /// Only the time of day.
+    Wall,
+    /// Also the monotonic clock. Every wait with a timeout then passes through the node's tracer.
+    WallAndMonotonic,
+}
 
 /// A measurement of a clock's offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
@@ -66,150 +71,164 @@ impl ClockReading {
     }
 }
 
-/// Checks that the clock of a program can be changed: libfaketime is installed, and can be loaded
-/// into the program. `argv` is the program and its arguments. For a script, its interpreter is
-/// checked.
-///
-/// # Errors
-/// Names the program, the reason and the remedy.
-pub fn check_program(argv: &[String]) -> Result<(), Missing> {
-    let path = std::env::var_os("PATH").unwrap_or_default();
-    check(argv, Programs::on(&path))
-}
-
-/// Like [`check_program`], for a program in an unpacked container image. `path` is the image's `PATH`.
-///
-/// # Errors
-/// Names the program, the reason and the remedy.
-pub fn check_program_in_image(argv: &[String], path: &str, image: &Path) -> Result<(), Missing> {
-    let programs = Programs {
-        path: path.as_ref(),
-        image: Some(image),
-    };
-    check(argv, programs)
-}
-
-fn check(argv: &[String], programs: Programs<'_>) -> Result<(), Missing> {
-    let (_, traits) = discovery::find_library(std::env::var_os(discovery::OVERRIDE).as_deref())?;
-    compatibility::check_program(argv, programs, &traits)
-}
-
 /// Builds the error that adjustable clocks are unavailable.
 pub(crate) fn unavailable(missing: Missing) -> Error {
     Error::lacking("give the nodes adjustable clocks", missing)
 }
 
-/// The clock of one node. Dropping it ends a strobe but keeps the offset.
+/// The clock of one node. Dropping it kills the node's programs, if they are traced.
 #[derive(Debug)]
 pub struct Clock {
-    control: Arc<Control>,
-    library: Arc<Library>,
     strobe: Mutex<Option<Strobe>>,
+    scope: ClockScope,
+    shared: Arc<Shared>,
+}
+
+/// The part of a clock that strobes and measurements use from other threads.
+#[derive(Debug)]
+struct Shared {
+    node: String,
+    driver: Box<dyn Driver>,
+    /// Whether the node has read the clock since the fault began.
+    node_read_clock: Mutex<bool>,
 }
 
 impl Clock {
-    /// Creates a clock that shows the true time.
-    pub(crate) fn new(node: &str, library: Arc<Library>) -> io::Result<Clock> {
+    /// Creates a clock that shows the true time. `in_image` is for a node in a container image.
+    pub(crate) fn new(
+        node: &str,
+        mechanism: &Mechanism,
+        scope: ClockScope,
+        in_image: bool,
+    ) -> Result<Clock, Error> {
+        mechanism.check_scope(scope).map_err(unavailable)?;
+        let driver = mechanism.driver(node, scope, in_image);
         Ok(Clock {
-            control: Arc::new(Control::new(node, library.anchor_ns())?),
-            library,
             strobe: Mutex::new(None),
+            scope,
+            shared: Arc::new(Shared {
+                node: node.to_owned(),
+                driver: driver.context(format_args!("cannot create the clock of {node}"))?,
+                node_read_clock: Mutex::new(false),
+            }),
         })
     }
 
-    /// Checks that libfaketime can intercept the program of a command.
-    pub(crate) fn check_command(&self, command: &CommandLine, image: Option<&Path>) -> Result<(), Missing> {
-        self.library.check_command(command, image)
+    /// Sets up a command to use this clock. `image` is the root file system of the node's container image.
+    pub(crate) fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Error> {
+        self.shared
+            .driver
+            .adapt_command(command, image)
+            .map_err(unavailable)
     }
 
-    /// Environment variables that make a program of the node use this clock. `image` is the root file system
-    /// of the node's container image.
-    pub(crate) fn environment(
-        &self,
-        command: &CommandLine,
-        image: Option<&Path>,
-    ) -> BTreeMap<String, String> {
-        if command.inherits {
-            return self
-                .library
-                .environment(&self.control.file, &self.control.name, command);
-        }
-        let (_, library) = self.library.moved_to(LIBRARY_IN_IMAGE);
-        let control = format!("{CONTROL_IN_IMAGE}/{}", control::FILE_NAME);
-        Library::environment_with(&library, &control, &self.control.name, command, image)
+    /// How the process of a command gets traced, if it has to be.
+    pub(crate) fn tracing(&self, command: &CommandLine) -> Option<&Tracing> {
+        let is_exempt = command.argv.iter().take(EXEMPTION.len()).eq(EXEMPTION);
+        self.shared.driver.tracing().filter(|_| !is_exempt)
     }
 
     /// The directories to mount into a container node so that it can use this clock.
-    pub(crate) fn directories(&self) -> [SharedDirectory; 2] {
-        let (library, _) = self.library.moved_to(LIBRARY_IN_IMAGE);
-        let control = Path::new(&self.control.file).parent().unwrap_or(Path::new("/"));
-        [
-            SharedDirectory::read_only(library, LIBRARY_IN_IMAGE),
-            SharedDirectory::read_only(control, CONTROL_IN_IMAGE),
-        ]
+    pub(crate) fn directories(&self) -> Vec<SharedDirectory> {
+        self.shared.driver.directories()
     }
 
     /// Prepares the next start of the node. `shared_memory` is the node's `/dev/shm`.
     pub(crate) fn prepare_start(&self, shared_memory: &Path) -> io::Result<()> {
-        self.library.write_shared_files(shared_memory, &self.control.name)
+        self.shared.driver.prepare_start(shared_memory)
     }
 
-    /// Applies a fault, replacing the previous fault. An offset is relative to the true time; a rate change
-    /// starts from the time that the clock currently shows. Returns the number of jumps of the previous
-    /// strobe, or 0 if there was none.
+    /// Applies a fault to the wall clock, replacing the previous fault. An offset is relative to the true time; a
+    /// rate change starts from the time that the clock currently shows. Returns the number of jumps of the
+    /// previous strobe, or 0 if there was none.
     ///
     /// # Errors
-    /// When the control file cannot be replaced.
+    /// When the clock's file cannot be written.
     pub fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
+        self.apply(effect, 1000)
+    }
+
+    /// Like [`Clock::set`] with a rate, but for the monotonic clock too. The next fault restores the rate of that
+    /// clock, which keeps the time that it has gained or lost.
+    ///
+    /// # Errors
+    /// Also if the monotonic clock is not in the scope of the run.
+    pub fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error> {
+        match self.scope {
+            ClockScope::WallAndMonotonic => self.apply(ClockEffect::Rate { per_mille }, per_mille),
+            ClockScope::Wall => Err(failure!(
+                "the nodes of this run have no adjustable monotonic clocks"
+            )),
+        }
+    }
+
+    fn apply(&self, effect: ClockEffect, monotonic_per_mille: u64) -> Result<u64, Error> {
         let mut strobe = lock(&self.strobe);
         let jumps = strobe.take().map_or(0, Strobe::stop);
-        self.control.change(false, |before, now_ns| match effect {
+        let next = |before: Setting, now_ns| match effect {
             ClockEffect::Offset { ms } | ClockEffect::Strobe { ms, .. } => offset(ms),
-            ClockEffect::Rate { per_mille } => before.at_rate(per_mille as f64 / 1000.0, now_ns),
-        })?;
+            ClockEffect::Rate { per_mille } => before.at_rate(per_mille, now_ns),
+        };
+        self.shared.change(&next, monotonic_per_mille)?;
+        self.shared.forget_reads();
         if let ClockEffect::Strobe { ms, period_ms } = effect {
-            let control = Arc::clone(&self.control);
-            let jump = move |is_right: bool| {
-                let setting = offset(if is_right { 0 } else { ms });
-                control.change(true, |_, _| setting)
-            };
+            let shared = Arc::clone(&self.shared);
+            let jump =
+                move |is_right: bool| shared.change(&|_, _| offset(if is_right { 0 } else { ms }), 1000);
             let every = Duration::from_millis(period_ms.max(1));
-            let started = Strobe::start(&self.control.node, every, jump);
-            *strobe = Some(started.map_err(self.control.write_error())?);
+            let started = Strobe::start(&self.shared.node, every, jump);
+            *strobe = Some(started.context("cannot start a strobe")?);
         }
         Ok(jumps)
     }
 
-    /// Measures the clock with a program in the node's environment.
+    /// Measures the wall clock with a probe program.
     ///
     /// # Errors
     /// When the program cannot be started or prints no time.
     pub async fn measure(&self) -> Result<ClockReading, Error> {
-        let (control, library) = (Arc::clone(&self.control), Arc::clone(&self.library));
-        run_blocking(move || measure(&control, &library)).await
+        let shared = Arc::clone(&self.shared);
+        run_blocking(move || shared.measure()).await
     }
 
     /// Blocking version of [`Clock::measure`].
     pub(crate) fn measure_now(&self) -> Result<ClockReading, Error> {
-        measure(&self.control, &self.library)
+        self.shared.measure()
     }
 }
 
-fn measure(control: &Control, library: &Library) -> Result<ClockReading, Error> {
-    let node_read_clock = control.node_read_clock();
-    let sample = library.sample(&control.file, &format!("{}_probe", control.name));
-    // Discard the probe's own read. A simultaneous read by the node is lost too, which only understates the
-    // effect.
-    control.watcher.was_read();
-    let sample = sample.context(format_args!("cannot read the clock of {}", control.node))?;
-    let setting = control.lock().setting;
-    let expected = setting.offset_at(i128::midpoint(sample.before_ns, sample.after_ns));
-    Ok(ClockReading {
-        offset_ns: clamp_to_i64(sample.offset_ns()),
-        uncertainty_ns: clamp_to_i64(setting.elapsed_on_clock(sample.uncertainty_ns())),
-        expected_ns: clamp_to_i64(expected),
-        node_read_clock,
-    })
+impl Shared {
+    fn change(&self, wall: &dyn Fn(Setting, i128) -> Setting, monotonic_per_mille: u64) -> Result<(), Error> {
+        let changed = self.driver.change(wall, monotonic_per_mille);
+        changed.context(format_args!("cannot set the clock of {}", self.node))
+    }
+
+    fn forget_reads(&self) {
+        let mut node_read_clock = lock(&self.node_read_clock);
+        self.driver.was_read();
+        *node_read_clock = false;
+    }
+
+    fn measure(&self) -> Result<ClockReading, Error> {
+        let node_read_clock = {
+            let mut known = lock(&self.node_read_clock);
+            *known |= self.driver.was_read();
+            *known
+        };
+        let sample = self.driver.sample();
+        // Discard the probe's own read. A simultaneous read by the node is lost too, which only understates the
+        // effect.
+        self.driver.was_read();
+        let sample = sample.context(format_args!("cannot read the clock of {}", self.node))?;
+        let setting = self.driver.setting();
+        let expected = setting.offset_at(i128::midpoint(sample.before_ns, sample.after_ns));
+        Ok(ClockReading {
+            offset_ns: clamp_to_i64(sample.offset_ns()),
+            uncertainty_ns: clamp_to_i64(setting.elapsed_on_clock(sample.uncertainty_ns())),
+            expected_ns: clamp_to_i64(expected),
+            node_read_clock,
+        })
+    }
 }
 
 fn offset(ms: i64) -> Setting {

@@ -76,9 +76,8 @@ pub struct ClusterSpec {
     pub seed: u64,
     /// Arguments appended to the command of every node.
     pub extra_args: Vec<String>,
-    /// Gives each node an adjustable clock; see [`crate::clock`]. Reading the time then costs a
-    /// node a few microseconds.
-    pub clocks: bool,
+    /// Gives each node adjustable clocks; see [`crate::clock`].
+    pub clocks: Option<crate::ClockScope>,
     /// The machines of the nodes, and their network. The caller must have entered the sandbox if the site
     /// needs it, or else have started the reaper.
     pub site: Site,
@@ -108,8 +107,8 @@ impl Cluster {
     /// Creates the directories and the network of a run. Starts no node.
     ///
     /// # Errors
-    /// If the network or a directory cannot be created. With clocks, also if libfaketime is missing
-    /// or cannot intercept a node's program.
+    /// If the network or a directory cannot be created. With clocks, also if this machine cannot
+    /// change them for a node's program.
     pub fn new(spec: ClusterSpec) -> Result<Cluster, Error> {
         let dir = std::path::absolute(&spec.dir).map_err(Error::directory(&spec.dir))?;
         let recipe = &spec.system.node;

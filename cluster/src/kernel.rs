@@ -1,9 +1,11 @@
-//! System calls without a safe wrapper. This module contains all `unsafe` code of the crate.
+//! System calls without a safe wrapper. This module and [`trace`] contain all `unsafe` code of the crate.
 //!
 //! Each function wraps one call, documents its contract and contains no policy. Callers are
 //! [`crate::sandbox`] (clone, signal dispositions), [`crate::process::reaper`] (clone, file descriptors),
 //! [`crate::network`] (TUN devices, interface addresses) and [`crate::process`] (the steps between fork and
 //! exec).
+
+pub mod trace;
 
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open};

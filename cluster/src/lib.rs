@@ -19,7 +19,7 @@
 //! unavailable, the [`reaper`] cleans up instead. [`probe`] detects the features of a machine. A
 //! [`process`] belongs to one node, and its output goes to a [`log`].
 //!
-//! All `unsafe` code is in `kernel.rs`.
+//! All `unsafe` code is in the module `kernel`.
 
 // On other systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
@@ -42,7 +42,7 @@ mod site;
 mod threads;
 
 pub use capabilities::{Capabilities, Need};
-pub use clock::{Clock, ClockReading};
+pub use clock::{Clock, ClockReading, ClockScope};
 pub use cluster::{
     Cluster, ClusterSpec, EndedBy, Killed, NodeState, NotPrimary, Paused, PowerLost, PrimaryAnswer,
     ReadinessError, Resumed, SlowStart, StartError, Started, Terminated, UnexpectedExit,

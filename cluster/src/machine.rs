@@ -10,7 +10,7 @@ pub(crate) mod remote;
 
 pub use devices::{NodeBreakpoint, NodeClock, NodeDisk};
 
-use crate::clock::Library;
+use crate::clock::{ClockScope, Mechanism};
 use crate::error::Error;
 use crate::files::utf8;
 use crate::process::{OnExit, Process, ProcessSpec};
@@ -129,6 +129,6 @@ impl MachineSpec<'_> {
 pub(crate) struct Sandboxed {
     /// The node's network namespace.
     pub network: Arc<OwnedFd>,
-    /// libfaketime, if the run has adjustable clocks.
-    pub clock_library: Option<Arc<Library>>,
+    /// How to create the clock, if the run has adjustable clocks.
+    pub clocks: Option<(Arc<Mechanism>, ClockScope)>,
 }

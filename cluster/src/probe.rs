@@ -4,7 +4,7 @@
 //! `harness doctor` reports the results. A test run probes in advance only the capabilities that certain
 //! faults need; other missing capabilities fail on first use, with the same reasons and remedies.
 
-use crate::clock::Library;
+use crate::clock::Mechanism;
 use crate::error::{Error, Missing};
 use crate::kernel;
 use crate::network::Network;
@@ -38,14 +38,14 @@ pub struct Capability {
 
 /// One check to run inside the namespaces.
 #[derive(Clone, Copy)]
-struct Step {
+struct Step<'a> {
     name: &'static str,
     required: bool,
     /// Returns a detail about the capability.
-    run: fn() -> Result<String, Missing>,
+    run: &'a dyn Fn() -> Result<String, Missing>,
 }
 
-impl Step {
+impl Step<'_> {
     fn capability(&self, ok: Result<String, Missing>) -> Capability {
         Capability {
             name: self.name,
@@ -60,7 +60,7 @@ const STEPS: [Step; 5] = [
     Step {
         name: "private mounts",
         required: true,
-        run: || {
+        run: &|| {
             set_up_mounts().map_err(diagnose_namespaces)?;
             Ok("detached from the machine's".to_owned())
         },
@@ -68,7 +68,7 @@ const STEPS: [Step; 5] = [
     Step {
         name: "private network",
         required: true,
-        run: || {
+        run: &|| {
             bring_up_loopback().map_err(diagnose_namespaces)?;
             Ok("empty, with loopback enabled".to_owned())
         },
@@ -76,7 +76,7 @@ const STEPS: [Step; 5] = [
     Step {
         name: "virtual network",
         required: true,
-        run: || {
+        run: &|| {
             let network = Network::start(&NODES.map(str::to_owned), 0).map_err(diagnose)?;
             Ok(format!("{}, through /dev/net/tun", describe_nodes(&network)))
         },
@@ -84,7 +84,7 @@ const STEPS: [Step; 5] = [
     Step {
         name: "isolated nodes",
         required: true,
-        run: || {
+        run: &|| {
             let network = File::open("/proc/thread-self/ns/net").map_err(no_namespaces)?;
             let files = Files::Machine(Needs::default());
             Namespaces::new(1, 1, Arc::new(network.into()), &files, None)?;
@@ -94,25 +94,12 @@ const STEPS: [Step; 5] = [
     Step {
         name: "private disks",
         required: false,
-        run: try_disk,
+        run: &try_disk,
     },
 ];
 
 /// Steps for disk faults only.
 const DISK_STEPS: [Step; 2] = [STEPS[0], STEPS[4]];
-
-/// Steps for clock faults, the only faults that need libfaketime.
-const CLOCK_STEPS: [Step; 2] = [
-    STEPS[0],
-    Step {
-        name: "clock faults",
-        required: false,
-        run: || {
-            let library = Library::prepare()?;
-            Ok(format!("through {}", library.description()))
-        },
-    },
-];
 
 /// Probes the prerequisites of clock faults. Like [`capabilities`], this must be called before any other
 /// thread exists. If namespaces are unavailable, that is reported as the missing prerequisite.
@@ -120,7 +107,23 @@ const CLOCK_STEPS: [Step; 2] = [
 /// # Errors
 /// When the probe itself cannot run.
 pub fn clocks() -> Result<Capability, SandboxError> {
-    last_of(&CLOCK_STEPS)
+    clocks_for(&|_| Ok(()))
+}
+
+/// Like [`clocks`], but the mechanism must also pass `check`.
+pub(crate) fn clocks_for(
+    check: &dyn Fn(&Mechanism) -> Result<(), Missing>,
+) -> Result<Capability, SandboxError> {
+    let step = Step {
+        name: "clock faults",
+        required: false,
+        run: &|| {
+            let mechanism = Mechanism::prepare()?;
+            check(&mechanism)?;
+            Ok(format!("through {}", mechanism.description()))
+        },
+    };
+    last_of(&[STEPS[0], step])
 }
 
 /// Probes the prerequisites of disk faults. Like [`capabilities`], this must be called before any other

@@ -24,7 +24,7 @@ pub use program::{LINE_BYTES_MAX, LineError, OutputState, Program, ProgramHandle
 pub(crate) use tree::{ProcessId, ProcessScope, ProcessTree};
 
 use crate::error::Error;
-use crate::kernel;
+use crate::kernel::{self, trace::Tracing};
 use crate::log::{self, LogStream, Watches};
 use crate::network::{EndpointId, Messages};
 use crate::threads::run_blocking;
@@ -231,6 +231,7 @@ impl Process {
         spec: &ProcessSpec<'_>,
         scope: &ProcessScope,
         temporary: Option<&Path>,
+        tracing: Option<&Tracing>,
         on_exit: OnExit,
     ) -> io::Result<Process> {
         let stderr_path = spec.log_path("stderr");
@@ -243,6 +244,9 @@ impl Process {
         let (stdout, stdout_end) = io::pipe()?;
         let (stderr, stderr_end) = io::pipe()?;
         let mut command = spec.to_command(temporary);
+        if let Some(tracing) = tracing {
+            tracing.apply_to(&mut command);
+        }
         command.stdout(stdout_end).stderr(stderr_end);
         let mut stdin = if spec.messages.is_some() || spec.has_stdin {
             let (stdin_end, stdin) = io::pipe()?;

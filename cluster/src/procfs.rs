@@ -26,6 +26,12 @@ impl Stat {
     }
 }
 
+/// The addresses of this process's command line, for [`crate::kernel::set_title`].
+pub fn own_arguments() -> Option<std::ops::Range<u64>> {
+    let stat = Stat::new(std::fs::read("/proc/self/stat").ok()?);
+    Some(stat.number(48)?..stat.number(49)?)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,7 +3,7 @@
 //! A [`Placement`] is the choice as plain data, for plans. A [`Site`] is the same choice with its connections.
 
 use crate::capabilities::Capabilities;
-use crate::clock::{self, Library};
+use crate::clock::{self, ClockScope, Mechanism};
 use crate::error::{Context, Error, failure};
 use crate::hosts::{AbilityKind, HostList, HostRules, Hosts};
 use crate::machine::container::{self, Container};
@@ -173,19 +173,19 @@ impl Site {
         &self,
         recipe: &NodeRecipe,
         has_disks: bool,
-        has_clocks: bool,
+        clocks: Option<ClockScope>,
     ) -> Result<MachineFactory<'_>, Error> {
         if let Site::Hosts(hosts) = self {
             recipe.all().try_for_each(check_descriptor)?;
             return Ok(Box::new(move |spec, _| {
                 let host = hosts.connection(spec.node).expect("every node has a host");
-                Ok(Box::new(Remote::new(spec, host, has_clocks)))
+                Ok(Box::new(Remote::new(spec, host, clocks)))
             }));
         }
         if !self.backend().info().needs_sandbox {
             let features = [
                 ("container images", recipe.all().any(|it| it.image.is_some())),
-                ("adjustable clocks", has_clocks),
+                ("adjustable clocks", clocks.is_some()),
                 ("disks that can fail", has_disks),
             ];
             if let Some((feature, _)) = features.into_iter().find(|(_, is_needed)| *is_needed) {
@@ -196,17 +196,14 @@ impl Site {
             reaper::require()?;
             return Ok(Box::new(|spec, _| Ok(Box::new(Unsandboxed::new(spec)?))));
         }
-        let library = has_clocks
-            .then(Library::prepare)
-            .transpose()
-            .map_err(clock::unavailable)?
-            .map(Arc::new);
+        let prepare = |scope| Mechanism::prepare().map(|mechanism| (Arc::new(mechanism), scope));
+        let clocks = clocks.map(prepare).transpose().map_err(clock::unavailable)?;
         Ok(Box::new(move |spec, network| {
             let sandboxed = Sandboxed {
                 network: network
                     .shared_namespace(spec.node)
                     .expect("the sandbox has network namespaces"),
-                clock_library: library.clone(),
+                clocks: clocks.clone(),
             };
             Ok(match spec.recipe.image {
                 Some(_) => Box::new(Container::new(spec, sandboxed)?),

@@ -405,8 +405,14 @@ impl Plan {
         })
     }
 
-    pub fn clocks(&self) -> bool {
-        self.schedule.faults.iter().any(PlannedFault::needs_clocks)
+    /// The clocks that the faults change, if any.
+    pub fn clocks(&self) -> Option<cluster::ClockScope> {
+        let scope = |planned: &PlannedFault| match planned.monotonic {
+            true => cluster::ClockScope::WallAndMonotonic,
+            false => cluster::ClockScope::Wall,
+        };
+        let faults = self.schedule.faults.iter();
+        faults.filter(|planned| planned.needs_clocks()).map(scope).max()
     }
 
     /// Quiet period before the final reads, in which nodes that may return stale state catch up.

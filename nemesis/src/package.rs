@@ -495,7 +495,7 @@ mod tests {
         assert!(error("partition:").starts_with("unknown partition shape ``"));
         assert_eq!(
             error("clock:slow"),
-            "unknown clock fault `slow`; known: jump, strobe, rate"
+            "unknown clock fault `slow`; known: jump, strobe, rate, monotonic-rate"
         );
         assert_eq!(
             error("client-kill:n1"),

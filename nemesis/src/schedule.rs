@@ -169,6 +169,9 @@ pub struct PlannedFault {
     /// path in `{data}`. Defaults to all files.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub files: Option<String>,
+    /// Makes a clock fault with the effect `rate` change the rate of the monotonic clock too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub monotonic: bool,
     /// The fault, with the nodes or links that it hits.
     pub fault: Fault,
 }
@@ -188,6 +191,7 @@ impl PlannedFault {
             until: None,
             was_primary: None,
             files: None,
+            monotonic: false,
             fault,
         }
     }
@@ -228,6 +232,13 @@ impl PlannedFault {
             self.fault,
             Fault::Member { .. } | Fault::Upgrade { replace: true, .. }
         )
+    }
+}
+
+impl From<Fault> for PlannedFault {
+    /// A fault that has no times yet.
+    fn from(fault: Fault) -> PlannedFault {
+        PlannedFault::new(0, 0, fault)
     }
 }
 

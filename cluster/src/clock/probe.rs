@@ -2,8 +2,6 @@
 //! clock before and after.
 
 use crate::error::{Context, Error, failure};
-use std::collections::BTreeMap;
-use std::path::Path;
 use std::process::{Command, Stdio};
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -37,18 +35,17 @@ pub fn now_ns() -> i128 {
     }
 }
 
-/// Runs `date` and parses its output. Blocks for some milliseconds.
-pub fn sample(date: &Path, env: &BTreeMap<String, String>) -> Result<Sample, Error> {
-    let mut command = Command::new(date);
-    command.arg("+%s.%N").env_clear().envs(env).stdin(Stdio::null());
+/// Runs a command for the program `date`, and parses its output. Blocks for some milliseconds.
+pub fn sample(mut date: Command) -> Result<Sample, Error> {
+    date.arg("+%s.%N").stdin(Stdio::null());
     let before_ns = now_ns();
-    let output = command.output().context(date.display())?;
+    let output = date.output().context("date")?;
     let after_ns = now_ns();
     let text = String::from_utf8_lossy(&output.stdout);
     let shown_ns = parse_nanoseconds(text.trim()).ok_or_else(|| {
         let stderr = String::from_utf8_lossy(&output.stderr);
         let stderr = history::text::visible(stderr.trim(), 200);
-        failure!("{} +%s.%N printed {:?} {stderr}", date.display(), text.trim())
+        failure!("date +%s.%N printed {:?} {stderr}", text.trim())
     })?;
     Ok(Sample {
         before_ns,

@@ -2,25 +2,26 @@
 //!
 //! libfaketime computes `anchor + offset + (now - anchor) * rate`. The anchor cancels out only at the true
 //! rate. When the rate changes, the offset must compensate for all the time since the anchor, or the clock
-//! would jump. So every process of a node needs the same anchor, and the harness must know it; see `library`.
+//! would jump. So every process of a node needs the same anchor, and the harness must know it; see `faketime`.
 
 /// Nanoseconds per second.
-const NS: i128 = 1_000_000_000;
+pub const NS: i128 = 1_000_000_000;
 
 /// The setting of a clock: an offset at the time `since_ns`, and a rate since then. Times are nanoseconds of
-/// the machine's real-time clock.
+/// the true clock.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct Setting {
-    since_ns: i128,
-    offset_ns: i128,
-    rate: f64,
+    pub since_ns: i128,
+    pub offset_ns: i128,
+    /// The rate, in thousandths of the true rate.
+    pub per_mille: u64,
 }
 
 impl Setting {
     pub const TRUE: Setting = Setting {
         since_ns: 0,
         offset_ns: 0,
-        rate: 1.0,
+        per_mille: 1000,
     };
 
     /// A constant offset.
@@ -32,40 +33,36 @@ impl Setting {
     }
 
     /// Changes the rate at `now_ns` without making the clock jump.
-    pub fn at_rate(self, rate: f64, now_ns: i128) -> Setting {
+    pub fn at_rate(self, per_mille: u64, now_ns: i128) -> Setting {
         Setting {
             since_ns: now_ns,
             offset_ns: self.offset_at(now_ns),
-            rate,
+            per_mille,
         }
     }
 
     /// The offset from the true time at `now_ns`.
     pub fn offset_at(&self, now_ns: i128) -> i128 {
-        if self.has_true_rate() {
-            return self.offset_ns;
-        }
-        // A float is exact to the nanosecond for runs of up to a hundred days.
-        let gained = (now_ns - self.since_ns) as f64 * (self.rate - 1.0);
-        self.offset_ns + gained.round() as i128
+        self.offset_ns + (now_ns - self.since_ns) * (i128::from(self.per_mille) - 1000) / 1000
     }
 
     /// How much time passes on this clock during `true_ns`.
     pub fn elapsed_on_clock(&self, true_ns: i128) -> i128 {
-        (true_ns as f64 * self.rate).ceil() as i128
+        (true_ns * i128::from(self.per_mille) + 999) / 1000
     }
 
     pub fn has_true_rate(&self) -> bool {
-        self.rate == 1.0
+        self.per_mille == 1000
     }
 
     /// Formats the setting as a line of the control file. libfaketime keeps the previous rate if a line has
     /// none, so after any rate change the line needs an explicit `x1`.
     pub fn line(&self, anchor_ns: i128, rate_was_set: bool) -> String {
         if !self.has_true_rate() {
+            let rate = self.per_mille as f64 / 1000.0;
             let since_anchor = (self.since_ns - anchor_ns) as f64 / NS as f64;
-            let offset = self.offset_ns as f64 / NS as f64 + since_anchor * (1.0 - self.rate);
-            return format!("{offset:+.9} x{}\n", self.rate);
+            let offset = self.offset_ns as f64 / NS as f64 + since_anchor * (1.0 - rate);
+            return format!("{offset:+.9} x{rate}\n");
         }
         let sign = if self.offset_ns < 0 { '-' } else { '+' };
         let size = self.offset_ns.abs();
@@ -105,7 +102,7 @@ mod tests {
 
     #[test]
     fn changing_the_rate_does_not_move_the_clock() {
-        for rate in [0.25, 0.5, 0.9999, 1.0001, 2.0, 4.0] {
+        for rate in [250, 500, 999, 1001, 2000, 4000] {
             for anchor in [0, NOW - 3_600 * NS] {
                 let before = Setting::offset(-250_000_000);
                 let during = before.at_rate(rate, NOW);
@@ -122,7 +119,7 @@ mod tests {
                     (during.elapsed_on_clock(40 * NS) - shown_later).abs() <= 1,
                     "{rate}"
                 );
-                let after = during.at_rate(1.0, later);
+                let after = during.at_rate(1000, later);
                 assert_eq!(after.offset_at(later), during.offset_at(later));
                 assert_eq!(
                     after.offset_at(later + NS),
@@ -130,7 +127,7 @@ mod tests {
                     "it no longer drifts"
                 );
                 let gained = during.offset_at(later) - during.offset_at(NOW);
-                assert_eq!(gained, (40.0 * 1e9 * (rate - 1.0)).round() as i128);
+                assert_eq!(gained, 40_000_000 * (i128::from(rate) - 1000));
             }
         }
     }

@@ -453,7 +453,7 @@ impl Agent {
         mut command: CommandLine,
         companion: Option<&str>,
     ) -> Result<Answer, Error> {
-        self.devices.add_clock(&mut command, companion.is_none())?;
+        let tracing = self.devices.add_clock(&mut command, companion.is_none())?;
         let host = self.host()?;
         let reaper = reaper::get().expect("it was started first");
         if self.temporary.get().is_none() {
@@ -493,7 +493,7 @@ impl Agent {
         // Held until the process is registered, so that its exit is handled after its start.
         let mut processes = lock(&self.processes);
         let in_the_runtime = self.runtime.enter();
-        let process = Process::start(&spec, &scope, temporary, on_exit)?;
+        let process = Process::start(&spec, &scope, temporary, tracing, on_exit)?;
         drop(in_the_runtime);
         let pid = process.pid();
         processes.insert(number, Managed::Own(Arc::new(process)));

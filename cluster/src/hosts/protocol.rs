@@ -4,7 +4,7 @@
 //! The harness sends calls. The agent sends one response per call, and reports the output and exits of its
 //! processes. The agent's first line is its [`Greeting`]. Both sides limit the length of a line.
 
-use crate::clock::ClockReading;
+use crate::clock::{ClockReading, ClockScope};
 use crate::network::{Effect, LinkRule, RuleLinkCounters, Traffic};
 use crate::process::ProcessCount;
 use descriptor::CommandLine;
@@ -111,8 +111,9 @@ pub enum DeviceCall {
     CutPower,
     LosePower(LossPolicy),
     /// Must precede the first start.
-    CreateClock,
+    CreateClock(ClockScope),
     SetClock(ClockEffect),
+    SetMonotonicRate(u64),
     MeasureClock,
 }
 

@@ -6,7 +6,7 @@ mod files;
 use super::devices::Devices;
 use super::local::LocalCapabilities;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
-use crate::clock::{self, Clock};
+use crate::clock::Clock;
 use crate::error::{Context, Error};
 use crate::files::clear_dir;
 use crate::kernel::UserMaps;
@@ -48,7 +48,7 @@ impl Container {
             node_count: spec.node_count,
             paths: spec.local_paths()?,
             starts_as_root: image.user.user == 0,
-            devices: Devices::new(spec, sandboxed.clock_library)?,
+            devices: Devices::new(spec, sandboxed.clocks)?,
             network: sandboxed.network,
             current: Mutex::default(),
             files: Mutex::new(NodeFiles::new(spec.dir, &data)),
@@ -179,10 +179,10 @@ fn image(recipe: &NodeRecipe) -> &Image {
 /// The capabilities of this machine for commands in an image.
 pub fn capabilities(image: &Image, commands: Vec<CommandLine>) -> LocalCapabilities {
     let root = image.root.clone();
-    LocalCapabilities::with_check(move || {
+    LocalCapabilities::with_check(move |mechanism| {
         commands.iter().try_for_each(|command| {
             let path = command.env.get("PATH").map_or("", String::as_str);
-            clock::check_program_in_image(&command.argv, path, &root)
+            mechanism.check_program(&command.argv, path.as_ref(), Some(&root))
         })
     })
 }

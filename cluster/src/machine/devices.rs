@@ -1,7 +1,7 @@
 //! The interfaces of a node's disk and clock, and their implementations on this machine.
 
 use super::MachineSpec;
-use crate::clock::{Clock, ClockReading, Library};
+use crate::clock::{Clock, ClockReading, ClockScope, Mechanism};
 use crate::error::Error;
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::Namespaces;
@@ -48,6 +48,9 @@ pub trait NodeBreakpoint: Debug + Send + Sync {
 pub trait NodeClock: Debug + Send + Sync {
     /// See [`Clock::set`].
     fn set(&self, effect: ClockEffect) -> Result<u64, Error>;
+
+    /// See [`Clock::set_monotonic_rate`].
+    fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error>;
 
     /// See [`Clock::measure`]. The offset is relative to the clock of the node's machine.
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>>;
@@ -96,6 +99,10 @@ impl NodeClock for Clock {
         Clock::set(self, effect)
     }
 
+    fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error> {
+        Clock::set_monotonic_rate(self, per_mille)
+    }
+
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>> {
         Box::pin(Clock::measure(self))
     }
@@ -110,26 +117,25 @@ pub struct Devices {
 
 impl Devices {
     /// Mounts the disk over the node's data directory, and creates the clock.
-    pub fn new(spec: &MachineSpec<'_>, clock_library: Option<Arc<Library>>) -> Result<Devices, Error> {
+    pub fn new(
+        spec: &MachineSpec<'_>,
+        clocks: Option<(Arc<Mechanism>, ClockScope)>,
+    ) -> Result<Devices, Error> {
         let mount = |disk| Disk::mount(&spec.data(), &spec.dir.join("removed"), disk);
         let disk = spec.disk.map(mount).transpose()?;
-        let clock = clock_library.map(|library| Clock::new(spec.node, library));
-        let clock = clock.transpose().map_err(Error::directory(spec.dir))?;
+        let in_image = spec.recipe.image.is_some();
+        let clock = clocks.map(|(mechanism, scope)| Clock::new(spec.node, &mechanism, scope, in_image));
+        let clock = clock.transpose()?;
         Ok(Devices { disk, clock })
     }
 
     /// Sets up a command to use the node's clock. `image` is the root file system of its container image.
     pub fn adapt_command(&self, command: &mut CommandLine, image: Option<&Path>) -> Result<(), Error> {
-        if let Some(clock) = &self.clock {
-            clock
-                .check_command(command, image)
-                .map_err(crate::clock::unavailable)?;
-            command.env.extend(clock.environment(command, image));
-        }
-        Ok(())
+        let clock = self.clock.as_ref();
+        clock.map_or(Ok(()), |clock| clock.adapt_command(command, image))
     }
 
-    /// Starts a process in the node's namespaces. The main process gets fresh libfaketime files.
+    /// Starts a process in the node's namespaces, with the node's clock.
     pub fn spawn(
         &self,
         spec: &ProcessSpec<'_>,
@@ -144,6 +150,7 @@ impl Devices {
             spec,
             &ProcessScope::Namespaces(Arc::clone(namespaces)),
             temporary,
+            self.clock.as_ref().and_then(|clock| clock.tracing(spec.command)),
             on_exit,
         )
     }

@@ -7,6 +7,7 @@
 use super::devices::Devices;
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths, Sandboxed};
 use crate::capabilities::{Capabilities, Need};
+use crate::clock::Mechanism;
 use crate::error::{Context, Error, Missing, failure};
 use crate::files::{clear_dir, write_durably};
 use crate::kernel::UserMaps;
@@ -50,7 +51,7 @@ impl Local {
             node: spec.node.to_owned(),
             number: spec.number,
             node_count: spec.node_count,
-            devices: Devices::new(spec, sandboxed.clock_library)?,
+            devices: Devices::new(spec, sandboxed.clocks)?,
             network: sandboxed.network,
             needs: Needs {
                 texts,
@@ -181,7 +182,7 @@ impl Machine for Unsandboxed {
     }
 
     fn spawn(&self, spec: &ProcessSpec<'_>, on_exit: OnExit) -> io::Result<Process> {
-        Process::start(spec, &self.scope, Some(&self.temporary.0), on_exit)
+        Process::start(spec, &self.scope, Some(&self.temporary.0), None, on_exit)
     }
 
     fn lose_memory(&self, _: &CommandLine) -> io::Result<()> {
@@ -224,28 +225,31 @@ fn maps_of_user(name: &str) -> Result<UserMaps, Error> {
     })
 }
 
+/// Checks that a mechanism for clock faults reaches the programs of the nodes.
+type ProgramCheck = dyn Fn(&Mechanism) -> Result<(), Missing>;
+
 /// The capabilities of this machine. Each is probed when it is first needed, which must be before the process
 /// starts a thread or enters the sandbox.
 pub struct LocalCapabilities {
-    /// Whether libfaketime can intercept the programs of the nodes.
-    check_programs: Box<dyn Fn() -> Result<(), Missing>>,
+    check_programs: Box<ProgramCheck>,
     disk: OnceCell<Option<String>>,
     clock: OnceCell<Option<String>>,
 }
 
 impl LocalCapabilities {
     pub fn new(commands: Vec<CommandLine>) -> LocalCapabilities {
-        LocalCapabilities::with_check(move || {
+        LocalCapabilities::with_check(move |mechanism| {
+            let path = std::env::var_os("PATH").unwrap_or_default();
             // Skip commands that set `PATH`, because the check uses the harness's `PATH`.
             let mut commands = commands
                 .iter()
                 .filter(|command| !command.env.contains_key("PATH"));
-            commands.try_for_each(|command| crate::clock::check_program(&command.argv))
+            commands.try_for_each(|command| mechanism.check_program(&command.argv, &path, None))
         })
     }
 
     pub(super) fn with_check(
-        check_programs: impl Fn() -> Result<(), Missing> + 'static,
+        check_programs: impl Fn(&Mechanism) -> Result<(), Missing> + 'static,
     ) -> LocalCapabilities {
         LocalCapabilities {
             check_programs: Box::new(check_programs),
@@ -257,12 +261,11 @@ impl LocalCapabilities {
 
 impl Capabilities for LocalCapabilities {
     fn obstacle(&self, need: Need) -> Option<String> {
-        let of_programs = || Some((self.check_programs)().err()?.to_string());
         match need {
             Need::Disk => self.disk.get_or_init(|| obstacle(probe::disks())).clone(),
             Need::Clock => self
                 .clock
-                .get_or_init(|| obstacle(probe::clocks()).or_else(of_programs))
+                .get_or_init(|| obstacle(probe::clocks_for(&self.check_programs)))
                 .clone(),
             _ => None,
         }

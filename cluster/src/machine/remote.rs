@@ -4,6 +4,7 @@ pub mod capabilities;
 mod devices;
 
 use super::{Machine, MachineSpec, NodeClock, NodeDisk, Paths};
+use crate::clock::ClockScope;
 use crate::error::{Context, Error, failure};
 use crate::hosts::agent::NODE;
 use crate::hosts::protocol::{Call, DeviceCall};
@@ -32,11 +33,11 @@ pub struct Remote {
     local_descriptor: PathBuf,
     devices: RemoteDevices,
     disk: Option<DiskSpec>,
-    has_clock: bool,
+    clocks: Option<ClockScope>,
 }
 
 impl Remote {
-    pub fn new(spec: &MachineSpec<'_>, host: &Arc<Connection>, has_clock: bool) -> Remote {
+    pub fn new(spec: &MachineSpec<'_>, host: &Arc<Connection>, clocks: Option<ClockScope>) -> Remote {
         let greeting = host.greeting();
         let descriptor =
             (!spec.system.dir.is_empty()).then(|| format!("{}/{DESCRIPTOR}", greeting.directory));
@@ -50,7 +51,7 @@ impl Remote {
             local_descriptor: PathBuf::from(&spec.system.dir),
             devices: RemoteDevices(Arc::clone(host)),
             disk: spec.disk,
-            has_clock,
+            clocks,
         }
     }
 
@@ -121,8 +122,8 @@ impl Machine for Remote {
         if let Some(disk) = self.disk {
             self.devices.call(DeviceCall::MountDisk(disk))?;
         }
-        if self.has_clock {
-            self.devices.call(DeviceCall::CreateClock)?;
+        if let Some(scope) = self.clocks {
+            self.devices.call(DeviceCall::CreateClock(scope))?;
         }
         Ok(())
     }
@@ -141,7 +142,7 @@ impl Machine for Remote {
     }
 
     fn clock(&self) -> Option<&dyn NodeClock> {
-        self.has_clock.then_some(&self.devices)
+        self.clocks.is_some().then_some(&self.devices)
     }
 }
 

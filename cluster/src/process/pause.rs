@@ -139,7 +139,7 @@ fn retry_until_confirmed(
 ///
 /// One thread in state `T` shows that the stop signal has reached all threads. A thread in an uninterruptible
 /// wait (`D`, such as on a slow disk) stops before it returns to user code. If no thread is in `T`, a thread
-/// that did not receive the signal may still run.
+/// that did not receive the signal may still run. In runs with clock faults, stopped threads are in state `t`.
 fn are_stopped(states: &[char]) -> bool {
     let cannot_run = |state: &char| matches!(state, 'T' | 't' | 'D' | 'Z' | 'X');
     let got_signal = states.len() == 1 || states.iter().any(|state| matches!(state, 'T' | 't'));

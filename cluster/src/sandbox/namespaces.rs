@@ -16,7 +16,7 @@ use super::private::{self, Needs};
 use super::root::{self, Root};
 use crate::error::Missing;
 use crate::kernel::{self, NamespaceEntry, UserMaps};
-use crate::procfs::Stat;
+use crate::procfs;
 use crate::threads::lock;
 use nix::errno::Errno;
 use nix::fcntl::{OFlag, open, openat};
@@ -261,10 +261,7 @@ fn enter_image(own: &OwnedFd, root: &Root) -> io::Result<InImage> {
 
 /// Starts PID 1 of the PID namespace for the calling thread's children, and waits until it is ready.
 fn start_init(title: &str, last_pid: u32) -> io::Result<Pid> {
-    let stat = std::fs::read("/proc/self/stat").map(Stat::new);
-    let arguments = stat
-        .ok()
-        .and_then(|stat| Some(stat.number(48)?..stat.number(49)?));
+    let arguments = procfs::own_arguments();
     let last_pid = last_pid.to_string();
     let (mut ready, ready_writer) = io::pipe()?;
     let Some(init) = kernel::clone_process(CloneFlags::empty())? else {

@@ -87,13 +87,13 @@ fn clocks_and_disks_are_refused_with_a_hint() {
                 "{reported}"
             );
         };
-        refused(true, None, "clocks");
+        refused(Some(cluster::ClockScope::Wall), None, "clocks");
         let disks = DiskSpec {
             seed: 1,
             sync_backing: false,
             directories: DirectorySync::Posix,
         };
-        refused(false, Some(disks), "disks");
+        refused(None, Some(disks), "disks");
     });
 }
 

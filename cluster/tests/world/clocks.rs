@@ -1,9 +1,10 @@
 //! Clock faults on running nodes, as observed by the node itself and by `date`.
 
+pub mod programs;
+
 use crate::processes::{get, run, serving, spec, system};
 use crate::suite::tests;
-use cluster::clock::check_program;
-use cluster::{Cluster, NodeState};
+use cluster::{ClockScope, Cluster, NodeState};
 use history::fault::ClockEffect;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -16,20 +17,23 @@ tests![
     a_node_that_never_reads_its_clock_is_detected,
     timers_keep_working_under_every_clock_fault,
     a_node_restarts_after_being_killed_during_startup,
-    an_incompatible_program_is_refused_before_the_run: [ETCD],
-    without_clocks_nothing_is_preloaded,
+    without_clocks_nothing_is_preloaded_or_traced,
 ];
 
-const HOUR_MS: i64 = 3_600_000;
-const HOUR_NS: i128 = 3_600_000_000_000;
+pub const HOUR_MS: i64 = 3_600_000;
+pub const HOUR_NS: i128 = 3_600_000_000_000;
 
 /// Tolerance: far more than a request takes on a busy machine, and far less than the tested offsets.
 const NEAR_NS: i128 = 1_000_000_000;
 
 /// Starts nodes with adjustable clocks.
 async fn start_with_clocks(dir: &Path, nodes: usize) -> Cluster {
+    start_with(dir, nodes, ClockScope::Wall).await
+}
+
+async fn start_with(dir: &Path, nodes: usize, scope: ClockScope) -> Cluster {
     let mut spec = spec(dir, nodes, system("serve", "timeout_ms = 10000"));
-    spec.clocks = true;
+    spec.clocks = Some(scope);
     let cluster = Cluster::new(spec).unwrap();
     for node in cluster.nodes() {
         cluster.start(node).await.unwrap();
@@ -50,7 +54,7 @@ async fn offset_bounds(cluster: &Cluster, node: &str) -> (i128, i128) {
     (shown - after, shown - before)
 }
 
-async fn assert_offset(cluster: &Cluster, node: &str, expected_ns: i128) {
+pub async fn assert_offset(cluster: &Cluster, node: &str, expected_ns: i128) {
     let (least, most) = offset_bounds(cluster, node).await;
     let holds = least - NEAR_NS < expected_ns && expected_ns < most + NEAR_NS;
     assert!(holds, "{node} is off by {least} to {most} ns, not {expected_ns}");
@@ -195,7 +199,7 @@ fn timers_keep_working_under_every_clock_fault() {
             };
             let before = monotonic().await;
             let waited: u128 = get(&cluster, "n1", "/tokio").await.unwrap().parse().unwrap();
-            // Timers follow the clock's rate, so at double speed the 50 ms take 25 ms.
+            // With libfaketime, timers follow the clock's rate: at double speed the 50 ms take 25 ms.
             assert!(waited >= 25_000_000, "{fault:?} {waited}");
             let gone = monotonic().await - before;
             assert!(
@@ -216,7 +220,7 @@ fn a_node_restarts_after_being_killed_during_startup() {
         cluster.stop_all().await;
         let mut in_the_middle = 0;
         for _ in 0..20 {
-            // Kill the node during its start, when libfaketime may hold its lock.
+            // Kill the node during its start, when it may be half traced, or libfaketime may hold its lock.
             let (started, ()) = tokio::join!(cluster.start("n1"), async {
                 while cluster.state("n1") == NodeState::Down {
                     tokio::task::yield_now().await;
@@ -234,39 +238,18 @@ fn a_node_restarts_after_being_killed_during_startup() {
     });
 }
 
-fn an_incompatible_program_is_refused_before_the_run() {
-    run(async |dir| {
-        let text = r#"
-            name = "test"
-            description = ""
-            node = { command = ["no-such-program"], ready = { url = "http://{ip}/" } }
-        "#;
-        let mut spec = spec(dir, 1, descriptor::System::parse(text, "test.toml").unwrap());
-        spec.clocks = true;
-        let reported = Cluster::new(spec).unwrap_err().to_string();
-        let expected = "cannot give the nodes adjustable clocks: there is no program no-such-program";
-        assert!(reported.starts_with(expected), "{reported}");
-        let reported = check_program(&["etcd".to_owned()]).unwrap_err();
-        assert!(
-            reported
-                .reason
-                .ends_with("etcd is a Go program, which does not ask the C library for the time"),
-            "{reported}"
-        );
-        assert_eq!(check_program(&["date".to_owned(), "+%s".to_owned()]), Ok(()));
-    });
-}
-
-fn without_clocks_nothing_is_preloaded() {
+fn without_clocks_nothing_is_preloaded_or_traced() {
     run(async |dir| {
         let cluster = serving(dir, 1);
         assert!(cluster.clock("n1").is_err());
         cluster.start("n1").await.unwrap();
         let reported = get(&cluster, "n1", "/surroundings").await.unwrap();
         assert!(
-            !reported.contains("LD_PRELOAD") && !reported.contains("FAKETIME"),
+            !reported.contains("LD_PRELOAD") && !reported.contains("HARNESS_CLOCK"),
             "{reported}"
         );
+        std::fs::write(dir.join("nodes/n1/script"), "grep TracerPid /proc/self/status").unwrap();
+        assert_eq!(get(&cluster, "n1", "/sh").await.unwrap(), "TracerPid:\t0\n");
         cluster.stop_all().await;
     });
 }

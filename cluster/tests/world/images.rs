@@ -15,6 +15,7 @@ tests![
     a_node_in_an_image_sees_the_image_its_data_and_the_others_by_name,
     changes_to_an_image_are_private_and_survive_a_restart,
     symlinks_cannot_escape_an_image,
+    a_node_in_an_image_keeps_its_wrong_clock_after_a_power_failure: [FUSE],
     a_node_in_an_image_loses_unsynced_data: [FUSE],
 ];
 
@@ -81,16 +82,19 @@ fn image(directory: &Path, change: impl FnOnce(&Path)) -> Image {
 }
 
 fn cluster(dir: &Path, disks: Option<DiskSpec>, change: impl FnOnce(&Path)) -> Cluster {
+    Cluster::new(spec(dir, disks, change)).unwrap()
+}
+
+fn spec(dir: &Path, disks: Option<DiskSpec>, change: impl FnOnce(&Path)) -> ClusterSpec {
     let mut system = System::parse(SYSTEM, "test.toml").unwrap();
     system.dir = dir.join("descriptor").to_str().unwrap().to_owned();
     fs::create_dir(&system.dir).unwrap();
     system.node.run_in(image(dir, change)).unwrap();
-    let spec = ClusterSpec {
+    ClusterSpec {
         disks,
         extra_args: Vec::new(),
         ..crate::processes::spec(dir, 2, system)
-    };
-    Cluster::new(spec).unwrap()
+    }
 }
 
 /// Runs a shell script in a node and returns its output.
@@ -152,6 +156,29 @@ fn changes_to_an_image_are_private_and_survive_a_restart() {
         let unpacked = dir.join("unpacked, with a comma/etc");
         assert!(!unpacked.exists(), "the image itself has not changed");
         cluster.stop_all().await;
+    });
+}
+
+fn a_node_in_an_image_keeps_its_wrong_clock_after_a_power_failure() {
+    run(async |dir| {
+        let disks = DiskSpec {
+            seed: 1,
+            sync_backing: false,
+            directories: Default::default(),
+        };
+        let mut spec = spec(dir, Some(disks), |_| {});
+        spec.clocks = Some(cluster::ClockScope::Wall);
+        let cluster = Cluster::new(spec).unwrap();
+        let (clock, ms) = (cluster.clock("n1").unwrap(), crate::clocks::HOUR_MS);
+        clock.set(history::fault::ClockEffect::Offset { ms }).unwrap();
+        for _ in 0..2 {
+            cluster.start("n1").await.unwrap();
+            let maps = sh(&cluster, dir, "n1", "cat /proc/self/maps").await;
+            assert!(maps.contains("/harness-clock/page"), "{maps}");
+            crate::clocks::assert_offset(&cluster, "n1", crate::clocks::HOUR_NS).await;
+            assert!(clock.measure().await.unwrap().as_expected());
+            cluster.lose_power("n1", LossPolicy::Everything).await.unwrap();
+        }
     });
 }
 

@@ -37,7 +37,7 @@ mod suite;
 use cluster::sandbox::{Side, enter};
 use std::process::ExitCode;
 use suite::Group;
-use test_support::{FAKETIME, FUSE, NAMESPACES};
+use test_support::{FUSE, NAMESPACES};
 
 /// The network backend for the process tests, which the proxy test suite shares.
 const BACKEND: cluster::Backend = cluster::Backend::Switch;
@@ -67,8 +67,8 @@ const GROUPS: &[Group] = &[
         run: test_in_sandbox,
     },
     Group {
-        modules: &[clocks::TESTS],
-        requirements: &[NAMESPACES, FAKETIME],
+        modules: &[clocks::TESTS, clocks::programs::TESTS],
+        requirements: &[NAMESPACES],
         run: test_in_sandbox,
     },
     Group {

@@ -179,7 +179,7 @@ fn the_probe_finds_all_sandbox_capabilities() {
 
 fn clock_faults_are_probed_separately() {
     let there = text(&sandbox_helper(&["clocks"]).output().unwrap());
-    assert!(there.starts_with("yes clock faults: through /"), "{there}");
+    assert!(there.starts_with("yes clock faults: through the vDSO"), "{there}");
     let mut elsewhere = sandbox_helper(&["clocks"]);
     elsewhere.env("HARNESS_LIBFAKETIME", "/no/such/library.so");
     let reported = text(&elsewhere.output().unwrap());

@@ -57,7 +57,7 @@ pub fn spec(dir: &Path, nodes: usize, system: System) -> ClusterSpec {
         harness: std::env::current_exe().unwrap(),
         seed: 1,
         extra_args: vec!["--extra".to_owned(), dir.to_str().unwrap().to_owned()],
-        clocks: false,
+        clocks: None,
         site: cluster::Site::Local(crate::BACKEND),
     }
 }

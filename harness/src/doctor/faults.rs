@@ -48,8 +48,7 @@ pub async fn check(testbed: &mut Testbed, session: &mut Session, report: &mut Re
     Ok(())
 }
 
-/// Sets all clocks forward and back. Programs that a script starts cannot be examined beforehand, and
-/// libfaketime breaks sleeping in some programs.
+/// Sets all clocks forward and back. Some programs exit when the time goes back.
 async fn check_clocks(testbed: &mut Testbed, session: &mut Session, report: &mut Report) -> Result<()> {
     for ms in [CLOCK_JUMP_MS, -CLOCK_JUMP_MS, 0] {
         for node in testbed.cluster.nodes() {

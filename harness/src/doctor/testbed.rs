@@ -64,7 +64,9 @@ impl Testbed {
             harness: process::program()?,
             seed: 0,
             extra_args: Vec::new(),
-            clocks: devices.contains(&Device::Clock),
+            clocks: devices
+                .contains(&Device::Clock)
+                .then_some(cluster::ClockScope::Wall),
             site: site.clone(),
         })?;
         let failover = system.failover.map_or(Duration::ZERO, |failover| failover.0);

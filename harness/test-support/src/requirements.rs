@@ -77,6 +77,7 @@ requirements! {
     PYTHON: "Python", Program("python3"), Debian("python3");
     SQLITE: "sqlite3", Program("sqlite3"), Debian("sqlite3");
     SSHD: "sshd", File("/usr/sbin/sshd"), Debian("openssh-server");
+    STRACE: "strace", Program("strace"), Debian("strace");
     UIDMAP: "newuidmap", Program("newuidmap"), Debian("uidmap");
 
     ETCD: "etcd", Command(&["sh", "-c", "command -v etcd && command -v etcdctl"]), Debian("etcd-server etcd-client");

@@ -4,7 +4,7 @@ use crate::page::assert_report_loads_cleanly;
 use crate::place::{HARNESS, Place, Run};
 use serde_json::{Value, json};
 use std::process::Command;
-use test_support::{CHROMIUM, FAKETIME, FUSE, NAMESPACES, require};
+use test_support::{CHROMIUM, FUSE, NAMESPACES, require};
 
 /// A rate high enough for every fault to have an effect, and low enough for concurrent runs.
 const LOAD: [&str; 2] = ["--rate", "300"];
@@ -138,16 +138,16 @@ fn disk_faults_are_injected_and_healed() {
 }
 
 #[test]
-#[ignore = "needs namespaces, faketime"]
+#[ignore = "needs namespaces"]
 fn clock_faults_take_effect_and_heal() {
-    require(&[NAMESPACES, FAKETIME]);
+    require(&[NAMESPACES]);
     assert_takes_effect_and_heals("clock", "3", &["ms off"]);
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, faketime, Chromium"]
+#[ignore = "needs namespaces, FUSE, Chromium"]
 fn all_faults_together_give_a_valid_run_and_a_working_report() {
-    require(&[NAMESPACES, FUSE, FAKETIME, CHROMIUM]);
+    require(&[NAMESPACES, FUSE, CHROMIUM]);
     let place = Place::new();
     // Among so many faults, a short pause may get no operation while a quorum is up, which strict evidence requires.
     let all = [

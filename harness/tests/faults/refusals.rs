@@ -2,7 +2,7 @@
 
 use crate::place::{HARNESS, Place};
 use std::process::{Command, Output, Stdio};
-use test_support::{ETCD, FAKETIME, FUSE, NAMESPACES, require};
+use test_support::{FUSE, NAMESPACES, require};
 
 /// Asserts exit code 254, an error that contains `words`, and that nothing was started.
 fn refused(place: &Place, arguments: &[&str], words: &[&str]) {
@@ -159,8 +159,8 @@ fn an_unknown_distribution_is_refused() {
     );
 }
 
-/// Runs `harness` in a mount namespace after the shell command `what`, which hides `libfaketime` or
-/// /dev/fuse.
+/// Runs `harness` in a mount namespace after the shell command `what`, which takes away clock faults
+/// or /dev/fuse.
 fn without(what: &str, arguments: &[&str]) -> Output {
     let mut command = Command::new("unshare");
     command.args(["--user", "--map-root-user", "--mount", "sh", "-c"]);
@@ -169,9 +169,9 @@ fn without(what: &str, arguments: &[&str]) -> Output {
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, faketime"]
+#[ignore = "needs namespaces, FUSE"]
 fn faults_that_doctor_reports_as_unsupported_are_refused_before_the_start() {
-    require(&[NAMESPACES, FUSE, FAKETIME]);
+    require(&[NAMESPACES, FUSE]);
     const NO_CLOCKS: &str = "export HARNESS_LIBFAKETIME=/no/such/library.so";
     const NO_DISKS: &str = "mount --bind /dev/null /dev/fuse";
     let place = Place::new();
@@ -220,20 +220,4 @@ fn faults_that_doctor_reports_as_unsupported_are_refused_before_the_start() {
             (Some(255), Some(255))
         );
     }
-}
-
-#[test]
-#[ignore = "needs namespaces, faketime, etcd"]
-fn a_program_whose_clock_cannot_be_changed_is_refused_before_anything_is_started() {
-    require(&[NAMESPACES, FAKETIME, ETCD]);
-    // A Go program gets the time from the kernel directly, bypassing libfaketime.
-    let place = Place::new();
-    let output = place.output(&["etcd", "--nemesis", "clock"]);
-    let output_text = String::from_utf8_lossy(&output.stderr).into_owned();
-    assert_eq!(output.status.code(), Some(255), "{output_text}");
-    assert!(
-        output_text.contains("clock faults") && output_text.contains("etcd"),
-        "{output_text}"
-    );
-    assert!(!place.store().exists(), "nothing was started");
 }

@@ -8,7 +8,7 @@ use crate::place::{GO_CACHE, Place, err, isolated_nodes, out, processes_of, two_
 use std::fs;
 use std::path::Path;
 use std::process::Output;
-use test_support::{CURL, ETCD, FAKETIME, FUSE, GO, NAMESPACES, PYTHON, REDIS, require};
+use test_support::{CURL, ETCD, FUSE, GO, NAMESPACES, PYTHON, REDIS, require};
 
 /// A server with registers in a file, on one node. Its second argument is a bug.
 const SERVER: &str = include_str!("conformance/server.py");
@@ -78,9 +78,9 @@ fn assert_passes(place: &Place, descriptor: &str, more: &[&str]) -> String {
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, faketime"]
+#[ignore = "needs namespaces, FUSE"]
 fn a_program_that_exits_only_with_a_simulated_disk_or_clock_is_reported() {
-    require(&[NAMESPACES, FUSE, FAKETIME]);
+    require(&[NAMESPACES, FUSE]);
     let with_helper = |place: &Place, start: &str, script: &str| {
         let helper = format!("[[node.also]]\nname = 'helper'\ncommand = [{start} 'sh', '-c', '{script}']\n");
         place.write("system.toml", &(isolated_nodes("decrees") + &helper))

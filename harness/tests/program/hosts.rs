@@ -17,7 +17,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::{Duration, Instant};
-use test_support::{FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
+use test_support::{FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 
 /// Runs a test on the hosts of a lab until its verdict, and returns its results.
 fn run_test(lab: &Lab, arguments: &str) -> Value {
@@ -350,9 +350,9 @@ fn hosts_need_confirmation_and_the_local_machine_is_refused() {
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, faketime, root, sshd, ip, nft"]
+#[ignore = "needs namespaces, FUSE, root, sshd, ip, nft"]
 fn every_host_is_healed_within_ten_seconds_after_any_component_is_killed() {
-    require(&[NAMESPACES, FUSE, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
+    require(&[NAMESPACES, FUSE, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     for number in 0..bound("HOST_KILLS", 4) {
         let victim = [

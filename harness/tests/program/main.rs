@@ -11,6 +11,7 @@ mod attached;
 mod bug_reports;
 mod campaign;
 mod clients;
+mod clocks;
 mod config;
 mod conformance;
 mod consistency;

@@ -112,6 +112,23 @@ impl Place {
         self.command(arguments).output().unwrap()
     }
 
+    /// Runs the harness under strace, so that it cannot trace its nodes. Spaces separate the arguments.
+    pub fn run_without_ptrace(&self, arguments: &str) -> Output {
+        let harness = self.command(&arguments.split(' ').collect::<Vec<_>>());
+        let mut strace = self.shell(r#"exec strace -f --seccomp-bpf -e trace=ptrace -o /dev/null "$@""#);
+        strace
+            .arg("sh")
+            .arg(harness.get_program())
+            .args(harness.get_args());
+        strace.envs(
+            harness
+                .get_envs()
+                .filter_map(|(name, value)| Some((name, value?))),
+        );
+        strace.current_dir(harness.get_current_dir().unwrap_or(".".as_ref()));
+        strace.output().unwrap()
+    }
+
     /// Runs the harness with arguments that are separated by spaces, and checks its exit code. Returns its stdout.
     #[track_caller]
     pub fn expect(&self, code: i32, arguments: &str) -> String {

@@ -2,7 +2,7 @@
 
 use crate::place::{Place, err, isolated_nodes, out};
 use std::path::Path;
-use test_support::{FAKETIME, NAMESPACES, REDIS, require};
+use test_support::{NAMESPACES, REDIS, require};
 
 #[test]
 fn typing_errors_are_refused_with_a_suggestion_and_code_254() {
@@ -164,9 +164,9 @@ fn doctor_checks_the_command_line_of_a_test_without_running_it() {
 
 /// The example of docs/reference/command-line.md.
 #[test]
-#[ignore = "needs namespaces, Redis, faketime"]
+#[ignore = "needs namespaces, Redis"]
 fn doctor_accepts_clock_faults_for_redis() {
-    require(&[NAMESPACES, REDIS, FAKETIME]);
+    require(&[NAMESPACES, REDIS]);
     let output = Place::new().run(&["doctor", "--for", "test redis --nemesis clock"]);
     assert_eq!(output.status.code(), Some(0), "{}", out(&output));
 }

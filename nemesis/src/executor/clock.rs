@@ -1,14 +1,15 @@
 //! Clock faults.
 
 use super::Task;
+use cluster::NodeClock;
 use history::fault::ClockEffect;
 use history::{Fault, FaultStep};
 use std::sync::Arc;
 use tokio::time::Instant;
 
 impl Task {
-    /// Skews the nodes' clocks until `end`. The fault took effect if a probe program in the node's
-    /// environment reads the skewed time, and the node read its clock during the fault.
+    /// Skews the nodes' clocks until `end`. The fault took effect if a probe program with the node's
+    /// clock reads the skewed time, and the node read its clock during the fault.
     pub(super) async fn clocks(
         &mut self,
         fault: &Fault,
@@ -17,12 +18,14 @@ impl Task {
         end: Instant,
     ) {
         let cluster = Arc::clone(&self.cluster);
+        let is_monotonic = self.planned.monotonic;
+        let set = |clock: &dyn NodeClock| match effect {
+            ClockEffect::Rate { per_mille } if is_monotonic => clock.set_monotonic_rate(per_mille),
+            _ => clock.set(effect),
+        };
         let mut clocks = Vec::new();
         for node in nodes {
-            match cluster
-                .clock(node)
-                .and_then(|clock| clock.set(effect).map(|_| clock))
-            {
+            match cluster.clock(node).and_then(|clock| set(clock).map(|_| clock)) {
                 Ok(clock) => clocks.push((node, clock)),
                 Err(error) => {
                     for (_, clock) in clocks {
@@ -33,7 +36,8 @@ impl Task {
                 }
             }
         }
-        self.step(FaultStep::Installed, fault, None, None);
+        let note = is_monotonic.then(|| "the monotonic clock has the same rate".to_owned());
+        self.step(FaultStep::Installed, fault, None, note);
         self.stopped_before(end).await;
         let mut took_effect = false;
         let mut evidence = Vec::new();

@@ -1,12 +1,15 @@
-//! Forms of clock faults, and the limits of their parameters. Only the wall clock changes, never the
-//! monotonic clock.
+//! Forms of clock faults, and the limits of their parameters. The default forms change only the wall
+//! clock.
 
 use super::{Form, check_range};
 use crate::random::log_uniform;
-use crate::{Error, Target};
+use crate::{Error, Target, invalid};
 use history::Fault;
 use history::fault::ClockEffect;
 use rand::{Rng, RngExt};
+
+/// The form whose faults have [`crate::PlannedFault::monotonic`].
+pub const MONOTONIC_RATE: &str = "monotonic-rate";
 
 /// Every form, in documentation order.
 pub const FORMS: &[Form] = &[
@@ -27,18 +30,22 @@ pub const FORMS: &[Form] = &[
             draw(ClockEffect::Strobe { ms, period_ms }, nodes, rng)
         },
     ),
+    Form::new("rate", "runs the clock at 0.25 to 4 times its rate", draw_rate),
     Form::new(
-        "rate",
-        "runs the clock at 0.25 to 4 times its rate",
-        |nodes, rng| {
-            let per_mille = match sign(rng) {
-                1 => log_uniform(rng, (1_050.0, 4_000.0)),
-                _ => log_uniform(rng, (250.0, 950.0)),
-            };
-            draw(ClockEffect::Rate { per_mille }, nodes, rng)
-        },
-    ),
+        MONOTONIC_RATE,
+        "like rate, but also for the monotonic clock and for timeouts",
+        draw_rate,
+    )
+    .by_name(),
 ];
+
+fn draw_rate(nodes: &[String], rng: &mut impl Rng) -> Fault {
+    let per_mille = match sign(rng) {
+        1 => log_uniform(rng, (1_050.0, 4_000.0)),
+        _ => log_uniform(rng, (250.0, 950.0)),
+    };
+    draw(ClockEffect::Rate { per_mille }, nodes, rng)
+}
 
 fn sign(rng: &mut impl Rng) -> i64 {
     if rng.random_bool(0.5) { 1 } else { -1 }
@@ -52,6 +59,19 @@ fn draw(effect: ClockEffect, nodes: &[String], rng: &mut impl Rng) -> Fault {
 
 /// The maximum clock offset: one year.
 const CLOCK_MS_MAX: i64 = 366 * 24 * 3600 * 1000;
+
+/// Validates a fault that has `monotonic` in a handwritten schedule.
+pub fn check_monotonic(fault: &Fault) -> Result<(), Error> {
+    match fault {
+        Fault::Clock {
+            effect: ClockEffect::Rate { .. },
+            ..
+        } => Ok(()),
+        _ => Err(invalid!(
+            "`monotonic` is only for the clock effect `rate`, because a monotonic clock never jumps; remove it"
+        )),
+    }
+}
 
 /// Validates the parameters of a clock fault in a handwritten schedule.
 pub fn check(effect: ClockEffect) -> Result<(), Error> {

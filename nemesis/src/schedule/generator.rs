@@ -394,7 +394,11 @@ fn from_forms(forms: &[Form], kind: &str, request: &Request<'_>) -> Vec<PlannedF
             (_, true) => (2.0, 6.0),
         };
         let duration_ms = scaled(rng, interval_ms, min, max);
-        (duration_ms.max(SHORTEST_MS), (form.draw)(request.nodes, rng))
+        let planned = PlannedFault {
+            monotonic: form.name == crate::package::clock::MONOTONIC_RATE,
+            ..(form.draw)(request.nodes, rng).into()
+        };
+        (duration_ms.max(SHORTEST_MS), planned)
     })
 }
 

@@ -45,10 +45,10 @@ const FAULT_EVERY_S: u64 = 6;
 
 /// Places the faults of one kind sequentially into the mixed phases. `draw` returns a duration in
 /// milliseconds and a fault.
-pub fn mixed(
+pub fn mixed<F: Into<PlannedFault>>(
     request: &Request<'_>,
     kind: &str,
-    draw: impl FnMut(&mut ChaCha8Rng, u64) -> (u64, Fault),
+    draw: impl FnMut(&mut ChaCha8Rng, u64) -> (u64, F),
 ) -> Vec<PlannedFault> {
     let gap = match kind {
         "pause" => GAP_PAUSE,
@@ -86,12 +86,12 @@ pub fn background(
 }
 
 /// Places faults sequentially, avoiding phases that are reserved for other faults.
-fn sequence(
+fn sequence<F: Into<PlannedFault>>(
     request: &Request<'_>,
     kind: &str,
     gap: (f64, f64),
     rng: &mut ChaCha8Rng,
-    mut draw: impl FnMut(&mut ChaCha8Rng, u64) -> (u64, Fault),
+    mut draw: impl FnMut(&mut ChaCha8Rng, u64) -> (u64, F),
 ) -> Vec<PlannedFault> {
     let interval_ms = (request.interval.mean().as_millis() as u64).max(1);
     let limit_ms = request.time_limit.as_millis() as u64;
@@ -106,18 +106,23 @@ fn sequence(
         let (duration_ms, fault) = draw(rng, interval_ms);
         let duration_ms = request.interval.draw_ms(rng).unwrap_or(duration_ms);
         let end_ms = start_ms + duration_ms;
+        let until = move |end_ms| PlannedFault {
+            start_ms,
+            end_ms,
+            ..fault.into()
+        };
         let overlapping = reserved
             .iter()
             .find(|phase| phase.start_ms < end_ms && start_ms < phase.end_ms);
         match overlapping {
             None => {
-                planned.push(PlannedFault::new(start_ms, end_ms, fault));
+                planned.push(until(end_ms));
                 start_ms = end_ms;
             }
             Some(phase) => {
                 // Cut the fault short, or drop it if too little would remain.
                 if start_ms + SHORTEST_MS <= phase.start_ms {
-                    planned.push(PlannedFault::new(start_ms, phase.start_ms, fault));
+                    planned.push(until(phase.start_ms));
                 }
                 start_ms = phase.end_ms;
             }

@@ -7,7 +7,7 @@
 
 use super::generator::{check_names, draw_weighted, possible_shapes, stream_of, weighted_shapes};
 use super::{PlannedFault, Request, Schedule};
-use crate::package::{Form, packet};
+use crate::package::{Form, clock, packet};
 use crate::random::log_uniform;
 use crate::{Error, Package, ProcessForm, invalid};
 use history::Fault;
@@ -58,6 +58,11 @@ pub fn supports(package: &Package) -> bool {
         "disk",
         "clock",
     ];
+    // A wave is too short for a monotonic clock to gain or lose much time.
+    let is_monotonic = |form: &Form| form.name == clock::MONOTONIC_RATE;
+    if matches!(package, Package::Other(_, forms) if forms.iter().any(is_monotonic)) {
+        return false;
+    }
     kinds.contains(&package.kind()) && !package.names_primary() && !package.is_steady()
 }
 

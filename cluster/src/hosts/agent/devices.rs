@@ -4,9 +4,10 @@
 //! see them, and the kernel removes them when the agent and its node exit. The host's system clock is never
 //! changed.
 
-use crate::clock::{self, Clock, Library};
+use crate::clock::{Clock, Mechanism};
 use crate::error::{Context, Error, Missing, failure};
 use crate::hosts::protocol::{Answer, DeviceCall};
+use crate::kernel::trace::Tracing;
 use crate::sandbox::{self, SHARED_MEMORY};
 use crate::threads::lock;
 use descriptor::{CommandLine, compile_pattern};
@@ -28,7 +29,7 @@ pub struct Devices {
     dir: PathBuf,
     /// `Ok` if the agent has a private mount namespace, or else the reason why not.
     mounts: Result<(), Error>,
-    library: OnceLock<Result<Arc<Library>, Missing>>,
+    mechanism: OnceLock<Result<Arc<Mechanism>, Missing>>,
     clock: OnceLock<Clock>,
     disk: Mutex<Option<Arc<Disk>>>,
     breakpoints: Mutex<HashMap<u64, Arc<Breakpoint>>>,
@@ -51,7 +52,7 @@ impl Devices {
         Devices {
             dir,
             mounts,
-            library: OnceLock::new(),
+            mechanism: OnceLock::new(),
             clock: OnceLock::new(),
             disk: Mutex::default(),
             breakpoints: Mutex::default(),
@@ -75,10 +76,9 @@ impl Devices {
 
     /// Checks that clock faults are available, and that they work for the program in `argv`, if given.
     pub fn examine_clock(&self, argv: Option<&[String]>) -> Result<String, Error> {
-        let library = self.library()?;
-        let checked = argv.map_or(Ok(()), clock::check_program);
-        checked?;
-        Ok(library.description())
+        let (mechanism, path) = (self.mechanism()?, std::env::var_os("PATH").unwrap_or_default());
+        argv.map_or(Ok(()), |argv| mechanism.check_program(argv, &path, None))?;
+        Ok(mechanism.description())
     }
 
     /// Executes a disk or clock call. Blocks, and must be called in the context of a Tokio runtime.
@@ -119,31 +119,35 @@ impl Devices {
                 Answer::Done
             }
             DeviceCall::LosePower(policy) => Answer::Lost(self.disk()?.lose_power(policy)?),
-            DeviceCall::CreateClock => {
-                let clock = Clock::new(node, self.library()?)?;
+            DeviceCall::CreateClock(scope) => {
+                let clock = Clock::new(node, &*self.mechanism()?, scope, false)?;
                 self.clock
                     .set(clock)
                     .map_err(|_| failure!("the node has a clock already"))?;
                 Answer::Done
             }
             DeviceCall::SetClock(effect) => Answer::Jumps(self.clock()?.set(effect)?),
+            DeviceCall::SetMonotonicRate(per_mille) => {
+                Answer::Jumps(self.clock()?.set_monotonic_rate(per_mille)?)
+            }
             DeviceCall::MeasureClock => Answer::Reading(self.clock()?.measure_now()?),
         })
     }
 
-    /// Sets up a command to use the node's adjustable clock, if the node has one.
-    pub fn add_clock(&self, command: &mut CommandLine, is_main: bool) -> Result<(), Error> {
+    /// Sets up a command to use the node's adjustable clock, if the node has one. Returns how its process
+    /// gets traced, if it has to be.
+    pub fn add_clock(&self, command: &mut CommandLine, is_main: bool) -> Result<Option<&Tracing>, Error> {
         let Some(clock) = self.clock.get() else {
-            return Ok(());
+            return Ok(None);
         };
+        let adapted = clock.adapt_command(command, None);
+        // A companion that libfaketime cannot reach keeps the true time.
         if is_main {
-            let checked = self.library()?.check_command(command, None);
-            checked?;
+            adapted?;
             let prepared = clock.prepare_start(Path::new(SHARED_MEMORY));
             prepared.context(format_args!("{SHARED_MEMORY}"))?;
         }
-        command.env.extend(clock.environment(command, None));
-        Ok(())
+        Ok(clock.tracing(command))
     }
 
     /// Whether this path is on the mounted FUSE disk. The agent must not access such a path itself: if it
@@ -184,10 +188,10 @@ impl Devices {
         Ok(Disk::mount(&self.data(), &self.dir.join("removed"), spec)?)
     }
 
-    fn library(&self) -> Result<Arc<Library>, Error> {
+    fn mechanism(&self) -> Result<Arc<Mechanism>, Error> {
         self.mounts.clone()?;
-        let library = self.library.get_or_init(|| Library::prepare().map(Arc::new));
-        Ok(library.clone()?)
+        let mechanism = self.mechanism.get_or_init(|| Mechanism::prepare().map(Arc::new));
+        Ok(mechanism.clone()?)
     }
 
     fn disk(&self) -> Result<Arc<Disk>, Error> {

@@ -21,6 +21,13 @@ impl RemoteDevices {
         let answer = self.0.call(Call::Device(call));
         answer.map_err(|error| failure!("{}: {}", self.0.node(), visible(&error.to_string(), 400)))
     }
+
+    fn change_clock(&self, call: DeviceCall) -> Result<u64, Error> {
+        match self.call(call)? {
+            Answer::Jumps(jumps) => Ok(jumps),
+            _ => Err(unexpected_response()),
+        }
+    }
 }
 
 impl NodeDisk for RemoteDevices {
@@ -71,10 +78,11 @@ impl NodeDisk for RemoteDevices {
 
 impl NodeClock for RemoteDevices {
     fn set(&self, effect: ClockEffect) -> Result<u64, Error> {
-        match self.call(DeviceCall::SetClock(effect))? {
-            Answer::Jumps(jumps) => Ok(jumps),
-            _ => Err(unexpected_response()),
-        }
+        self.change_clock(DeviceCall::SetClock(effect))
+    }
+
+    fn set_monotonic_rate(&self, per_mille: u64) -> Result<u64, Error> {
+        self.change_clock(DeviceCall::SetMonotonicRate(per_mille))
     }
 
     fn measure(&self) -> BoxFuture<'_, Result<ClockReading, Error>> {

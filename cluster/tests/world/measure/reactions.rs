@@ -51,7 +51,7 @@ pub fn measure() {
 /// Compares an adjustable clock with the plain clock, which takes `plain_ns` per read.
 async fn clocks(dir: &Path, plain_ns: &str) {
     let mut spec = spec(dir, 5, system("serve", "timeout_ms = 10000"));
-    spec.clocks = true;
+    spec.clocks = Some(cluster::ClockScope::Wall);
     let begun = Instant::now();
     let cluster = match Cluster::new(spec) {
         Ok(cluster) => cluster,

@@ -6,7 +6,7 @@ use crate::place::{assert_valid_history, err};
 use serde_json::{Value, json};
 use std::collections::HashMap;
 use std::fs;
-use test_support::{ETCD, FAKETIME, FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
+use test_support::{FUSE, IPROUTE2, NAMESPACES, NFTABLES, ROOT_USER, SSHD, require};
 
 /// Writes a schedule to the lab, and returns the option for it.
 fn schedule(lab: &Lab, faults: &Value) -> &'static str {
@@ -76,9 +76,9 @@ fn packets_arrive_late_in_both_directions_and_between_hosts() {
 }
 
 #[test]
-#[ignore = "needs namespaces, FUSE, faketime, root, sshd, ip, nft, luck"]
+#[ignore = "needs namespaces, FUSE, root, sshd, ip, nft, luck"]
 fn disk_and_clock_faults_affect_only_the_nodes() {
-    require(&[NAMESPACES, FUSE, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
+    require(&[NAMESPACES, FUSE, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(3);
     let faults = json!([
         {"end_ms": 3000, "fault": {"kind": "clock", "nodes": ["n1"], "effect": {"does": "offset", "ms": 3_600_000}}},
@@ -110,9 +110,38 @@ fn disk_and_clock_faults_affect_only_the_nodes() {
 }
 
 #[test]
-#[ignore = "needs namespaces, faketime, root, sshd, ip, nft, etcd"]
+#[ignore = "needs namespaces, root, sshd, ip, nft"]
+fn an_ordinary_user_changes_the_monotonic_clock_on_a_host() {
+    require(&[NAMESPACES, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
+    let lab = Lab::new(1);
+    // The project may be in a private directory, so the user gets a copy of the program.
+    let public = std::os::unix::fs::PermissionsExt::from_mode(0o777);
+    fs::set_permissions(lab.path("."), public).unwrap();
+    fs::copy(crate::place::HARNESS, lab.path("harness")).unwrap();
+    let hosts = fs::read_to_string(lab.hosts()).unwrap();
+    let hosts = hosts.replace(
+        "{host}",
+        "{host} setpriv --reuid 65534 --regid 65534 --clear-groups",
+    );
+    fs::write(
+        lab.hosts(),
+        hosts.replace(crate::place::HARNESS, lab.path("harness").to_str().unwrap()),
+    )
+    .unwrap();
+    let fault = json!({"kind": "clock", "nodes": ["n1"], "effect": {"does": "rate", "per_mille": 2000}});
+    let faults = json!([{"end_ms": 60_000, "monotonic": true, "fault": fault}]);
+    let results = run_test(
+        &lab,
+        &format!("{} --time-limit 2 --rate 50", schedule(&lab, &faults)),
+    );
+    assert!(evidence(&results, 1).contains("the monotonic clock has the same rate"));
+    assert_eq!(lab.left(), Vec::<String>::new());
+}
+
+#[test]
+#[ignore = "needs namespaces, root, sshd, ip, nft"]
 fn faults_unsupported_on_hosts_are_refused_before_the_run() {
-    require(&[NAMESPACES, FAKETIME, ROOT_USER, SSHD, IPROUTE2, NFTABLES, ETCD]);
+    require(&[NAMESPACES, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
     let lab = Lab::new(1);
     let waits = json!([{
         "end_ms": 9, "when": {"packet": {"from": "client", "to": "n1"}}, "fault": {"kind": "kill", "nodes": ["n1"]},
@@ -123,7 +152,6 @@ fn faults_unsupported_on_hosts_are_refused_before_the_run() {
             "corrupted data could stay on the hosts",
         ),
         (schedule(&lab, &waits), "do not pass through the harness"),
-        ("etcd --nemesis clock", "is a Go program"),
     ] {
         let refused = lab
             .harness(&format!("test {options} --hosts hosts.toml --yes"))

@@ -78,6 +78,24 @@ fn slow_starts_are_requested_by_name_only() {
 }
 
 #[test]
+fn only_the_form_monotonic_rate_changes_the_monotonic_clock() {
+    let flags = |list| -> Vec<bool> {
+        let faults = generate(list, 5, 2, 60, 7);
+        faults.iter().map(|planned| planned.monotonic).collect()
+    };
+    assert!(!flags("clock").contains(&true) && !flags("clock:monotonic-rate").contains(&false));
+    let jump = r#"{"schema": "harness.schedule/v1", "faults": [{"end_ms": 9, "monotonic": true,
+        "fault": {"kind": "clock", "nodes": ["n1"], "effect": {"does": "offset", "ms": 5}}}]}"#;
+    let refused = crate::Schedule::from_json(jump, &["n1".to_owned()], std::time::Duration::from_secs(1));
+    assert!(
+        refused
+            .unwrap_err()
+            .to_string()
+            .contains("`monotonic` is only for")
+    );
+}
+
+#[test]
 fn faults_report_whether_they_need_disks_or_clocks() {
     let planned = |json: &str| -> PlannedFault { serde_json::from_str(json).unwrap() };
     let kill = planned(r#"{"end_ms": 9, "fault": {"kind": "kill", "nodes": ["n1"]}}"#);

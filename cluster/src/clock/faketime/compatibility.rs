@@ -9,7 +9,7 @@
 //! much too late.
 //!
 //! Only the started program is checked, or the interpreter of a script. Programs that a shell script starts
-//! are covered by the evidence of the run ([`super::ClockReading`]). Shared libraries are not checked.
+//! are covered by the evidence of the run ([`crate::ClockReading`]). Shared libraries are not checked.
 
 use crate::error::{Error, Missing, failure};
 use crate::sandbox;

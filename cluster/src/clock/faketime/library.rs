@@ -14,9 +14,9 @@
 
 use super::compatibility::{self, LibraryTraits, Programs};
 use super::discovery::{self, OVERRIDE};
-use super::probe;
+use crate::clock::probe;
 use crate::error::{Context, Error, Missing, failure};
-use crate::sandbox::{self, SHARED_MEMORY};
+use crate::sandbox::SHARED_MEMORY;
 use descriptor::CommandLine;
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
@@ -50,16 +50,12 @@ struct SharedFile {
 }
 
 impl Library {
-    /// Finds and tests libfaketime. Must be called inside the sandbox.
+    /// Finds and tests libfaketime. The process must have a private `/dev/shm`.
     ///
     /// # Errors
     /// Names the missing prerequisite and how to get it.
     pub fn prepare() -> Result<Library, Missing> {
         let (file, traits) = discovery::find_library(std::env::var_os(OVERRIDE).as_deref())?;
-        sandbox::mount_own_shared_memory().map_err(|error| Missing {
-            reason: format!("cannot mount a private {SHARED_MEMORY} in the sandbox: {error}"),
-            fix: "check the kernel log, or test without clock faults".to_owned(),
-        })?;
         let path = std::env::var_os("PATH").unwrap_or_default();
         let tool = |name: &str| {
             compatibility::check_program(&[name.to_owned()], Programs::on(&path), &traits)?;
@@ -182,7 +178,9 @@ impl Library {
         self.write_shared_files(Path::new(SHARED_MEMORY), name)
             .context(format_args!("{SHARED_MEMORY}"))?;
         let env = self.environment(control, name, &no_command());
-        probe::sample(&self.date, &env)
+        let mut date = Command::new(&self.date);
+        date.env_clear().envs(env);
+        probe::sample(date)
     }
 
     /// Starts a program under libfaketime and collects the lock and anchor files that it creates.

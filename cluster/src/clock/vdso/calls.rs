@@ -1,0 +1,170 @@
+//! The system calls of x86-64 that take or return a time, and the seccomp filter that stops a program at them.
+//!
+//! All other calls run at full speed. So do waits without a timeout, and all calls on the monotonic clock in
+//! runs that do not change it.
+
+use super::page::{self, MONOTONIC, WALL};
+use crate::clock::ClockScope;
+use nix::libc::{self, sock_filter};
+
+/// The representation of a time in a system call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Format {
+    /// A pointer to seconds and nanoseconds.
+    Timespec,
+    /// A pointer to seconds and microseconds.
+    Timeval,
+    /// A pointer to two timespecs: a period, and the time. A time of zero stops the timer.
+    Itimerspec,
+    /// An integer. Negative means no timeout.
+    Milliseconds,
+    /// The result of the call, and an optional pointer.
+    Seconds,
+}
+
+/// The meaning of a time in a system call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Meaning {
+    /// The call returns the time of this clock.
+    Reading(usize),
+    /// A deadline on this clock. `None` for a timer, whose clock is not an argument.
+    Deadline(Option<usize>),
+    /// A duration on the monotonic clock. The kernel stores the time that is left at the argument `remainder`.
+    Timeout { remainder: Option<usize> },
+}
+
+/// A test of an argument: its index, a mask, and the value of the masked bits.
+type Condition = (usize, u32, u32);
+
+/// One use of a system call.
+#[derive(Debug, Clone)]
+pub struct Call {
+    number: u32,
+    conditions: Vec<Condition>,
+    /// The index of the argument with the time. If it is zero, there is no time, except in `Format::Seconds`.
+    pub argument: usize,
+    pub format: Format,
+    pub meaning: Meaning,
+}
+
+impl Call {
+    /// The same test as in [`filter`].
+    pub fn matches(&self, number: u64, arguments: &[u64; 6]) -> bool {
+        let holds = |(index, mask, value): &Condition| arguments[*index] as u32 & mask == *value;
+        number == u64::from(self.number)
+            && self.conditions.iter().all(holds)
+            && (arguments[self.argument] != 0 || self.format == Format::Seconds)
+    }
+}
+
+/// The calls that involve the clocks in `scope`.
+pub fn calls(scope: ClockScope) -> Vec<Call> {
+    use Format::{Itimerspec, Milliseconds, Seconds, Timespec, Timeval};
+    use Meaning::{Deadline, Reading};
+    let mut calls = Vec::new();
+    let mut add = |number, conditions: &[Condition], argument, format, meaning| {
+        calls.push(Call {
+            number,
+            conditions: conditions.to_vec(),
+            argument,
+            format,
+            meaning,
+        });
+    };
+    let futex = |operation: i32| [(1, !libc::FUTEX_PRIVATE_FLAG as u32, operation as u32)];
+    let futex_deadlines = [
+        libc::FUTEX_WAIT_BITSET,
+        libc::FUTEX_WAIT_REQUEUE_PI,
+        libc::FUTEX_LOCK_PI2,
+    ];
+    let (absolute, relative) = ((1, 1, 1), (1, 1, 0));
+    let on_wall_clock = Deadline(Some(WALL));
+
+    add(96, &[], 0, Timeval, Reading(WALL)); // gettimeofday
+    add(201, &[], 0, Seconds, Reading(WALL)); // time
+    add(202, &futex(libc::FUTEX_LOCK_PI), 3, Timespec, on_wall_clock);
+    for operation in futex_deadlines {
+        add(
+            202,
+            &futex(operation | libc::FUTEX_CLOCK_REALTIME),
+            3,
+            Timespec,
+            on_wall_clock,
+        );
+    }
+    add(223, &[absolute], 2, Itimerspec, Deadline(None)); // timer_settime
+    add(242, &[], 4, Timespec, on_wall_clock); // mq_timedsend
+    add(243, &[], 4, Timespec, on_wall_clock); // mq_timedreceive
+    add(286, &[absolute], 2, Itimerspec, Deadline(None)); // timerfd_settime
+    for clock in page::clocks_in(scope) {
+        let (clock_at, deadline) = (|index| (index, u32::MAX, clock as u32), Deadline(Some(clock)));
+        add(228, &[clock_at(0)], 1, Timespec, Reading(clock)); // clock_gettime
+        add(230, &[clock_at(0), absolute], 2, Timespec, deadline); // clock_nanosleep
+        if matches!(clock, WALL | MONOTONIC) {
+            add(449, &[clock_at(4)], 3, Timespec, deadline); // futex_waitv
+            add(455, &[clock_at(5)], 4, Timespec, deadline); // futex_wait
+        }
+    }
+    if scope == ClockScope::WallAndMonotonic {
+        let timeout = |remainder| Meaning::Timeout { remainder };
+        let not_negative = |index| [(index, 1 << 31, 0)];
+        for operation in futex_deadlines {
+            add(202, &futex(operation), 3, Timespec, Deadline(Some(MONOTONIC)));
+        }
+        add(202, &futex(libc::FUTEX_WAIT), 3, Timespec, timeout(None));
+        add(7, &not_negative(2), 2, Milliseconds, timeout(None)); // poll
+        add(23, &[], 4, Timeval, timeout(Some(4))); // select
+        add(35, &[], 0, Timespec, timeout(Some(1))); // nanosleep
+        add(128, &[], 2, Timespec, timeout(None)); // rt_sigtimedwait
+        add(220, &[], 3, Timespec, timeout(None)); // semtimedop
+        add(230, &[(0, !1, 0), relative], 2, Timespec, timeout(Some(3))); // clock_nanosleep, clocks 0 and 1
+        add(232, &not_negative(3), 3, Milliseconds, timeout(None)); // epoll_wait
+        add(270, &[], 4, Timespec, timeout(Some(4))); // pselect6
+        add(271, &[], 2, Timespec, timeout(Some(2))); // ppoll
+        add(281, &not_negative(3), 3, Milliseconds, timeout(None)); // epoll_pwait
+        add(286, &[relative], 2, Itimerspec, timeout(None)); // timerfd_settime
+        add(441, &[], 3, Timespec, timeout(None)); // epoll_pwait2
+    }
+    calls
+}
+
+/// Compiles the calls into a seccomp filter, which passes them to the tracer.
+pub fn filter(calls: &[Call]) -> Vec<sock_filter> {
+    const AUDIT_ARCH_X86_64: u32 = 0xc000_003e;
+    let instruction = |code: u32, k, jt, jf| sock_filter {
+        code: code as u16,
+        jt,
+        jf,
+        k,
+    };
+    // `struct seccomp_data` has the call's number at 0, the architecture at 4, and the arguments from 16 on.
+    let load = |offset: usize| instruction(libc::BPF_LD | libc::BPF_W | libc::BPF_ABS, offset as u32, 0, 0);
+    let compare =
+        |value, if_equal, otherwise| instruction(libc::BPF_JMP | libc::BPF_JEQ, value, if_equal, otherwise);
+    let finish = |action| instruction(libc::BPF_RET, action, 0, 0);
+    let mut program = vec![
+        load(4),
+        compare(AUDIT_ARCH_X86_64, 1, 0),
+        finish(libc::SECCOMP_RET_ALLOW),
+    ];
+    for call in calls {
+        // Built from the end, because a test that fails skips the rest of the block.
+        let mut block = vec![finish(libc::SECCOMP_RET_TRACE)];
+        if call.format != Format::Seconds {
+            let low = 16 + 8 * call.argument;
+            block.splice(
+                ..0,
+                [load(low), compare(0, 0, 2), load(low + 4), compare(0, 1, 0)],
+            );
+        }
+        for (index, mask, value) in &call.conditions {
+            let mask = instruction(libc::BPF_ALU | libc::BPF_AND, *mask, 0, 0);
+            let rest = block.len() as u8;
+            block.splice(..0, [load(16 + 8 * index), mask, compare(*value, 0, rest)]);
+        }
+        program.extend([load(0), compare(call.number, 0, block.len() as u8)]);
+        program.extend(block);
+    }
+    program.push(finish(libc::SECCOMP_RET_ALLOW));
+    program
+}
