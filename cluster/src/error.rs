@@ -85,9 +85,13 @@ transparent!(io::Error, Missing, descriptor::Invalid);
 
 impl From<disk::Error> for Error {
     fn from(error: disk::Error) -> Error {
-        let message = error.to_string();
+        let mut message = error.to_string();
         let source: Arc<Source> = match error {
-            disk::Error::Unsupported { source, .. } => Arc::new(Missing::new(source.reason, source.fix)),
+            disk::Error::Unsupported { source, .. } => {
+                let fix = crate::pod::privileged_fix_or(source.fix, "/dev/fuse with mode 0666");
+                message = message.replace(source.fix, &fix);
+                Arc::new(Missing::new(source.reason, fix))
+            }
             other => Arc::new(other),
         };
         Error {

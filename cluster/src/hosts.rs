@@ -9,14 +9,15 @@
 //! runs a node through that agent. `network` injects packet faults. No effect of an agent outlives its
 //! connection.
 //!
-//! Read next: `file` for the hosts file, `transport` for starting an agent, `protocol` for the messages,
-//! `agent` for the remote side.
+//! Read next: `file` for the hosts file, `pods` for Kubernetes, `transport` for starting an agent, `protocol`
+//! for the messages, `agent` for the remote side.
 
 pub mod agent;
 mod connection;
 mod file;
 mod network;
 mod offset;
+mod pods;
 mod process;
 pub(crate) mod protocol;
 mod transport;

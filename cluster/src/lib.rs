@@ -34,6 +34,7 @@ mod kernel;
 pub mod log;
 pub mod machine;
 pub mod network;
+mod pod;
 pub mod probe;
 pub mod process;
 mod procfs;

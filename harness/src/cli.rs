@@ -122,7 +122,7 @@ pub enum Command {
     Doctor(DoctorOptions),
     /// Remove leftover faults and processes from remote hosts
     Heal {
-        /// Hosts file (see `harness docs hosts`), or comma-separated ssh destinations
+        /// Hosts file (see `harness docs hosts`), comma-separated ssh destinations, or pods:SELECTOR
         #[arg(long, value_name = "FILE|LIST", required = true)]
         hosts: String,
     },
@@ -163,7 +163,7 @@ pub enum Command {
     #[command(hide = true)]
     Agent {
         /// Directory for the files of all runs
-        #[arg(long)]
+        #[arg(long, alias = "folder")]
         directory: PathBuf,
         /// Enable disk and clock faults for the node
         #[arg(long)]

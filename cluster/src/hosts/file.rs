@@ -8,7 +8,10 @@
 //! address = "10.0.0.11"               # used by the other hosts; by default resolved from the name
 //! attach = { unit = "mydb" }          # a running service; if omitted, the harness starts the node
 //! ```
+//!
+//! A table `[pods]` with a label selector replaces `transport` and `[[host]]`.
 
+use super::pods::Selection;
 use super::protocol::{FoundBy, Service};
 use crate::error::{Context, Error, failure};
 use descriptor::check_node_name;
@@ -62,6 +65,7 @@ struct File {
     attach: Option<Attach>,
     #[serde(default)]
     host: Vec<Entry>,
+    pods: Option<Selection>,
 }
 
 #[derive(Default, Deserialize)]
@@ -83,10 +87,10 @@ struct Attach {
 }
 
 impl HostList {
-    /// Parses a hosts file.
+    /// Parses a hosts file. If it has `[pods]`, looks the pods up with `kubectl`.
     ///
     /// # Errors
-    /// If the TOML or one of its values is invalid.
+    /// If the TOML or one of its values is invalid, or the pods are not usable.
     pub fn parse(text: &str) -> Result<HostList, Error> {
         HostList::new(toml::from_str(text).map_err(|error| failure!("{}", error.to_string().trim_end()))?)
     }
@@ -106,9 +110,46 @@ impl HostList {
         })
     }
 
+    /// Builds a list of the pods that match a label selector, in the current namespace of `kubectl`.
+    ///
+    /// # Errors
+    /// If `kubectl` fails, no pod matches, or a pod is not running yet.
+    pub fn of_pods(selector: &str) -> Result<HostList, Error> {
+        HostList::new(File {
+            pods: Some(Selection {
+                selector: selector.to_owned(),
+                ..Selection::default()
+            }),
+            ..File::default()
+        })
+    }
+
     fn new(file: File) -> Result<HostList, Error> {
-        let transport = file.transport.unwrap_or_else(|| SSH.to_owned());
-        let hosts = file.host.into_iter().map(|entry| {
+        let (transport, entries) = match file.pods {
+            None => {
+                let transport = file.transport.as_deref().unwrap_or(SSH);
+                (
+                    transport.split_whitespace().map(str::to_owned).collect(),
+                    file.host,
+                )
+            }
+            Some(_) if file.transport.is_some() || !file.host.is_empty() => {
+                return Err(failure!(
+                    "[pods] replaces transport and [[host]]; remove them, or [pods]"
+                ));
+            }
+            Some(selection) => {
+                let found = selection.find()?;
+                let entries = found.pods.into_iter().map(|pod| Entry {
+                    name: pod.name,
+                    node: Some(pod.node),
+                    address: Some(pod.address),
+                    attach: None,
+                });
+                (found.transport, entries.collect())
+            }
+        };
+        let hosts = entries.into_iter().map(|entry| {
             let attach = entry.attach.or_else(|| file.attach.clone());
             let service = attach.map(Attach::into_service).transpose();
             Ok(HostSpec {
@@ -119,7 +160,7 @@ impl HostList {
             })
         });
         HostList {
-            transport: transport.split_whitespace().map(str::to_owned).collect(),
+            transport,
             program: file.program,
             directory: file.directory,
             hosts: hosts.collect::<Result<_, Error>>()?,
@@ -316,6 +357,12 @@ mod tests {
     fn an_invalid_file_is_refused_with_a_helpful_error() {
         for (text, expected) in [
             ("", "there is no host"),
+            ("[pods]\nselector = \" \"", "would match every pod"),
+            ("[pods]\nnamespace = \"a\"", "missing field `selector`"),
+            (
+                "[pods]\nselector = \"a\"\n[[host]]\nname = \"a\"",
+                "[pods] replaces",
+            ),
             (
                 "[[host]]\nname = \"-oProxyCommand=x\"",
                 "is not a valid host name",

@@ -4,6 +4,7 @@
 //! and names the first setting that explains the error.
 
 use crate::error::Missing;
+use crate::pod::privileged_fix_or;
 use nix::errno::Errno;
 use std::io;
 use std::sync::OnceLock;
@@ -84,15 +85,24 @@ fn privilege(is_root: bool, is_in_first_namespace: bool, status: &str) -> Privil
 /// Explains an error from creating namespaces, or from the first steps in them, with the settings of
 /// this machine.
 pub(crate) fn diagnose_namespaces(error: Errno) -> Missing {
-    disabled_by_setting().unwrap_or_else(|| explain(error))
+    let missing = disabled_by_setting().unwrap_or_else(|| explain(error));
+    adapted_to_pod(missing, USER_NAMESPACES)
+}
+
+/// The requirement on the machine of a pod that creates namespaces.
+const USER_NAMESPACES: &str = "to allow user namespaces";
+
+fn adapted_to_pod(missing: Missing, on_node: &str) -> Missing {
+    Missing::new(missing.reason, privileged_fix_or(&missing.fix, on_node))
 }
 
 /// Explains why the ids of the user could not be mapped into a user namespace.
 pub(crate) fn diagnose_mapping(error: &io::Error) -> Missing {
-    disabled_by_setting().unwrap_or_else(|| Missing {
+    let missing = disabled_by_setting().unwrap_or_else(|| Missing {
         reason: format!("cannot map the user's id into a namespace ({error})"),
         fix: "run as another user, or outside the container".to_owned(),
-    })
+    });
+    adapted_to_pod(missing, USER_NAMESPACES)
 }
 
 /// Sysctls that can disable namespaces: name, disabling value, recommended value. The `kernel.` settings do
@@ -169,7 +179,10 @@ pub(crate) fn diagnose_tun(error: &io::Error) -> Missing {
             "`sudo modprobe tun`, or use a kernel built with CONFIG_TUN",
         ),
     };
-    Missing::new(format!("{reason} ({error})"), fix)
+    adapted_to_pod(
+        Missing::new(format!("{reason} ({error})"), fix),
+        "/dev/net/tun with mode 0666",
+    )
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@
 //! parallel runs, [`document`] for `campaign.json`, [`findings`] for the distinct violations, [`summary`] for
 //! the output, [`page`] for the web page.
 
+mod copy;
 pub mod document;
 pub mod findings;
 pub mod junit;

@@ -61,9 +61,23 @@ pub struct CampaignOptions {
     #[arg(long, value_name = "DIR", conflicts_with_all = ["systems", "test_args", "workload", "nemesis", "seed", "shard"], help_heading = "Existing campaigns")]
     pub resume: Option<PathBuf>,
 
+    /// Continue the stored campaign that has this --seed and --shard, or start it if there is none. --time
+    /// includes the time already spent
+    #[arg(long = "continue", conflicts_with_all = ["resume", "merge"], help_heading = "Existing campaigns")]
+    pub continues: bool,
+
     /// Merge the shards of a campaign, given by their directories
     #[arg(long, value_name = "DIR", num_args = 1.., conflicts_with_all = ["systems", "test_args", "workload", "nemesis", "seed", "shard", "time", "runs", "resume"], help_heading = "Existing campaigns")]
     pub merge: Vec<PathBuf>,
+
+    /// Write the report and the kept runs of --merge to this new directory
+    #[arg(
+        long,
+        value_name = "DIR",
+        requires = "merge",
+        help_heading = "Existing campaigns"
+    )]
+    pub merge_into: Option<PathBuf>,
 
     /// Exit code for the verdict UNKNOWN
     #[arg(long, default_value = "fail", value_name = "IS", help_heading = "Output")]
@@ -72,6 +86,11 @@ pub struct CampaignOptions {
     /// Directory of the stored runs; campaigns go to DIR/campaigns
     #[arg(long, value_name = "DIR", default_value = "store", help_heading = "Output")]
     pub store: PathBuf,
+
+    /// Directory for the runs in progress and their nodes' data, such as a local disk if --store is a network
+    /// volume [default: in the store]
+    #[arg(long, value_name = "DIR", help_heading = "Output")]
+    pub work_dir: Option<PathBuf>,
 
     /// Style of the progress display
     #[arg(long, default_value = "auto", value_name = "KIND", help_heading = "Output")]
@@ -164,6 +183,8 @@ mod tests {
             "--merge a --resume latest",
             "--merge a --runs 5",
             "--merge",
+            "--merge-into a",
+            "--continue --resume latest",
             "--jobs 0",
             "--shard 3/2",
         ] {

@@ -65,7 +65,7 @@ pub struct DoctorOptions {
     pub for_command: Option<String>,
 
     /// Check which faults these remote hosts support, without injecting any. Takes a hosts file (see `harness
-    /// docs hosts`) or comma-separated ssh destinations. With a SYSTEM, also checks its ports
+    /// docs hosts`), comma-separated ssh destinations, or pods:SELECTOR. With a SYSTEM, also checks its ports
     #[arg(long, value_name = "FILE|LIST", conflicts_with = "for_command")]
     pub hosts: Option<String>,
 

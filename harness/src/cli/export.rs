@@ -112,6 +112,14 @@ pub struct InitOptions {
     #[arg(long, value_name = "COMMAND")]
     pub install: Option<String>,
 
+    /// Number of pods in the Job of --ci kubernetes [default: 4]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=1000))]
+    pub pods: Option<u32>,
+
+    /// Container image with the harness and the system under test, for --ci kubernetes
+    #[arg(long, value_name = "IMAGE")]
+    pub pod_image: Option<String>,
+
     /// Print instead of writing files: the job with --ci, the descriptor with --compose, and the client
     /// program or the descriptor's workloads with --lang
     #[arg(long)]
@@ -149,4 +157,6 @@ pub enum CiServer {
     Github,
     /// GitLab: .gitlab-ci.yml
     Gitlab,
+    /// A Kubernetes Job that divides a campaign among pods: harness-job.yml
+    Kubernetes,
 }

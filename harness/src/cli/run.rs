@@ -43,8 +43,8 @@ pub struct RunArgs {
     #[arg(long, value_name = "FILE", help_heading = "Cluster")]
     pub nodes_file: Option<PathBuf>,
 
-    /// Run each node on a remote host. Takes a hosts file (see `harness docs hosts`) or comma-separated ssh
-    /// destinations
+    /// Run each node on a remote host. Takes a hosts file (see `harness docs hosts`), comma-separated ssh
+    /// destinations, or Kubernetes pods, as in pods:app=mydb
     #[arg(long, value_name = "FILE|LIST", conflicts_with_all = ["maelstrom", "network", "image", "capture"], help_heading = "Cluster")]
     pub hosts: Option<String>,
 

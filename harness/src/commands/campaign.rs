@@ -3,7 +3,7 @@
 
 use super::{json, print, refuse};
 use crate::batch::campaign::document::{Campaign, FILE};
-use crate::batch::campaign::merge::merge;
+use crate::batch::campaign::merge::{self, merge};
 use crate::batch::campaign::plan::{self, Refusal};
 use crate::batch::campaign::{junit, page, summary, workers};
 use crate::batch::series::capacity::Capacity;
@@ -33,7 +33,7 @@ pub fn campaign(options: &CampaignOptions) -> Result<ExitCode> {
     let mut finished = if let Some(name) = &options.resume {
         resume(options, name)?
     } else if !options.merge.is_empty() {
-        merge_parts(&options.merge)?
+        merge_parts(options)?
     } else {
         match plan::plan(options, jiff::Timestamp::now()) {
             Ok(campaign) => start(options, campaign)?,
@@ -54,11 +54,42 @@ fn campaigns(options: &CampaignOptions) -> PathBuf {
     options.store.join("campaigns")
 }
 
-fn start(options: &CampaignOptions, campaign: Campaign) -> Result<Finished> {
+fn start(options: &CampaignOptions, mut campaign: Campaign) -> Result<Finished> {
+    if options.continues
+        && let Some(id) = earlier_id(&campaigns(options), &campaign.id)
+    {
+        campaign.id = id;
+    }
     let directory = campaigns(options).join(&campaign.id);
     std::fs::create_dir_all(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
     let _lock = lock(&directory)?;
+    // The file is missing if the campaign was killed during its first run.
+    if options.continues && directory.join(FILE).try_exists()? {
+        let earlier = Campaign::read(&directory)?;
+        ensure!(
+            campaign.has_same_runs(&earlier) && campaign.shard == earlier.shard,
+            "cannot continue {}: it has other systems, workloads, faults or shards; use another --seed",
+            directory.display()
+        );
+        campaign.started_at = earlier.started_at;
+        campaign.took_s = earlier.took_s;
+        campaign.runs = earlier.runs;
+        campaign.update_findings();
+    }
     execute(options, campaign, &directory)
+}
+
+/// The newest campaign whose ID differs from `id` at most in the start time.
+fn earlier_id(campaigns: &Path, id: &str) -> Option<String> {
+    let (_, seed_and_shard) = id.split_once('-')?;
+    let entries = std::fs::read_dir(campaigns).ok()?.flatten();
+    entries
+        .filter_map(|entry| entry.file_name().into_string().ok())
+        .filter(|name| {
+            name.split_once('-')
+                .is_some_and(|(_, rest)| rest == seed_and_shard)
+        })
+        .max()
 }
 
 /// Resumes a campaign with its stored options, except for new limits.
@@ -104,15 +135,22 @@ fn lock(directory: &Path) -> Result<RunLock> {
     Ok(run.lock()?)
 }
 
-fn merge_parts(directories: &[PathBuf]) -> Result<Finished> {
+fn merge_parts(options: &CampaignOptions) -> Result<Finished> {
     let read = |directory: &PathBuf| -> Result<Campaign> {
         let mut campaign = Campaign::read(directory)?;
         campaign.locate_runs(directory);
         Ok(campaign)
     };
-    let parts: Result<Vec<Campaign>> = directories.iter().map(read).collect();
+    let parts: Result<Vec<Campaign>> = options.merge.iter().map(read).collect();
+    let mut campaign = merge(parts?)?;
+    if let Some(directory) = &options.merge_into {
+        merge::store(&mut campaign, directory)?;
+        if options.progress != ProgressKind::None {
+            eprintln!("Report: {}", directory.join(page::FILE).display());
+        }
+    }
     Ok(Finished {
-        campaign: merge(parts?)?,
+        campaign,
         stop_code: None,
     })
 }
@@ -129,7 +167,8 @@ fn execute(options: &CampaignOptions, mut campaign: Campaign, directory: &Path) 
         directory.display()
     ));
     let stop_code = child::block_on(async |stop| {
-        workers::run_all(&mut campaign, directory, capacity, &stop, &display).await?;
+        let work_dir = options.work_dir.as_deref();
+        workers::run_all(&mut campaign, directory, work_dir, capacity, &stop, &display).await?;
         Ok(stop.requested())
     });
     display.finish();

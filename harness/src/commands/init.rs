@@ -32,11 +32,14 @@ pub fn init(options: &InitOptions) -> Result<ExitCode> {
         (false, false) => {
             return Ok(refuse(
                 "nothing to write: use --lang python, go, shell, rust or java for a descriptor and a client program, --lang \
-                 http, resp or sql for a descriptor alone, --compose FILE for one from a Compose file, or --ci github or \
-                 gitlab for a CI job",
+                 http, resp or sql for a descriptor alone, --compose FILE for one from a Compose file, or --ci github, \
+                 gitlab or kubernetes for a CI job",
             ));
         }
     };
+    if let Err(error) = ci::check(&options) {
+        return Ok(refuse(error));
+    }
     print(&create(&options)?);
     match options.lang {
         // The image of a Compose file may have to be built or fetched first.
@@ -56,10 +59,10 @@ fn create(options: &InitOptions) -> Result<String> {
     let directory = &options.directory;
     match (options.ci, options.lang) {
         (Some(server), _) if options.print => {
-            if let Some(hint) = ci::missing_url(options) {
+            if let Some(hint) = ci::placeholder_hint(server, options) {
                 eprintln!("{hint}");
             }
-            Ok(ci::job(server, options))
+            ci::job(server, options)
         }
         (_, Some(language)) if options.print => lang::example(language),
         (Some(_), _) if !directory.is_dir() => {

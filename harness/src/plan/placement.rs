@@ -11,9 +11,12 @@ use std::path::Path;
 
 const HOSTS_FILE_BYTES_MAX: u64 = 1 << 20;
 
-/// Reads the value of `--hosts`: a file, or names separated by commas.
+/// Reads the value of `--hosts`: a file, `pods:` and a label selector, or names separated by commas.
 pub fn load_hosts(option: &str) -> Result<HostList> {
     let context = || format!("--hosts {}", visible(option, 200));
+    if let Some(selector) = option.strip_prefix("pods:") {
+        return HostList::of_pods(selector).map_err(|error| anyhow::anyhow!("{}: {error}", context()));
+    }
     let path = Path::new(option);
     if path.is_file() || option.ends_with(".toml") {
         let text = read_text(path, HOSTS_FILE_BYTES_MAX).with_context(context)?;

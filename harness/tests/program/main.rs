@@ -30,6 +30,7 @@ mod images;
 mod init;
 mod interrupted_runs;
 mod keyless;
+mod kubernetes;
 mod leaders;
 mod leave_running;
 mod libraries;

@@ -8,6 +8,7 @@ use crate::clock::{Clock, Mechanism};
 use crate::error::{Context, Error, Missing, failure};
 use crate::hosts::protocol::{Answer, DeviceCall};
 use crate::kernel::trace::Tracing;
+use crate::pod;
 use crate::sandbox::{self, SHARED_MEMORY};
 use crate::threads::lock;
 use descriptor::{CommandLine, compile_pattern};
@@ -42,12 +43,15 @@ impl Devices {
     pub fn new(dir: PathBuf, is_own_node: bool) -> Devices {
         let mounts = match is_own_node {
             true => sandbox::separate_mounts().map_err(|error| {
-                failure!(
-                    "the agent may not mount anything ({error}); log in as root, allow user namespaces, or give the \
-                     container the capability SYS_ADMIN"
-                )
+                let fix = pod::privileged_fix_or(
+                    "log in as root, allow user namespaces, or give the container the capability SYS_ADMIN",
+                    "user namespaces, unless the container has `runAsUser: 0`",
+                );
+                failure!("the agent may not mount anything ({error}); {fix}")
             }),
-            false => Err(failure!("this is only available for nodes that the harness starts itself; omit `attach`")),
+            false => Err(failure!(
+                "this is only available for nodes that the harness starts itself; omit `attach`"
+            )),
         };
         Devices {
             dir,

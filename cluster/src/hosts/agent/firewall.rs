@@ -11,6 +11,7 @@ use crate::error::{Error, failure};
 use crate::hosts::protocol::{Membership, PacketCounts, PacketFault};
 use crate::network::Traffic;
 use crate::network::userspace_path::{REINJECTED_MARK, UserspacePath};
+use crate::pod::Pod;
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::net::Ipv4Addr;
@@ -74,7 +75,17 @@ impl Firewall {
 ",
             divert_rule(0, Some(host.address))
         );
-        nft(&(rules + &rule), &["--check", "-f", "-"])?;
+        Firewall::examine(host)?;
+        if let Err(line) = try_nft(&(rules + &rule), &["--check", "-f", "-"])? {
+            // The agent may change the firewall, so a denial concerns the rule's change of an address.
+            return Err(match line.contains(DENIED) {
+                true => failure!(
+                    "this kernel does not let a user namespace rewrite packets; use a container or pod without a user \
+                     namespace"
+                ),
+                false => failure!("nft: {line}"),
+            });
+        }
         start_userspace_path(host, 0).map(drop)
     }
 
@@ -337,8 +348,11 @@ pub fn tables() -> Result<Vec<String>, Error> {
         .collect())
 }
 
-/// Runs `nft` with this input, and returns its output.
-fn nft(input: &str, arguments: &[&str]) -> Result<String, Error> {
+/// Part of the error of `nft` if the kernel returns EPERM.
+const DENIED: &str = "not permitted";
+
+/// Runs `nft` with this input, and returns its output, or the first line of its error.
+fn try_nft(input: &str, arguments: &[&str]) -> Result<Result<String, String>, Error> {
     // SSH sessions often lack the sbin directories in their PATH.
     let path = std::env::var("PATH").unwrap_or_default() + ":/usr/sbin:/sbin";
     let output = super::run_with_input(
@@ -350,15 +364,33 @@ fn nft(input: &str, arguments: &[&str]) -> Result<String, Error> {
         _ => Error::caused_by("cannot run nft", error),
     })?;
     if output.status.success() {
-        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+        return Ok(Ok(String::from_utf8_lossy(&output.stdout).into_owned()));
     }
     let error = String::from_utf8_lossy(&output.stderr);
     let line = history::text::visible(error.lines().next().unwrap_or("no reason given"), 200);
-    Err(match line.contains("not permitted") {
-        true => failure!(
+    Ok(Err(line))
+}
+
+/// Runs `nft` with this input, and returns its output. An error has the remedy where it is known.
+fn nft(input: &str, arguments: &[&str]) -> Result<String, Error> {
+    let line = match try_nft(input, arguments)? {
+        Ok(output) => return Ok(output),
+        Err(line) => line,
+    };
+    if !line.contains(DENIED) {
+        return Err(failure!("nft: {line}"));
+    }
+    Err(match Pod::current() {
+        Some(pod) => failure!(
+            "the pod may not change its firewall; {}",
+            pod.capability_fix("NET_ADMIN")
+        ),
+        None if nix::unistd::geteuid().is_root() => {
+            failure!("the container may not change its firewall; start it with `--cap-add NET_ADMIN`")
+        }
+        None => failure!(
             "the kernel lets only root change the firewall; log in as root, or end `transport` with sudo"
         ),
-        false => failure!("nft: {line}"),
     })
 }
 

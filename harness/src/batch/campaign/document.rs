@@ -13,7 +13,7 @@ use results::text::visible;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use std::collections::HashSet;
-use std::path::Path;
+use std::path::{Component, Path, PathBuf};
 
 /// The name of the format.
 pub const SCHEMA: &str = "harness.campaign/v1";
@@ -21,6 +21,19 @@ pub const FILE: &str = "campaign.json";
 
 pub fn schema() -> serde_json::Value {
     schemars::schema_for!(Campaign).to_value()
+}
+
+/// The path of a kept run, if it exists. A campaign may come from another machine, so `name` must be
+/// `system/id`, and must not lead out of the campaign's directory.
+pub fn run_path(campaign_directory: &Path, name: &str) -> Option<PathBuf> {
+    let parts: Vec<Component> = Path::new(name).components().collect();
+    let [Component::Normal(system), Component::Normal(id)] = parts[..] else {
+        return None;
+    };
+    let system = campaign_directory.join(system);
+    let run = system.join(id);
+    let is_directory = |path: &Path| path.symlink_metadata().is_ok_and(|metadata| metadata.is_dir());
+    (is_directory(&system) && is_directory(&run)).then_some(run)
 }
 
 /// The whole document.
@@ -219,6 +232,13 @@ impl Campaign {
         Ok(campaign)
     }
 
+    /// Whether both campaigns have the same seed, systems, workloads and faults. The commands are not compared,
+    /// because they may differ between machines, for example in the network backend.
+    pub fn has_same_runs(&self, other: &Campaign) -> bool {
+        let [own, others] = [self, other].map(|it| it.combinations.iter().map(Combination::names));
+        self.seed == other.seed && own.eq(others)
+    }
+
     /// The indexes of this shard's unfinished runs, in ascending order.
     pub fn pending(&self) -> impl Iterator<Item = u64> + use<> {
         let done: HashSet<u64> = self.runs.iter().map(|run| run.index).collect();
@@ -256,8 +276,10 @@ impl Campaign {
     /// can open. Omits missing directories, since CI artifacts may lack them.
     pub fn locate_runs(&mut self, campaign_directory: &Path) {
         for run in &mut self.runs {
-            let path = run.directory.take().map(|name| campaign_directory.join(name));
-            let path = path.filter(|path| path.is_dir());
+            let path = run
+                .directory
+                .take()
+                .and_then(|name| run_path(campaign_directory, &name));
             run.directory = path.map(|path| path.display().to_string());
         }
         self.update_findings();

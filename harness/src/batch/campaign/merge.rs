@@ -1,10 +1,13 @@
 //! Merges the shards of a campaign that ran on several machines.
 
-use super::document::{Campaign, Combination};
+use super::copy::copy_run;
+use super::document::Campaign;
+use super::{page, retention};
 use crate::plan::shard::Shard;
 use anyhow::{Context, Result, bail, ensure};
 use results::text::listed;
 use std::collections::HashSet;
+use std::path::{Path, PathBuf};
 
 /// Merges the shards. A run that occurs in several shards counts once.
 pub fn merge(parts: Vec<Campaign>) -> Result<Campaign> {
@@ -13,7 +16,7 @@ pub fn merge(parts: Vec<Campaign>) -> Result<Campaign> {
     let mut merged = parts.next().context("there are no parts to merge")?;
     for part in parts {
         ensure!(
-            part.seed == merged.seed && names(&part) == names(&merged),
+            part.has_same_runs(&merged),
             "{} and {} are not parts of the same campaign: they differ in --seed, or in systems, workloads and faults",
             merged.id,
             part.id
@@ -32,10 +35,32 @@ pub fn merge(parts: Vec<Campaign>) -> Result<Campaign> {
     Ok(merged)
 }
 
-/// The system, workload and faults of each combination. The commands are not compared, because they may
-/// differ between machines, for example in the network backend.
-fn names(campaign: &Campaign) -> Vec<(&str, &str, &str)> {
-    campaign.combinations.iter().map(Combination::names).collect()
+/// Stores a merged campaign like any other, with its report and copies of the kept runs. The runs must have
+/// been [located](Campaign::locate_runs), and are located in `directory` afterwards.
+pub fn store(merged: &mut Campaign, directory: &Path) -> Result<()> {
+    let shown = directory.display();
+    std::fs::create_dir_all(directory).with_context(|| format!("cannot create {shown}"))?;
+    let mut entries = std::fs::read_dir(directory).with_context(|| format!("cannot read {shown}"))?;
+    ensure!(
+        entries.next().is_none(),
+        "--merge-into {shown}: the directory is not empty; name a new one"
+    );
+    // The shards keep their own copies.
+    retention::take_obsolete(merged);
+    for path in merged.runs.iter_mut().filter_map(|run| run.directory.as_mut()) {
+        let from = PathBuf::from(&*path);
+        // A located path ends with `system/id`.
+        let name: PathBuf = from.iter().skip(from.iter().count() - 2).collect();
+        copy_run(&from, &directory.join(&name))?;
+        *path = name.display().to_string();
+    }
+    if let Some(name) = directory.file_name() {
+        merged.id = name.to_string_lossy().into_owned();
+    }
+    merged.update_findings();
+    page::save(merged, directory)?;
+    merged.locate_runs(directory);
+    Ok(())
 }
 
 /// A remark that lists the missing shards, for example after a failed CI job.

@@ -45,6 +45,9 @@ pub fn plan(options: &CampaignOptions, started: jiff::Timestamp) -> Result<Campa
     if options.shard.is_some() && options.seed.is_none() {
         return Err(anyhow!("--shard needs --seed, with the same number for all parts").into());
     }
+    if options.continues && options.seed.is_none() {
+        return Err(anyhow!("--continue needs --seed, which identifies the campaign").into());
+    }
     let seed = options.seed.unwrap_or_else(draw_seed);
     let part = options
         .shard
@@ -328,6 +331,7 @@ mod tests {
     fn a_campaign_that_could_not_run_is_refused_at_once() {
         for (arguments, reason) in [
             ("--shard 1/2", "--shard needs --seed"),
+            ("--continue", "--continue needs --seed"),
             (
                 "--seed 5 --shard 2/2 --runs 1 -- --network proxy",
                 "--runs is too small",

@@ -1,45 +1,39 @@
 //! Run retention: keeps the smallest run of each distinct violation or crash, and the first few undecided
 //! runs. All other runs are deleted immediately, so that the disk does not fill up.
 
-use super::document::Campaign;
+use super::document::{Campaign, run_path};
 use crate::batch::child;
 use results::Outcome;
 use std::collections::HashSet;
-use std::path::{Component, Path};
+use std::path::Path;
 
 /// Number of kept runs with the verdict unknown or an error.
 const UNDECIDED_MAX: usize = 5;
 
-/// Deletes the runs that are no longer needed from the campaign's directory. The findings must be
-/// up to date.
-pub fn delete_obsolete(campaign: &mut Campaign, campaign_directory: &Path) {
+/// Removes the directories of the runs that are no longer needed from the document, and returns them. The
+/// findings must be up to date.
+pub fn take_obsolete(campaign: &mut Campaign) -> Vec<String> {
     let smallest: HashSet<u64> = campaign
         .findings
         .iter()
         .map(|finding| finding.smallest.seed)
         .collect();
-    let mut undecided = 0;
+    let (mut undecided, mut obsolete) = (0, Vec::new());
     for run in campaign.runs.iter_mut().filter(|run| run.directory.is_some()) {
         let mut is_needed = smallest.contains(&run.seed);
         if !is_needed && matches!(run.verdict, Outcome::Unknown | Outcome::Error) {
             undecided += 1;
             is_needed = undecided <= UNDECIDED_MAX;
         }
-        if !is_needed && let Some(directory) = run.directory.take() {
-            delete(campaign_directory, &directory);
-        }
+        obsolete.extend(run.directory.take_if(|_| !is_needed));
     }
+    obsolete
 }
 
-/// Deletes the run in the directory `system/id`. A resumed campaign may come from another machine, so its
-/// file must not be able to name any other directory.
-fn delete(campaign_directory: &Path, directory: &str) {
-    let directory = Path::new(directory);
-    let is_plain = directory
-        .components()
-        .all(|part| matches!(part, Component::Normal(_)));
-    if is_plain && directory.components().count() == 2 {
-        child::remove_run(&campaign_directory.join(directory));
+/// Deletes the run in the directory `system/id` of a campaign.
+pub fn delete(campaign_directory: &Path, directory: &str) {
+    if let Some(path) = run_path(campaign_directory, directory) {
+        child::remove_run(&path);
     }
 }
 
@@ -59,7 +53,9 @@ mod tests {
             row.directory = Some(directory);
             campaign.runs.push(row);
             campaign.update_findings();
-            delete_obsolete(&mut campaign, root.path());
+            for directory in take_obsolete(&mut campaign) {
+                delete(root.path(), &directory);
+            }
         };
         add(0, Outcome::Invalid, &[("stale", 4)]);
         add(1, Outcome::Invalid, &[("stale", 5)]);
@@ -89,8 +85,10 @@ mod tests {
         for path in [&own.join("mydb/1"), &other] {
             std::fs::create_dir_all(path).unwrap();
         }
+        std::os::unix::fs::symlink("../other", own.join("link")).unwrap();
         for directory in [
             "",
+            "link/run",
             ".",
             "mydb",
             "../other/run",

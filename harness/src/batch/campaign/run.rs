@@ -1,6 +1,7 @@
 //! One run of a campaign: executes it in a temporary store, summarizes its results, and moves it to the
 //! campaign directory unless it is valid and free of crashes.
 
+use super::copy::copy_run;
 use super::document::{Combination, RunRow, ViolationKind};
 use super::summary::name_of_run;
 use crate::batch::child;
@@ -9,7 +10,7 @@ use crate::process::stop::Stop;
 use crate::ui::ci;
 use anyhow::Result;
 use results::text::line;
-use results::{Outcome, Results, Store};
+use results::{Outcome, Results, RunDir, Store};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -35,10 +36,10 @@ impl Job {
         name_of_run(system, workload, nemesis, self.seed)
     }
 
-    /// Executes the run. Returns `None` if the user stops it. Must be called from the main thread,
-    /// see [`child`].
-    pub async fn execute(&self, campaign_directory: &Path, stop: Stop) -> Option<RunRow> {
-        let directory = campaign_directory.join(RUNNING).join(self.index.to_string());
+    /// Executes the run below `running`. Returns `None` if the user stops it. Must be called from the main
+    /// thread, see [`child`].
+    pub async fn execute(&self, campaign_directory: &Path, running: &Path, stop: Stop) -> Option<RunRow> {
+        let directory = running.join(self.index.to_string());
         let command = self.combination.command(self.seed);
         let time_max = Duration::try_from_secs_f64(self.combination.run_time_max_s).unwrap_or(Duration::MAX);
         let started = Instant::now();
@@ -143,7 +144,7 @@ fn crashes(results: &Results) -> Vec<ViolationKind> {
 /// kept runs. Returns its new path there: `system/id`.
 fn move_run(directory: &Path, campaign_directory: &Path, results: Option<&Results>) -> Option<String> {
     let run = Store::at(directory).find("latest").ok()?;
-    match Store::at(campaign_directory).adopt(&run) {
+    match adopt(&run, directory, campaign_directory) {
         Ok(moved) => {
             // The run's summaries contain its directory. If rewriting them fails, they are merely out of
             // date.
@@ -153,10 +154,24 @@ fn move_run(directory: &Path, campaign_directory: &Path, results: Option<&Result
         }
         Err(error) => {
             // The result remains valid without the run's files.
-            eprintln!("warning: cannot keep {}: {error}", run.path().display());
+            eprintln!("warning: cannot keep {}: {error:#}", run.path().display());
             None
         }
     }
+}
+
+/// Moves a run from the store `from` into the campaign's directory, which may be on another file system.
+fn adopt(run: &RunDir, from: &Path, campaign_directory: &Path) -> Result<RunDir> {
+    let store = Store::at(campaign_directory);
+    if from.starts_with(campaign_directory) {
+        return Ok(store.adopt(run)?);
+    }
+    // Only a complete copy gets its final name.
+    let staging = campaign_directory.join(RUNNING);
+    let copy = staging.join(run.path().canonicalize()?.strip_prefix(from.canonicalize()?)?);
+    let adopted = copy_run(run.path(), &copy).and_then(|()| Ok(store.adopt(&RunDir::at(&copy))?));
+    let _ = std::fs::remove_dir_all(staging);
+    adopted
 }
 
 #[cfg(test)]

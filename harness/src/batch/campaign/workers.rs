@@ -21,6 +21,8 @@ const CONSECUTIVE_ERRORS_MIN: usize = 3;
 struct Runs<'a> {
     campaign: &'a mut Campaign,
     directory: &'a Path,
+    /// The directory of the runs in progress.
+    running: &'a Path,
     display: &'a Display,
     /// Indexes of the runs that have not started.
     pending: Box<dyn Iterator<Item = u64>>,
@@ -69,9 +71,9 @@ impl Jobs for Runs<'_> {
             combination: combination.clone(),
         };
         self.display.run_started(job.title());
-        let (directory, stop) = (self.directory.to_owned(), stop.clone());
+        let (directory, running, stop) = (self.directory.to_owned(), self.running.to_owned(), stop.clone());
         Some(async move {
-            let row = job.execute(&directory, stop).await;
+            let row = job.execute(&directory, &running, stop).await;
             (job, row)
         })
     }
@@ -88,22 +90,41 @@ impl Jobs for Runs<'_> {
         self.display.run_ended(&line, row.verdict != Outcome::Valid);
         campaign.runs.push(row);
         campaign.update_findings();
-        retention::delete_obsolete(campaign, self.directory);
-        page::save(campaign, self.directory)
+        let obsolete = retention::take_obsolete(campaign);
+        // Save first, so that a killed campaign never refers to a deleted run.
+        page::save(campaign, self.directory)?;
+        for directory in obsolete {
+            retention::delete(self.directory, &directory);
+        }
+        Ok(())
     }
 }
 
 /// Executes the runs, adds their results to the campaign, and saves it in `directory` after every
-/// run. Must be called from the main thread.
+/// run. The runs in progress are below `work_dir`, if given. Must be called from the main thread.
 pub async fn run_all(
     campaign: &mut Campaign,
     directory: &Path,
+    work_dir: Option<&Path>,
     capacity: Capacity,
     stop: &Stop,
     display: &Display,
 ) -> Result<()> {
+    let running = match work_dir {
+        // Unlike the name of the directory, the stored ID could be any path.
+        Some(work_dir) => {
+            let name = directory
+                .canonicalize()?
+                .file_name()
+                .unwrap_or_default()
+                .to_owned();
+            work_dir.join(format!("{RUNNING}-{}", name.display()))
+        }
+        None => directory.join(RUNNING),
+    };
     // A killed campaign may have left files behind.
     let _ = std::fs::remove_dir_all(directory.join(RUNNING));
+    let _ = std::fs::remove_dir_all(&running);
     let mut runs = Runs {
         pending: Box::new(campaign.pending()),
         started: Instant::now(),
@@ -113,6 +134,7 @@ pub async fn run_all(
         errors_max: CONSECUTIVE_ERRORS_MIN.max(campaign.combinations.len()),
         campaign,
         directory,
+        running: &running,
         display,
     };
     jobs::execute(&mut runs, capacity, stop).await?;

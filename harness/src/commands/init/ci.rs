@@ -1,12 +1,14 @@
 //! `harness init --ci`: a job for a CI server that tests each change and runs a campaign every night.
-//! It always stores the runs as artifacts.
+//! It always stores the runs as artifacts. A job for [`kubernetes`] runs only the campaign.
 //!
 //! The templates are in `templates/`.
+
+mod kubernetes;
 
 use super::write_new;
 use crate::batch::campaign::plan;
 use crate::cli::{self, CiServer, Command, InitOptions, Parsed};
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use std::fs;
 use std::path::Path;
 
@@ -18,7 +20,16 @@ const INSTALL_FROM_URL: &str = "cargo install --locked --git URL harness";
 /// The option that writes JUnit results, which GitLab shows.
 const JUNIT: &str = "--junit harness-junit.xml";
 
-pub fn job(server: CiServer, options: &InitOptions) -> String {
+/// Rejects options that do not fit the CI server.
+pub fn check(options: &InitOptions) -> Result<()> {
+    ensure!(
+        options.ci == Some(CiServer::Kubernetes) || (options.pods.is_none() && options.pod_image.is_none()),
+        "--pods and --pod-image need --ci kubernetes"
+    );
+    options.ci.map_or(Ok(()), |server| job(server, options).map(drop))
+}
+
+pub fn job(server: CiServer, options: &InitOptions) -> Result<String> {
     let commands = [options.run.clone(), nightly(&options.run)];
     let (template, commands) = match server {
         CiServer::Github => (include_str!("../../../templates/ci-github.yml"), commands),
@@ -26,12 +37,13 @@ pub fn job(server: CiServer, options: &InitOptions) -> String {
             include_str!("../../../templates/ci-gitlab.yml"),
             commands.map(|command| with_junit(&command)),
         ),
+        CiServer::Kubernetes => return kubernetes::job(&nightly(&options.run), options),
     };
     let [run, nightly] = commands.map(|command| scalar(&format!("harness {command}")));
-    template
+    Ok(template
         .replace("{install}", &scalar(install(options)))
         .replace("{run}", &run)
-        .replace("{nightly}", &nightly)
+        .replace("{nightly}", &nightly))
 }
 
 /// Formats a YAML scalar. Every JSON string is a valid YAML scalar.
@@ -52,8 +64,11 @@ fn is_clone(directory: &Path) -> bool {
     directory.join("harness/Cargo.toml").is_file()
 }
 
-/// The part of the summary that tells the user to replace `URL`, if it occurs in the job.
-pub fn missing_url(options: &InitOptions) -> Option<&'static str> {
+/// The part of the summary that tells the user to replace a placeholder, if the job has one.
+pub fn placeholder_hint(server: CiServer, options: &InitOptions) -> Option<&'static str> {
+    if server == CiServer::Kubernetes {
+        return kubernetes::missing_image(options);
+    }
     (install(options) == INSTALL_FROM_URL).then_some(
         "Replace URL by the address of the repository from which you installed the harness, or use --install.",
     )
@@ -74,7 +89,10 @@ fn nightly(run: &str) -> String {
 fn is_definition(options: &str) -> bool {
     // Ignore any `harness.toml` in the working directory.
     let words = ["harness", "test", "--config", ""];
-    let words = words.into_iter().chain(options.split_whitespace());
+    let Some(options) = shlex::split(options) else {
+        return false;
+    };
+    let words = words.into_iter().chain(options.iter().map(String::as_str));
     match cli::parse_from(words.map(Into::into).collect()) {
         Ok(Parsed::Command(cli)) => match cli.command {
             Command::Test(test) => plan::check_origins(&test.run.origins).is_ok(),
@@ -97,20 +115,28 @@ pub fn write(server: CiServer, options: &InitOptions) -> Result<String> {
     let file = match server {
         CiServer::Github => ".github/workflows/harness.yml",
         CiServer::Gitlab => ".gitlab-ci.yml",
+        CiServer::Kubernetes => "harness-job.yml",
     };
     let path = options.directory.join(file);
     if let Some(parent) = path.parent() {
         fs::create_dir_all(parent).with_context(|| format!("cannot create {}", parent.display()))?;
     }
-    write_new(&path, &job(server, options), "use --print to add the job by hand")?;
-    let mut summary = format!(
-        "{}\n\nIt installs the harness with: {}\nruns for each change:        harness {}\nand every night:             harness {}\n",
-        path.display(),
-        install(options),
-        options.run,
-        nightly(&options.run)
-    );
-    if let Some(hint) = missing_url(options) {
+    write_new(
+        &path,
+        &job(server, options)?,
+        "use --print to add the job by hand",
+    )?;
+    let (path, nightly) = (path.display().to_string(), nightly(&options.run));
+    let mut summary = format!("{path}\n\n");
+    summary += &match server {
+        CiServer::Kubernetes => kubernetes::summary(&nightly, &path, options),
+        CiServer::Github | CiServer::Gitlab => format!(
+            "It installs the harness with: {}\nruns for each change:        harness {}\nand every night:             harness {nightly}\n",
+            install(options),
+            options.run
+        ),
+    };
+    if let Some(hint) = placeholder_hint(server, options) {
         summary += &format!("\n{hint}\n");
     }
     Ok(summary)

@@ -1,0 +1,47 @@
+//! Copies the directory of a run to another file system or campaign.
+
+use anyhow::{Context, Result};
+use std::fs;
+use std::io;
+use std::path::Path;
+
+/// Copies the directories and regular files of a run. A run may come from another machine, so symlinks are
+/// neither followed nor copied.
+pub fn copy_run(from: &Path, to: &Path) -> Result<()> {
+    copy_tree(from, to).with_context(|| format!("cannot copy {} to {}", from.display(), to.display()))
+}
+
+fn copy_tree(from: &Path, to: &Path) -> io::Result<()> {
+    let mut pending = vec![(from.to_owned(), to.to_owned())];
+    while let Some((from, to)) = pending.pop() {
+        fs::create_dir_all(&to)?;
+        for entry in fs::read_dir(from)? {
+            let entry = entry?;
+            let (kind, target) = (entry.file_type()?, to.join(entry.file_name()));
+            if kind.is_dir() {
+                pending.push((entry.path(), target));
+            } else if kind.is_file() {
+                fs::copy(entry.path(), target)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_are_copied_and_symlinks_are_not() {
+        let root = tempfile::tempdir().unwrap();
+        let [run, copy, secret] = ["run", "a/copy", "secret"].map(|name| root.path().join(name));
+        fs::create_dir_all(run.join("n1")).unwrap();
+        fs::write(run.join("n1/log"), "text").unwrap();
+        fs::write(&secret, "").unwrap();
+        std::os::unix::fs::symlink(&secret, run.join("link")).unwrap();
+        copy_run(&run, &copy).unwrap();
+        assert_eq!(fs::read_to_string(copy.join("n1/log")).unwrap(), "text");
+        assert!(!copy.join("link").exists());
+    }
+}
