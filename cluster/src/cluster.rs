@@ -210,10 +210,10 @@ impl Cluster {
 
     /// Simulates a power failure: kills a node like [`Cluster::kill`], then drops unsynced changes
     /// from its disk according to `policy`. Afterwards the node is down and its disk has power again.
-    /// Runs to completion even if the future is dropped.
+    /// If the node is starting, that start fails. Runs to completion even if the future is dropped.
     ///
     /// # Errors
-    /// - If the node is neither up nor paused, or has no disk. The call then has no effect.
+    /// - If the node is down or stopping, or has no disk. The call then has no effect.
     /// - If the node exited before the signal reached it. Its disk still loses power.
     /// - If the disk cannot be restored. The node then remains in the state *stopping*.
     pub async fn lose_power(&self, node: &str, policy: LossPolicy) -> Result<PowerLost, Error> {

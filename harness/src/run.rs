@@ -9,6 +9,7 @@
 pub mod analysis;
 pub mod client;
 mod clients;
+mod crash_points;
 mod detached;
 mod disks;
 mod fail_fast;
@@ -39,6 +40,7 @@ use cluster::{Cluster, Site};
 use evidence::Writer;
 use files::{Measurements, RunFiles};
 use interrupt::Interrupt;
+use results::crash_points::CrashPoints;
 use results::observations::Observations;
 use results::{RunDir, RunInfo};
 use std::path::PathBuf;
@@ -75,7 +77,7 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
     let executed = testbed.run_load_and_faults(plan).await?;
     context.site.check_connections()?;
     // 5. Save the faults as they happened.
-    files.update_schedule(&executed);
+    files.update_schedule(&executed.schedule);
     // 6. Resume or restart every node.
     testbed.heal(plan).await;
     // 7. Wait until the system serves requests again.
@@ -93,6 +95,7 @@ async fn record(plan: &Plan, files: &RunFiles, context: &RunContext<'_>) -> Resu
         cluster,
         server_messages,
         observations,
+        crash_points: crash_points::coverage(&executed),
     })
 }
 
@@ -151,6 +154,7 @@ struct Recording {
     /// Number of messages between the nodes, if they are connected by messages.
     server_messages: Option<u64>,
     observations: Observations,
+    crash_points: Option<CrashPoints>,
 }
 
 /// A run with a verdict.

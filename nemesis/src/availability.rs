@@ -57,9 +57,11 @@ pub fn select(packages: &[Package], capabilities: &dyn Capabilities) -> Selectio
     let (mut available, mut unavailable) = (Vec::new(), Vec::new());
     for package in packages {
         let Package::Other("packet", forms) = package else {
-            match obstacle(vec![need_of_kind(package.kind())]) {
-                Some(reason) => unavailable.push((package.kind().to_owned(), reason)),
-                None => available.push(package.clone()),
+            let of_disk = obstacle(Vec::from_iter(package.names_crash_points().then_some(Need::Disk)));
+            match (obstacle(vec![need_of_kind(package.kind())]), of_disk) {
+                (Some(reason), _) => unavailable.push((package.kind().to_owned(), reason)),
+                (None, Some(reason)) => unavailable.push(("kill:crash-point".to_owned(), reason)),
+                (None, None) => available.push(package.clone()),
             }
             continue;
         };
@@ -228,6 +230,11 @@ mod tests {
             disk.starts_with("disk is not supported")
                 && disk.ends_with("choose other faults, or use --network switch"),
             "{disk}"
+        );
+        let points = error("kill:crash-point", Backend::Proxy);
+        assert!(
+            points.starts_with("kill:crash-point is not supported"),
+            "{points}"
         );
         let some = error("partition:halves+bridge,kill:n2,clock:jump", Backend::Proxy);
         assert!(

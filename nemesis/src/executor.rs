@@ -7,11 +7,12 @@
 //! Read next: `links` and `late` for network faults and `effect` for their rules; `nodes` for process faults;
 //! `upgrades`, `members`, `disk`, `clock` and `clients`; `flapping` for faults that toggle on and off;
 //! `trigger`, `primary` and `group` for start conditions; `until` for faults that end on an event;
-//! `coordinator` for the state that all faults share.
+//! `crash_points` for power failures at disk steps; `coordinator` for the state that all faults share.
 
 mod clients;
 mod clock;
 mod coordinator;
+mod crash_points;
 mod disk;
 mod effect;
 mod error;
@@ -27,10 +28,12 @@ mod until;
 mod upgrades;
 
 pub use clients::{ChosenClient, ClientControl, UpdateCount};
+pub use crash_points::Crash;
 pub use error::StepError;
 pub use nodes::start_all;
 
 use coordinator::FaultCoordinator;
+use crash_points::{CrashLog, Recovery};
 use group::Group;
 use nodes::StopMethod;
 use trigger::{Hold, NoEvent};
@@ -59,14 +62,34 @@ pub trait Journal: Send + Sync {
     }
 }
 
+/// The result of [`execute`].
+#[derive(Clone, Debug)]
+pub struct Execution {
+    /// The schedule as executed. Each fault records which node was the primary when it began. Faults that
+    /// target the primary keep the role and record their actual start time, so that a replay hits the node
+    /// that is the primary at that time. An exploration of crash points is replaced by its power failures.
+    pub schedule: Schedule,
+    /// The disk steps of all nodes with their counts. Empty if the schedule has no crash points.
+    pub steps: Vec<(::disk::Step, u64)>,
+    /// The power failures at crash points, in order.
+    pub crashes: Vec<Crash>,
+}
+
+impl Execution {
+    /// The result for a schedule about whose execution nothing is known.
+    pub fn as_planned(schedule: &Schedule) -> Execution {
+        Execution {
+            schedule: schedule.clone(),
+            steps: Vec::new(),
+            crashes: Vec::new(),
+        }
+    }
+}
+
 /// Executes `schedule`, whose times are relative to `start`, until all faults are healed or `stop` becomes
 /// true. It then heals all active faults and returns. The only lasting effects are nodes that fail to
 /// restart; their faults are recorded as `failed`. `clients` is used for client faults; pass `()` if there
 /// are no clients.
-///
-/// Returns the schedule as executed. Each fault records which node was the primary when it began. Faults that
-/// target the primary keep the role and record their actual start time, so that a replay hits the node that
-/// is the primary at that time.
 pub async fn execute(
     schedule: &Schedule,
     cluster: Arc<Cluster>,
@@ -74,7 +97,8 @@ pub async fn execute(
     clients: Arc<dyn ClientControl>,
     start: Instant,
     stop: watch::Receiver<bool>,
-) -> Schedule {
+) -> Execution {
+    let crash_log = Arc::new(CrashLog::start(schedule, &cluster));
     let coordinator = Arc::new(FaultCoordinator::default());
     let groups = Group::all(&schedule.faults, cluster.nodes());
     let mut tasks = JoinSet::new();
@@ -86,6 +110,8 @@ pub async fn execute(
             clients: Arc::clone(&clients),
             stop: stop.clone(),
             coordinator: Arc::clone(&coordinator),
+            crash_log: Arc::clone(&crash_log),
+            recovery: Recovery::Planned,
             start,
             hold: None,
             group: planned.group.and_then(|number| groups.get(&number).cloned()),
@@ -108,8 +134,13 @@ pub async fn execute(
             Err(error) => tracing::error!("the task of a fault panicked: {error}"),
         }
     }
+    crash_log.replace_explorations(&mut executed.faults);
     executed.faults.sort_by_key(|planned| planned.start_ms);
-    executed
+    Execution {
+        schedule: executed,
+        steps: crash_log.steps(&cluster, cluster.nodes()),
+        crashes: crash_log.crashes(),
+    }
 }
 
 /// The default timeout for a trigger, longer than any run.
@@ -123,6 +154,9 @@ struct Task {
     clients: Arc<dyn ClientControl>,
     stop: watch::Receiver<bool>,
     coordinator: Arc<FaultCoordinator>,
+    crash_log: Arc<CrashLog>,
+    /// How the crash points during the restart of a node are chosen.
+    recovery: Recovery,
     /// The start of the main phase.
     start: Instant,
     /// The packet, disk or updates that the trigger holds until the fault is active.
@@ -139,6 +173,27 @@ struct Task {
 }
 
 impl Task {
+    /// A task for a part of this fault, in the same run.
+    fn subtask(&self, planned: PlannedFault) -> Task {
+        Task {
+            planned,
+            cluster: Arc::clone(&self.cluster),
+            journal: Arc::clone(&self.journal),
+            clients: Arc::clone(&self.clients),
+            stop: self.stop.clone(),
+            coordinator: Arc::clone(&self.coordinator),
+            crash_log: Arc::clone(&self.crash_log),
+            recovery: Recovery::Planned,
+            start: self.start,
+            hold: None,
+            group: None,
+            primary: self.primary.clone(),
+            ended_by: Arc::default(),
+            is_active: watch::Sender::default(),
+            waits_for_end: false,
+        }
+    }
+
     /// Executes the fault and returns it as executed, but with its original roles instead of node names.
     async fn run(mut self) -> PlannedFault {
         let has_roles = self.planned.names_primary(self.cluster.nodes());
@@ -146,7 +201,10 @@ impl Task {
             when, until, fault, ..
         } = self.planned.clone();
         if let Some((end, evidence)) = self.begin().await {
-            self.execute(end, evidence).await;
+            match self.planned.explore {
+                true => self.explore(end).await,
+                false => self.execute(end, evidence).await,
+            }
         }
         match has_roles {
             true => PlannedFault {

@@ -236,6 +236,12 @@ impl Package {
         }
     }
 
+    /// Whether the package has the form `kill:crash-point`.
+    pub fn names_crash_points(&self) -> bool {
+        let is_crash_point = |form: &ProcessForm| form.mode == Some(Mode::CrashPoint);
+        matches!(self, Package::Process(_, forms) if forms.iter().any(is_crash_point))
+    }
+
     /// Whether the package's faults are sequential, uninterrupted and last the whole interval:
     /// `partition:steady`, `kill:steady+majority`.
     pub fn is_steady(&self) -> bool {
@@ -482,7 +488,7 @@ mod tests {
         );
         assert_eq!(
             error("kill:two"),
-            "unknown kill target `two`; known: one, minority, majority, all, primary, n1, slow-start, steady"
+            "unknown kill target `two`; known: one, minority, majority, all, primary, n1, slow-start, crash-point, steady"
         );
         assert_eq!(
             error("pause:slow-start"),

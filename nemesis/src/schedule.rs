@@ -21,8 +21,10 @@
 //!
 //! Read next: `generator` for the faults of each kind, `phases` for timing, `rotation` for quorum rotations,
 //! `failovers` and `late` for systems with a primary, `upgrades`, `file` for schedule files, [`rounds`] for
-//! round-based runs, `targets` for faults limited to one role.
+//! round-based runs, `targets` for faults limited to one role, `crash_points` for the time that is set aside
+//! for crash points.
 
+mod crash_points;
 mod failovers;
 mod file;
 mod generator;
@@ -40,6 +42,7 @@ pub use file::schema;
 pub use generator::MEMBERS_MIN;
 
 use crate::{Error, Interval, Package, Target, role};
+use disk::CrashPoint;
 use history::fault::PacketMatch;
 use history::{Fault, Flap};
 use schemars::JsonSchema;
@@ -172,6 +175,14 @@ pub struct PlannedFault {
     /// Makes a clock fault with the effect `rate` change the rate of the monotonic clock too.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub monotonic: bool,
+    /// For a power failure: from `start_ms` to `end_ms`, repeatedly cut the power of one of the nodes at crash
+    /// points that the run learns. The schedule that the run stores has these power failures instead.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub explore: bool,
+    /// For a power failure of one node: crash points at which the power fails again while the node restarts,
+    /// one point for each restart.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub in_recovery: Vec<CrashPoint>,
     /// The fault, with the nodes or links that it hits.
     pub fault: Fault,
 }
@@ -192,6 +203,8 @@ impl PlannedFault {
             was_primary: None,
             files: None,
             monotonic: false,
+            explore: false,
+            in_recovery: Vec::new(),
             fault,
         }
     }
@@ -213,6 +226,11 @@ impl PlannedFault {
             || self
                 .triggers()
                 .any(|trigger| matches!(trigger, Trigger::DirectoryChange { .. }))
+    }
+
+    /// Whether the fault explores or names crash points.
+    pub fn has_crash_points(&self) -> bool {
+        self.explore || !self.in_recovery.is_empty() || matches!(self.when, Some(Trigger::CrashPoint { .. }))
     }
 
     /// Whether a packet triggers the start or the end of the fault.
@@ -266,6 +284,14 @@ pub enum Trigger {
         /// Freeze the disk at that point until its power fails. Not allowed in `until`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         held: bool,
+    },
+    /// A node that is up reaches a crash point. Its disk freezes there until its power fails. Not allowed in
+    /// `until`.
+    CrashPoint {
+        /// The node.
+        node: String,
+        /// The crash point.
+        at: Box<CrashPoint>,
     },
     /// A node sends a packet.
     Packet {
@@ -324,6 +350,12 @@ impl Schedule {
     /// # Errors
     /// If a fault that was requested by name is impossible with these nodes.
     pub fn generate(request: &Request<'_>) -> Result<Schedule, Error> {
+        let faults = crash_points::add(request, Schedule::timed_faults)?;
+        Ok(Schedule::numbered(request.seed, faults))
+    }
+
+    /// All faults except the exploration of crash points.
+    fn timed_faults(request: &Request<'_>) -> Result<Vec<PlannedFault>, Error> {
         let names_primary = request.packages.iter().any(Package::names_primary);
         if let Some(node) = role::shadowed(request.nodes).filter(|_| names_primary) {
             return Err(Error(format!(
@@ -344,7 +376,7 @@ impl Schedule {
         faults.extend(rotation::faults(request));
         faults.extend(failovers::faults(request));
         faults.extend(late::faults(request));
-        Ok(Schedule::numbered(request.seed, faults))
+        Ok(faults)
     }
 
     /// Sorts faults by start time and assigns their ids.

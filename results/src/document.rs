@@ -7,6 +7,7 @@
 //! Read next: `build` for how a document is built, `verdict` for the verdict, `violation` for
 //! counterexamples.
 
+use crate::crash_points::CrashPoints;
 use crate::redaction::Redaction;
 use crate::replays::Replays;
 use crate::run_info::{RunInfo, Scenario};
@@ -37,6 +38,7 @@ pub mod versions;
 mod violation;
 mod weaker;
 
+pub(crate) use context::last_update_ms;
 pub use context::{AnswerRow, ChangeRow, changes, shown_changes};
 pub use crashes::CrashRow;
 pub use elements::{ElementList, ElementRow, ElementsRow};
@@ -165,6 +167,9 @@ pub struct Results {
     pub versions: Option<VersionsRow>,
     /// Coverage of the run, and the results of the evidence rules.
     pub coverage: CoverageRow,
+    /// The disk steps, and the power failures at them. Absent if the faults had no crash points.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash_points: Option<CrashPoints>,
     /// Model that the history was checked against, such as `decree` or `cas-register`.
     #[serde(default)]
     pub model: String,
@@ -223,8 +228,8 @@ impl Results {
     }
 
     /// Sentences about the run's special circumstances: an early end, node versions, primary changes, updates
-    /// that took effect despite an unknown outcome, the fault scenario, changes to the node command, and gaps
-    /// in the descriptor.
+    /// that took effect despite an unknown outcome, the fault scenario, changes to the node command, crash
+    /// points, and gaps in the descriptor.
     pub fn circumstances(&self) -> Vec<String> {
         let run = self.run.as_ref();
         let scenario = run.and_then(|run| run.scenario.as_ref()).map(Scenario::sentence);
@@ -251,7 +256,8 @@ impl Results {
         let gaps = incomplete
             .into_iter()
             .flat_map(|run| run.observations.sentences());
-        all.flatten().chain(gaps).collect()
+        let crash_points = self.crash_points.iter().flat_map(|points| points.sentences(self));
+        all.flatten().chain(crash_points).chain(gaps).collect()
     }
 
     /// Name of the isolation level that transactions had to satisfy.

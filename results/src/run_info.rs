@@ -3,6 +3,7 @@
 //! Most fields are known before the run starts. The machine's load and the nodes' program file are added at
 //! the end.
 
+use crate::crash_points::CrashPoints;
 use crate::observations::Observations;
 use crate::redaction::{REDACTED, Redaction};
 use crate::text::{command, visible};
@@ -61,6 +62,10 @@ pub struct RunInfo {
     /// Gaps in the descriptor that prevented faults from taking effect. Absent if none were observed.
     #[serde(default, skip_serializing_if = "Observations::is_empty")]
     pub observations: Observations,
+    /// The disk steps, and the power failures at them. Only present in the `options.json` of finished runs
+    /// with crash points.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub crash_points: Option<CrashPoints>,
     /// The machine and the version of the harness.
     pub environment: Environment,
 }
@@ -142,6 +147,16 @@ impl RunInfo {
         if let Some(program) = &mut self.program_file {
             redaction.text(&mut program.path);
             program.version.iter_mut().for_each(|text| redaction.text(text));
+        }
+        if let Some(points) = &mut self.crash_points {
+            points
+                .steps
+                .iter_mut()
+                .for_each(|it| redaction.text(&mut it.step));
+            points
+                .crashes
+                .iter_mut()
+                .for_each(|it| redaction.text(&mut it.sentence));
         }
         if let Some(probe) = &mut self.observations.primary_probe {
             redaction.text(&mut probe.reason);

@@ -1,23 +1,55 @@
-//! Disk breakpoints, for faults that hit a program in the middle of its work. A breakpoint is reached when a
-//! directory entry changes and a given number of further requests have then modified or synced the disk.
+//! Disk breakpoints, for faults that hit a program in the middle of its work. A breakpoint is reached at a
+//! crash point, or when a directory entry changes and a given number of further requests have then modified
+//! or synced the disk.
 //!
 //! The disk can *freeze* at a breakpoint: it serves no further request until the breakpoint is dropped or the
 //! power is cut. The fault then sees the disk in exactly that state, however long the fault takes to start.
 
 use super::lock;
 use super::power::PowerSupply;
+use super::step::{CrashPoint, Occurrence, Side, Step};
 use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 use std::sync::{Arc, Mutex};
+use std::time::{Duration, Instant};
 use tokio::sync::watch;
+
+/// The crash points at which a breakpoint is reached.
+#[derive(Debug, Clone, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct Aim {
+    /// The points, each with the delay after which it counts.
+    pub points: Vec<(CrashPoint, Duration)>,
+    /// Whether only steps during recovery count, or only the other steps.
+    pub in_recovery: bool,
+    /// Whether to stop also in a procedure that the disk sees for the first time, after its first sync.
+    pub new_procedures: bool,
+}
+
+impl Aim {
+    /// The next occurrence of one point.
+    pub fn at(point: &CrashPoint, in_recovery: bool) -> Aim {
+        Aim {
+            points: vec![(point.clone(), Duration::ZERO)],
+            in_recovery,
+            new_procedures: false,
+        }
+    }
+
+    fn is_met(&self, occurrence: &Occurrence, side: Side, waited: Duration) -> bool {
+        let is_new = self.new_procedures && occurrence.is_in_new_procedure && side == Side::Before;
+        let is_due =
+            |(point, delay): &(CrashPoint, Duration)| *delay <= waited && point.is_at(&occurrence.step, side);
+        occurrence.step.in_recovery == self.in_recovery && (is_new || self.points.iter().any(is_due))
+    }
+}
 
 /// Progress towards a breakpoint.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, serde::Serialize, serde::Deserialize)]
 pub enum Progress {
-    /// No directory entry has changed yet.
+    /// Nothing has happened yet.
     Waiting,
     /// A directory entry has changed, and requests are being counted.
     Begun,
-    /// All requests have been counted.
+    /// All requests have been counted, or a crash point was hit.
     Reached,
 }
 
@@ -40,6 +72,11 @@ impl Breakpoint {
     pub fn progress(&self) -> Progress {
         *self.pending.progress.borrow()
     }
+
+    /// The crash point at which the breakpoint was reached, if any.
+    pub fn hit(&self) -> Option<(Step, Side)> {
+        lock(&self.pending.state).hit.clone()
+    }
 }
 
 impl Drop for Breakpoint {
@@ -48,7 +85,7 @@ impl Drop for Breakpoint {
         all.retain(|other| !Arc::ptr_eq(other, &self.pending));
         self.breakpoints.any.store(!all.is_empty(), Relaxed);
         drop(all);
-        if let Some(supply) = lock(&self.pending.remaining).frozen_supply.take() {
+        if let Some(supply) = lock(&self.pending.state).frozen_supply.take() {
             supply.thaw();
         }
     }
@@ -56,39 +93,66 @@ impl Drop for Breakpoint {
 
 #[derive(Debug)]
 struct PendingBreakpoint {
-    freeze: bool,
-    remaining: Mutex<Remaining>,
+    state: Mutex<State>,
     progress: watch::Sender<Progress>,
 }
 
 #[derive(Debug)]
-struct Remaining {
-    requests: u32,
+struct State {
+    condition: Condition,
+    /// The crash point at which the breakpoint was reached.
+    hit: Option<(Step, Side)>,
     /// The power supply that froze when the breakpoint was reached.
     frozen_supply: Option<Arc<PowerSupply>>,
 }
 
+#[derive(Debug)]
+enum Condition {
+    DirectoryChange { then_requests: u32, freeze: bool },
+    CrashPoints { aim: Aim, since: Instant },
+}
+
 impl PendingBreakpoint {
     fn count_request(&self, is_name: bool, supply: &Arc<PowerSupply>) {
-        let mut remaining = lock(&self.remaining);
+        let mut state = lock(&self.state);
+        let Condition::DirectoryChange {
+            then_requests,
+            freeze,
+        } = &mut state.condition
+        else {
+            return;
+        };
         let progress = *self.progress.borrow();
         match progress {
             Progress::Waiting if !is_name => return,
             Progress::Reached => return,
             Progress::Waiting => {}
-            Progress::Begun => remaining.requests -= 1,
+            Progress::Begun => *then_requests -= 1,
         }
-        let now = match remaining.requests {
+        let now = match then_requests {
             0 => Progress::Reached,
             _ => Progress::Begun,
         };
-        if now == Progress::Reached && self.freeze {
+        if now == Progress::Reached && *freeze {
             supply.freeze();
-            remaining.frozen_supply = Some(Arc::clone(supply));
+            state.frozen_supply = Some(Arc::clone(supply));
         }
-        drop(remaining);
+        drop(state);
         if now != progress {
             self.progress.send_replace(now);
+        }
+    }
+
+    fn pass(&self, occurrence: &Occurrence, side: Side, supply: &Arc<PowerSupply>) {
+        let mut state = lock(&self.state);
+        let Condition::CrashPoints { aim, since } = &state.condition else {
+            return;
+        };
+        if state.hit.is_none() && aim.is_met(occurrence, side, since.elapsed()) {
+            supply.freeze();
+            state.frozen_supply = Some(Arc::clone(supply));
+            state.hit = Some((occurrence.step.clone(), side));
+            self.progress.send_replace(Progress::Reached);
         }
     }
 }
@@ -102,10 +166,26 @@ pub struct Breakpoints {
 impl Breakpoints {
     /// Sets a breakpoint `then_requests` requests after the next change of a directory entry.
     pub fn add(self: &Arc<Self>, then_requests: u32, freeze: bool) -> Breakpoint {
-        let pending = Arc::new(PendingBreakpoint {
+        self.insert(Condition::DirectoryChange {
+            then_requests,
             freeze,
-            remaining: Mutex::new(Remaining {
-                requests: then_requests,
+        })
+    }
+
+    /// Sets a breakpoint at the first crash point that meets the aim.
+    pub fn aim(self: &Arc<Self>, mut aim: Aim) -> Breakpoint {
+        for (point, _) in &mut aim.points {
+            *point = point.with_patterns();
+        }
+        let since = Instant::now();
+        self.insert(Condition::CrashPoints { aim, since })
+    }
+
+    fn insert(self: &Arc<Self>, condition: Condition) -> Breakpoint {
+        let pending = Arc::new(PendingBreakpoint {
+            state: Mutex::new(State {
+                condition,
+                hit: None,
                 frozen_supply: None,
             }),
             progress: watch::Sender::new(Progress::Waiting),
@@ -122,10 +202,17 @@ impl Breakpoints {
     /// Counts a request that modified or synced the disk. `is_name` is true if the request changed a
     /// directory entry. `supply` is the power supply to freeze.
     pub fn count_request(&self, is_name: bool, supply: &Arc<PowerSupply>) {
+        self.for_each(|pending| pending.count_request(is_name, supply));
+    }
+
+    /// Reports that a request is at one of its crash points.
+    pub fn pass(&self, occurrence: &Occurrence, side: Side, supply: &Arc<PowerSupply>) {
+        self.for_each(|pending| pending.pass(occurrence, side, supply));
+    }
+
+    fn for_each(&self, visit: impl Fn(&Arc<PendingBreakpoint>)) {
         if self.any.load(Relaxed) {
-            lock(&self.all)
-                .iter()
-                .for_each(|pending| pending.count_request(is_name, supply));
+            lock(&self.all).iter().for_each(visit);
         }
     }
 }

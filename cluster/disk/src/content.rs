@@ -27,6 +27,7 @@ use std::fs::File;
 use std::io;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
+use std::time::Instant;
 
 /// Old bytes are saved in chunks of at most this size.
 const CHUNK_BYTES: u64 = 1 << 20;
@@ -56,6 +57,8 @@ pub struct Content {
     size_before_recent: u64,
     /// Number of changes since the last sync.
     changes: u64,
+    /// Time of the first change since the last sync.
+    dirty_since: Option<Instant>,
     /// Unsynced parts of the inode.
     inode: Inode,
 }
@@ -93,6 +96,7 @@ impl Content {
             recent: VecDeque::new(),
             size_before_recent: size,
             changes: 0,
+            dirty_since: None,
             inode: Inode::default(),
         }
     }
@@ -170,8 +174,16 @@ impl Content {
         is_written
     }
 
+    /// Syncs the whole file if its oldest unsynced change was made by `cutoff`, as Linux's writeback does.
+    pub fn write_back(&mut self, store: &UndoStore, cutoff: Instant) {
+        if self.dirty_since.is_some_and(|since| since <= cutoff) {
+            self.sync(store);
+        }
+    }
+
     /// Marks everything as synced, except for dropped bytes.
     pub fn sync(&mut self, store: &UndoStore) {
+        self.dirty_since = None;
         self.synced_size = self.size;
         if self.dropped.is_empty() {
             std::mem::take(&mut self.old_bytes)
@@ -315,6 +327,7 @@ impl Content {
     /// Records a completed change. If there is no room to track it, the file counts as written back.
     fn record_change(&mut self, store: &UndoStore, range: Range<u64>, has_room: bool) {
         self.changes += 1;
+        self.dirty_since.get_or_insert_with(Instant::now);
         self.inode.has_new_attributes = true;
         if !range.is_empty() {
             self.dropped.remove(range.clone());

@@ -11,24 +11,30 @@
 //! `sync` and `syncfs` do not reach a FUSE file system in a user namespace (the kernel sends them only to
 //! virtiofs), and `sync_file_range` does nothing here. None of them makes anything durable.
 //!
-//! Read next: `requests` for the individual requests.
+//! Read next: `requests` for the individual requests, `steps` for crash points.
 
 mod attributes;
 mod listings;
 mod requests;
+mod steps;
 
 use super::breakpoint::Breakpoints;
 use super::fault::{Faults, Request};
 use super::power::PowerSupply;
+use super::step::{Operation, StepLog};
 use super::volume::{Entry, Kind, Owner, Volume};
 use fuser::{FopenFlags, INodeNo};
 use listings::Listings;
 use nix::errno::Errno;
 use std::ffi::OsStr;
 use std::sync::{Arc, RwLock};
+use steps::Action;
 
 /// Maximum size of a read or write, in bytes.
 const REQUEST_BYTES_MAX: u32 = 1 << 20;
+
+/// ext4 stores the target of a symbolic link in the inode, if it has at most this many bytes.
+const INLINE_TARGET_BYTES_MAX: usize = 59;
 
 const WRITE_LOCKS: usize = 64;
 
@@ -38,6 +44,7 @@ pub struct FuseVolume {
     volume: Arc<Volume>,
     faults: Arc<Faults>,
     breakpoints: Arc<Breakpoints>,
+    steps: Arc<StepLog>,
     supply: Arc<PowerSupply>,
     listings: Listings,
     /// Locks striped by file number. In-flight writes hold them shared; see [`FuseVolume::read_into`].
@@ -49,12 +56,14 @@ impl FuseVolume {
         volume: Arc<Volume>,
         faults: Arc<Faults>,
         breakpoints: Arc<Breakpoints>,
+        steps: Arc<StepLog>,
         supply: Arc<PowerSupply>,
     ) -> FuseVolume {
         FuseVolume {
             volume,
             faults,
             breakpoints,
+            steps,
             supply,
             listings: Listings::default(),
             writes: std::array::from_fn(|_| RwLock::default()),
@@ -77,6 +86,7 @@ impl FuseVolume {
     ) -> Result<T, Errno> {
         self.supply.wait(self.faults.delay())?;
         self.with_power(|volume| {
+            volume.write_back_expired();
             if self.faults.fails(request) {
                 on_failure(volume);
                 return Err(Errno::EIO);
@@ -90,8 +100,13 @@ impl FuseVolume {
     }
 
     /// Performs an operation that changes a directory entry.
-    fn change_name<T>(&self, act: impl FnOnce(&Volume) -> Result<T, Errno>) -> Result<T, Errno> {
-        self.with_power(|volume| act(volume).inspect(|_| self.breakpoints.count_request(true, &self.supply)))
+    fn change_name<T>(
+        &self,
+        action: Action<'_>,
+        act: impl FnOnce(&Volume) -> Result<T, Errno>,
+    ) -> Result<T, Errno> {
+        let count = |_: &T| self.breakpoints.count_request(true, &self.supply);
+        self.step(action, || self.with_power(|volume| act(volume).inspect(count)))
     }
 
     fn create_entry(
@@ -101,8 +116,14 @@ impl FuseVolume {
         kind: Kind<'_>,
         owner: Owner,
     ) -> Result<Entry, Errno> {
-        self.change_name(|volume| {
-            self.faults.check_space(true)?;
+        // An empty file needs only an inode and a directory entry, which a full disk usually still has.
+        let needs_block = match kind {
+            Kind::Directory(_) => true,
+            Kind::Symlink(target) => target.as_os_str().len() > INLINE_TARGET_BYTES_MAX,
+            Kind::File(_) | Kind::Node(..) => false,
+        };
+        self.change_name(Action::OnName(Operation::Create, parent.0, name), |volume| {
+            self.faults.check_space(needs_block)?;
             let entry = volume.create(parent.0, name, kind, owner)?;
             self.faults.file_created(entry.id);
             Ok(entry)
@@ -151,7 +172,9 @@ impl FuseVolume {
             );
             volume.write(file, offset, data)
         };
-        self.with_faults(Request::Write, |_| (), act)
+        self.step(Action::Write { file, offset }, || {
+            self.with_faults(Request::Write, |_| (), act)
+        })
     }
 
     fn sync_file(&self, file: u64, data_only: bool) -> Result<(), Errno> {
@@ -160,8 +183,10 @@ impl FuseVolume {
         let drop_unsynced = |volume: &Volume| {
             let _ = volume.drop_unsynced_content(file);
         };
-        self.with_faults(Request::Sync, drop_unsynced, |volume| {
-            volume.sync(file, data_only)
+        self.step(Action::OnFile(Operation::Sync, file), || {
+            self.with_faults(Request::Sync, drop_unsynced, |volume| {
+                volume.sync(file, data_only)
+            })
         })
     }
 

@@ -15,6 +15,7 @@
 
 use std::collections::{HashSet, VecDeque};
 use std::ffi::OsString;
+use std::time::Instant;
 
 /// Maximum number of changes tracked per disk. Beyond this limit, the older half counts as written back, just
 /// as a real file system commits changes after a few seconds.
@@ -144,10 +145,10 @@ impl Change {
     }
 }
 
-/// The unsynced changes, oldest first.
+/// The unsynced changes with their times, oldest first.
 #[derive(Debug, Default)]
 pub struct Journal {
-    changes: VecDeque<Change>,
+    changes: VecDeque<(Instant, Change)>,
 }
 
 impl Journal {
@@ -155,11 +156,21 @@ impl Journal {
     /// durable.
     #[must_use]
     pub fn record(&mut self, change: Change) -> Vec<Change> {
-        self.changes.push_back(change);
+        self.changes.push_back((Instant::now(), change));
         if self.changes.len() <= CHANGES_MAX {
             return Vec::new();
         }
-        self.changes.drain(..CHANGES_MAX / 2).collect()
+        self.commit(CHANGES_MAX / 2)
+    }
+
+    /// Makes the changes up to `cutoff` durable, and returns them.
+    #[must_use]
+    pub fn write_back(&mut self, cutoff: Instant) -> Vec<Change> {
+        self.commit(self.changes.partition_point(|(at, _)| *at <= cutoff))
+    }
+
+    fn commit(&mut self, count: usize) -> Vec<Change> {
+        self.changes.drain(..count).map(|(_, change)| change).collect()
     }
 
     /// Makes a directory durable. Returns the changes that are durable now.
@@ -168,14 +179,14 @@ impl Journal {
         let mut changed_dirs = HashSet::from([dir]);
         let mut must_keep_location = HashSet::new();
         let (mut durable, mut remaining) = (Vec::new(), VecDeque::new());
-        for change in self.changes.drain(..).rev() {
+        for (at, change) in self.changes.drain(..).rev() {
             let changes_one = change.changed_dirs().iter().any(|dir| changed_dirs.contains(dir));
             let places_one = change
                 .located_dirs()
                 .iter()
                 .any(|dir| must_keep_location.contains(dir));
             if !changes_one && !places_one {
-                remaining.push_front(change);
+                remaining.push_front((at, change));
                 continue;
             }
             changed_dirs.extend(change.changed_dirs());
@@ -192,13 +203,13 @@ impl Journal {
     pub fn changes_inode(&self, id: Id, data_only: bool) -> bool {
         self.changes
             .iter()
-            .any(|change| change.changes_inode(id, data_only))
+            .any(|(_, change)| change.changes_inode(id, data_only))
     }
 
     /// Makes all directories durable. Returns the changes that are durable now.
     #[must_use]
     pub fn sync_all(&mut self) -> Vec<Change> {
-        self.changes.drain(..).collect()
+        self.commit(self.changes.len())
     }
 
     /// Number of unsynced changes.
@@ -208,7 +219,11 @@ impl Journal {
 
     /// Removes all changes except the oldest `keep`. Returns them in undo order, newest first.
     pub fn take_after(&mut self, keep: usize) -> impl Iterator<Item = Change> + use<> {
-        self.changes.split_off(keep).into_iter().rev()
+        self.changes
+            .split_off(keep)
+            .into_iter()
+            .rev()
+            .map(|(_, change)| change)
     }
 }
 

@@ -7,7 +7,8 @@
 //! `kill -9` alone never loses written data, because the kernel still has it. A power failure may lose
 //! everything that POSIX does not guarantee. A file's content and size need a sync of the file. Its existence
 //! and its name need a sync of the directory. A rename never loses the file that it moves (`journal` has the
-//! rules). Timestamps, permissions and owners are never lost.
+//! rules). Timestamps, permissions and owners are never lost. As in Linux, changes also become durable without
+//! a sync once they are 30 seconds old.
 //!
 //! ```text
 //!   a node's system calls        the kernel's FUSE        threads of the harness
@@ -27,7 +28,7 @@
 //! that it has to serve itself.
 //!
 //! Read next: `volume` for the tracked state, `content` and `journal` for undoing changes, `fault` for the
-//! faults, `filesystem` for the FUSE requests.
+//! faults, `step` for crash points, `filesystem` for the FUSE requests.
 
 // On other operating systems, `harness/build.rs` fails the build.
 #![cfg(target_os = "linux")]
@@ -40,15 +41,17 @@ mod filesystem;
 mod journal;
 mod mount;
 mod power;
+mod step;
 #[cfg(test)]
 mod tests;
 mod undo;
 mod volume;
 
-pub use breakpoint::{Breakpoint, Progress};
+pub use breakpoint::{Aim, Breakpoint, Progress};
 pub use error::{Error, Unsupported};
 pub use fault::{DiskFaultCounters, DiskFaultId};
 pub use power::{LossPolicy, Lost};
+pub use step::{CrashPoint, DiskRequest, Operation, Side, Step};
 
 use breakpoint::Breakpoints;
 use fault::{Faults, changes_reads};
@@ -61,11 +64,11 @@ use power::{LossDraw, PowerSupply};
 use rand::{RngExt, SeedableRng};
 use rand_chacha::ChaCha8Rng;
 use regex::bytes::Regex;
-
 use std::os::fd::OwnedFd;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use step::StepLog;
 use undo::UndoLimits;
 use volume::Volume;
 
@@ -115,6 +118,7 @@ struct Persistent {
     spec: DiskSpec,
     faults: Arc<Faults>,
     breakpoints: Arc<Breakpoints>,
+    steps: Arc<StepLog>,
 }
 
 #[derive(Debug)]
@@ -147,6 +151,7 @@ impl Disk {
             spec,
             faults: Arc::new(Faults::new(spec.seed)),
             breakpoints: Arc::default(),
+            steps: Arc::default(),
         };
         Ok(Disk {
             mounted: Mutex::new(persistent.mount()?),
@@ -187,6 +192,7 @@ impl Disk {
         let mut mounted = lock(&self.mounted);
         mounted.supply.cut();
         mount::unmount(self.path()).map_err(Error::io("unmount", self.path()))?;
+        mounted.volume.write_back_expired();
         let failure = self.failures.fetch_add(1, Ordering::Relaxed);
         let mut draw = LossDraw::new(policy, self.persistent.spec.seed, failure);
         let lost = mounted.volume.lose_unsynced(&mut draw);
@@ -204,6 +210,28 @@ impl Disk {
     /// on the disk.
     pub fn breakpoint(&self, then_requests: u32, freeze: bool) -> Breakpoint {
         self.persistent.breakpoints.add(then_requests, freeze)
+    }
+
+    /// Starts to classify and count requests, which [`Disk::steps`] and [`Disk::aim`] need. The counts
+    /// survive power failures.
+    pub fn record_steps(&self) {
+        self.persistent.steps.start_recording();
+    }
+
+    /// Tells the disk that the node's program is about to start (`true`), or has become ready (`false`).
+    pub fn set_recovering(&self, in_recovery: bool) {
+        self.persistent.steps.set_recovering(in_recovery);
+    }
+
+    /// The steps with their counts, in the order of their first occurrences.
+    pub fn steps(&self) -> Vec<(Step, u64)> {
+        self.persistent.steps.steps()
+    }
+
+    /// Sets a breakpoint at some crash points. The disk freezes at the first of them, as with
+    /// [`Disk::breakpoint`].
+    pub fn aim(&self, aim: Aim) -> Breakpoint {
+        self.persistent.breakpoints.aim(aim)
     }
 
     /// Installs a fault. Corrupt and stale blocks occur only in files whose path in the data directory
@@ -300,6 +328,7 @@ impl Persistent {
             Arc::clone(&volume),
             Arc::clone(&self.faults),
             Arc::clone(&self.breakpoints),
+            Arc::clone(&self.steps),
             Arc::clone(&supply),
         );
         let device = mount::open_device().map_err(refused)?;

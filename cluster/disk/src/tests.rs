@@ -95,6 +95,31 @@ fn unsynced_writes_are_lost() {
 }
 
 #[test]
+fn old_changes_are_written_back_except_after_a_failed_sync() {
+    let fixture = Fixture::new(UndoLimits::default());
+    let old = fixture.file(ROOT, "old", b"old");
+    let (failed, empty) = (
+        fixture.file(ROOT, "failed", b"x"),
+        fixture.file(ROOT, "empty", b""),
+    );
+    fixture.volume.drop_unsynced_content(failed).unwrap();
+    fixture.volume.sync(empty, true).unwrap();
+    let cutoff = std::time::Instant::now();
+    while std::time::Instant::now() == cutoff {}
+    fixture.volume.write(old, 3, b", more").unwrap();
+    fixture.volume.write(empty, 0, b"young").unwrap();
+    fixture.file(ROOT, "young", b"young");
+    fixture.volume.write_back(cutoff);
+    fixture.volume.write(old, 9, b", too late").unwrap();
+    fixture.lose_everything();
+    let contents = ["old", "failed", "empty", "young"].map(|name| fixture.content(name));
+    assert_eq!(
+        contents.each_ref().map(Option::as_deref),
+        [Some("old, more"), Some("\0"), Some(""), None]
+    );
+}
+
+#[test]
 fn a_synced_file_is_lost_if_its_directory_was_not_synced() {
     let fixture = Fixture::new(UndoLimits::default());
     let id = fixture.file(ROOT, "log", b"synced");

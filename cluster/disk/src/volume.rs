@@ -13,11 +13,13 @@
 //!
 //! There is one file descriptor per directory that was ever accessed, and one per open file.
 //!
-//! Read next: `nodes` for the known files, `names` for directory changes, `loss` for power failures.
+//! Read next: `nodes` for the known files, `names` for directory changes, `loss` for power failures,
+//! `writeback` for changes that become durable by age.
 
 mod loss;
 mod names;
 mod nodes;
+mod writeback;
 
 pub use names::{Kind, Owner};
 use nodes::{Body, Node, OpenFile, State};
@@ -41,6 +43,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::FileExt;
 use std::sync::{Arc, Mutex, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::time::Instant;
 
 /// Number of the root directory, required by FUSE.
 pub const ROOT: Id = 1;
@@ -84,6 +87,7 @@ pub struct Volume {
     state: RwLock<State>,
     store: UndoStore,
     spec: DiskSpec,
+    last_writeback: Mutex<Instant>,
 }
 
 impl Volume {
@@ -116,6 +120,7 @@ impl Volume {
             state: RwLock::new(state),
             store,
             spec,
+            last_writeback: Mutex::new(Instant::now()),
         })
     }
 

@@ -9,7 +9,7 @@
 //!    +------ Exit ------+------ Exit -----+-----> Stopping -- Exit ---> Down
 //! ```
 //!
-//! After a power failure, a node remains in *stopping* until its disk has power again, which is
+//! The power can also fail while a node is *starting*. After a power failure, a node remains in *stopping* until its disk has power again, which is
 //! long after its process has ended.
 //!
 //! This module has no processes, signals or locks. `start`, `stop` and `pause` carry out the
@@ -97,7 +97,7 @@ impl Phase {
             (Phase::Up, Event::Terminate) => Phase::Terminating,
             // A paused process does not handle SIGTERM, but SIGKILL still ends it.
             (Phase::Up | Phase::Paused, Event::Kill) => Phase::Killing,
-            (Phase::Up | Phase::Paused, Event::LosePower) => Phase::LosingPower,
+            (Phase::Starting | Phase::Up | Phase::Paused, Event::LosePower) => Phase::LosingPower,
             (Phase::Unpowered, Event::RestorePower) => Phase::Down,
             (Phase::Down | Phase::Unpowered, Event::Stop | Event::Exit) => return None,
             // The start reports the exit of a node that was never up, even if the node exits before the SIGKILL arrives.
@@ -171,7 +171,7 @@ mod tests {
         resume         -         -            -            Up           -            -        -            -
         terminate      -         -            Terminating  -            -            -        -            -
         kill           -         -            Killing      Killing      -            -        -            -
-        lose-power     -         -            LosingPower  LosingPower  -            -        -            -
+        lose-power     -         LosingPower  LosingPower  LosingPower  -            -        -            -
         restore-power  -         -            -            -            -            -        -            Down
         stop           -         Terminating  Killing      Killing      Terminating  Killing  LosingPower  -
         exit           -         Down         Down         Down         Down         Down     Unpowered    -

@@ -67,6 +67,8 @@ pub struct Lifecycle {
     pub may_exit: bool,
     /// Time of an unexpected exit, in nanoseconds on the run's clock. Cleared by the next start.
     pub unexpected_exit_ns: Option<u64>,
+    /// Whether the power has failed since the last start.
+    pub has_lost_power: bool,
     /// Replaces the command once the node has become a new member.
     pub join_command: Option<CommandLine>,
     /// The membership at the time when the node last joined as a new member.
@@ -116,6 +118,7 @@ impl Lifecycle {
         match (self.phase.next(event), &self.process) {
             (Some(next), Some(process)) => {
                 self.phase = next;
+                self.has_lost_power |= event == Event::LosePower;
                 Ok(Arc::clone(process))
             }
             _ => Err(self.phase.state()),
@@ -191,6 +194,14 @@ impl Node {
     pub fn disk(&self) -> Result<&dyn NodeDisk, Error> {
         let disk = self.machine.disk();
         disk.ok_or_else(|| failure!("the nodes of this run have no disks that can fail"))
+    }
+
+    /// Tells the node's disk, if it has one, whether the node is starting.
+    pub fn set_recovering(&self, in_recovery: bool) {
+        if let Some(disk) = self.machine.disk() {
+            // Fails only if the connection to a host is lost, which ends the run.
+            let _ = disk.set_recovering(in_recovery);
+        }
     }
 
     /// The error for a node that exited before it was ready.

@@ -3,7 +3,7 @@
 use super::lifecycle::{Event, Phase};
 use super::node::Node;
 use super::setup::LastFailure;
-use super::{ReadinessError, Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
+use super::{NodeState, ReadinessError, Shared, SlowStart, StartError, Started, UnexpectedExit, readiness};
 use crate::process::{End, Exit, Process};
 use crate::threads::lock;
 use descriptor::ReadyProbe;
@@ -99,10 +99,12 @@ impl Shared {
         let node = &self.nodes[index];
         let is_occupied = || self.network.has_occupied_port(&node.name, &node.info.ports);
         let was_occupied = is_occupied();
+        let may_retry = || {
+            let lifecycle = node.lock();
+            was_occupied && lifecycle.unexpected_exit_ns.is_none() && !lifecycle.has_lost_power
+        };
         match self.start_once(index, slow).await {
-            Err(StartError::Exited { .. } | StartError::NotReady { .. })
-                if was_occupied && node.lock().unexpected_exit_ns.is_none() =>
-            {
+            Err(StartError::Exited { .. } | StartError::NotReady { .. }) if may_retry() => {
                 let deadline = Instant::now() + OCCUPIED_PORT_MAX;
                 while is_occupied() && Instant::now() < deadline {
                     tokio::time::sleep(OCCUPIED_PORT_POLL).await;
@@ -178,6 +180,7 @@ impl Shared {
             });
         }
         let took = begin.elapsed();
+        node.set_recovering(false);
         let is_up = {
             let mut lifecycle = node.lock();
             (lifecycle.has_been_ready, lifecycle.has_new_version) = (true, false);
@@ -216,6 +219,9 @@ impl Shared {
     /// Spawns the main process of a node that is down.
     pub(super) fn spawn(&self, index: usize) -> Result<Arc<Process>, StartError> {
         let node = &self.nodes[index];
+        if node.state() == NodeState::Down {
+            node.set_recovering(true);
+        }
         // Held until the new process is stored. The exit callback takes the same lock, so it cannot run too
         // early.
         let mut lifecycle = node.lock();
@@ -243,6 +249,7 @@ impl Shared {
         self.network.open(&node.name);
         (lifecycle.phase, lifecycle.process) = (starting, Some(Arc::clone(&process)));
         (lifecycle.unexpected_exit_ns, lifecycle.companion_exit) = (None, None);
+        lifecycle.has_lost_power = false;
         Ok(process)
     }
 

@@ -8,7 +8,7 @@ use crate::clock::{ClockReading, ClockScope};
 use crate::network::{Effect, LinkRule, RuleLinkCounters, Traffic};
 use crate::process::ProcessCount;
 use descriptor::CommandLine;
-use disk::{DiskFaultCounters, DiskFaultId, DiskSpec, LossPolicy, Lost, Progress};
+use disk::{Aim, DiskFaultCounters, DiskFaultId, DiskSpec, LossPolicy, Lost, Progress, Side, Step};
 use history::fault::{ClockEffect, DiskEffect, PacketEffect, PacketMatch};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -108,6 +108,13 @@ pub enum DeviceCall {
     /// progress.
     AwaitBreakpoint(u64, Progress),
     RemoveBreakpoint(u64),
+    RecordSteps,
+    SetRecovering(bool),
+    ListSteps,
+    /// Sets a breakpoint at crash points.
+    Aim(Aim),
+    /// Returns the crash point at which the breakpoint with this number was reached.
+    GetHit(u64),
     CutPower,
     LosePower(LossPolicy),
     /// Must precede the first start.
@@ -295,6 +302,8 @@ pub enum Answer {
     /// The number of the new breakpoint.
     Breakpoint(u64),
     Progress(Progress),
+    Steps(Vec<(Step, u64)>),
+    Hit(Option<Box<(Step, Side)>>),
     Lost(Lost),
     /// The number of jumps of the strobe that has just ended.
     Jumps(u64),

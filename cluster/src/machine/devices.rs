@@ -6,7 +6,7 @@ use crate::error::Error;
 use crate::process::{OnExit, Process, ProcessScope, ProcessSpec};
 use crate::sandbox::Namespaces;
 use descriptor::CommandLine;
-use disk::{Breakpoint, Disk, DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress};
+use disk::{Aim, Breakpoint, Disk, DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress, Side, Step};
 use futures_util::future::BoxFuture;
 use history::fault::{ClockEffect, DiskEffect};
 use regex::bytes::Regex;
@@ -27,6 +27,18 @@ pub trait NodeDisk: Any + Debug + Send + Sync {
     /// See [`Disk::breakpoint`].
     fn breakpoint(&self, then_requests: u32, freeze: bool) -> Result<Box<dyn NodeBreakpoint>, Error>;
 
+    /// See [`Disk::record_steps`].
+    fn record_steps(&self) -> Result<(), Error>;
+
+    /// See [`Disk::set_recovering`].
+    fn set_recovering(&self, in_recovery: bool) -> Result<(), Error>;
+
+    /// See [`Disk::steps`].
+    fn steps(&self) -> Result<Vec<(Step, u64)>, Error>;
+
+    /// See [`Disk::aim`].
+    fn aim(&self, aim: Aim) -> Result<Box<dyn NodeBreakpoint>, Error>;
+
     /// See [`Disk::cut_power`].
     fn cut_power(&self) -> Result<(), Error>;
 
@@ -42,6 +54,9 @@ pub trait NodeBreakpoint: Debug + Send + Sync {
     /// Waits until the breakpoint reaches `progress`. Never completes if the connection to the machine is
     /// lost.
     fn wait_for(&self, progress: Progress) -> BoxFuture<'_, ()>;
+
+    /// See [`Breakpoint::hit`]. `None` if the connection to the machine is lost.
+    fn hit(&self) -> Option<(Step, Side)>;
 }
 
 /// The [`Clock`] of a node on any machine. Every method fails if the machine does not respond.
@@ -74,6 +89,24 @@ impl NodeDisk for Disk {
         Ok(Box::new(Disk::breakpoint(self, then_requests, freeze)))
     }
 
+    fn record_steps(&self) -> Result<(), Error> {
+        Disk::record_steps(self);
+        Ok(())
+    }
+
+    fn set_recovering(&self, in_recovery: bool) -> Result<(), Error> {
+        Disk::set_recovering(self, in_recovery);
+        Ok(())
+    }
+
+    fn steps(&self) -> Result<Vec<(Step, u64)>, Error> {
+        Ok(Disk::steps(self))
+    }
+
+    fn aim(&self, aim: Aim) -> Result<Box<dyn NodeBreakpoint>, Error> {
+        Ok(Box::new(Disk::aim(self, aim)))
+    }
+
     fn cut_power(&self) -> Result<(), Error> {
         Disk::cut_power(self);
         Ok(())
@@ -91,6 +124,10 @@ impl NodeDisk for Disk {
 impl NodeBreakpoint for Breakpoint {
     fn wait_for(&self, progress: Progress) -> BoxFuture<'_, ()> {
         Box::pin(Breakpoint::wait_for(self, progress))
+    }
+
+    fn hit(&self) -> Option<(Step, Side)> {
+        Breakpoint::hit(self)
     }
 }
 

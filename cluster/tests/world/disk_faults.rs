@@ -79,9 +79,9 @@ fn a_full_disk_refuses_only_requests_that_need_space() {
     place.sh("dd if=/dev/zero of=a bs=4096 count=2; sync a .");
     for script in [
         "env printf x >> a",
-        "touch b",
+        "env printf x > b",
         "mkdir d",
-        "ln -s a l",
+        "ln -s $(printf %060d 0) l",
         "fallocate -l 100000 a",
     ] {
         let (output, counters) = run_under_fault(&place, DiskEffect::Full, script);
@@ -96,7 +96,7 @@ fn a_full_disk_refuses_only_requests_that_need_space() {
     let (output, counters) = run_under_fault(
         &place,
         DiskEffect::Full,
-        "printf y | dd of=a conv=notrunc; mv a c; sync c .; df --output=avail . | tail -n 1; mv c a",
+        "touch e; ln e f; ln -s a l; printf y | dd of=a conv=notrunc; mv a c; sync c .; df --output=avail . | tail -n 1; mv c a",
     );
     assert!(output.status.success(), "{}", text(&output));
     assert_eq!(

@@ -10,6 +10,7 @@
 //! the output, [`page`] for the web page.
 
 mod copy;
+mod disk_steps;
 pub mod document;
 pub mod findings;
 pub mod junit;

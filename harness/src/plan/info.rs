@@ -32,6 +32,7 @@ impl Plan {
             // These fields are filled in after the run.
             program_file: None,
             server_messages: None,
+            crash_points: None,
             observations: Default::default(),
             environment: environment(self.placement.backend()),
         }

@@ -72,6 +72,16 @@ pub fn new(config: &RunConfig, inputs: &Inputs<'_>) -> Result<Schedule> {
         }
     };
 
+    if let Some(planned) = schedule
+        .faults
+        .iter()
+        .find(|it| has_rounds && it.has_crash_points())
+    {
+        bail!(
+            "fault {} of the schedule has crash points, which do not fit into a round; remove it, or use --no-rounds",
+            planned.id
+        );
+    }
     require_primary(&schedule, nodes, config, system)?;
     require_member(&schedule, config, system)?;
     require_versions(&schedule, versions)?;

@@ -86,6 +86,7 @@ impl RunFiles {
         if let Some(recording) = recording {
             info.server_messages = recording.server_messages;
             info.observations = recording.observations.clone();
+            info.crash_points = recording.crash_points.clone();
             warn_if_not_saved(self.directory.write_info(info));
         }
     }

@@ -24,7 +24,7 @@ use cluster::network::Capture;
 use cluster::{Cluster, ClusterSpec, NodeState, Site};
 use futures_util::future::{join_all, try_join_all};
 use history::{Header, Note, Phase, StopReason};
-use nemesis::{Journal, Schedule};
+use nemesis::{Execution, Journal};
 use results::RunDir;
 use results::observations::Observations;
 use std::collections::BTreeSet;
@@ -167,13 +167,16 @@ impl Testbed {
 
     /// Runs the main phase: clients work while faults are injected and healed. Returns the executed schedule,
     /// which also records which node was the primary when each fault began.
-    pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Result<Schedule> {
+    pub async fn run_load_and_faults(&mut self, plan: &Plan) -> Result<Execution> {
         self.enter(Phase::Run, Some(plan.config.time_limit));
         if plan.config.fail_fast {
             self.fail_fast_task = Some(tokio::spawn(self.violation_monitor(plan).run()));
         }
         match plan.has_rounds {
-            true => self.run_rounds(plan).await.map(|()| plan.schedule.clone()),
+            true => self
+                .run_rounds(plan)
+                .await
+                .map(|()| Execution::as_planned(&plan.schedule)),
             false => Ok(self.run_without_rounds(plan).await),
         }
     }
@@ -202,7 +205,7 @@ impl Testbed {
         self.controls.stop.send_replace(true);
     }
 
-    async fn run_without_rounds(&mut self, plan: &Plan) -> Schedule {
+    async fn run_without_rounds(&mut self, plan: &Plan) -> Execution {
         let start = tokio::time::Instant::now();
         match Subscribers::start(plan, &self.cluster, &self.client_spec) {
             Ok(subscribers) => self.subscribers = Some(subscribers),
@@ -220,7 +223,7 @@ impl Testbed {
         self.end_main_phase();
         faults.await.unwrap_or_else(|error| {
             tracing::error!("the nemesis failed: {error}");
-            plan.schedule.clone()
+            Execution::as_planned(&plan.schedule)
         })
     }
 

@@ -6,6 +6,7 @@
 
 #![expect(clippy::unwrap_used, reason = "a test may panic")]
 
+mod crash_points;
 mod groups;
 mod kinds;
 mod page;

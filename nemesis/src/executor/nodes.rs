@@ -36,16 +36,18 @@ impl Task {
         method: StopMethod,
         end: Instant,
     ) {
-        let can_stop = |task: &Task, node: &str| {
-            can_stop(task.cluster.state(node), method) && !task.coordinator.is_claimed(node)
-        };
-        self.wait_for_any(nodes, end, can_stop).await;
+        self.wait_for_any(nodes, end, |task, node| task.may_stop(node, method))
+            .await;
         let attempts = nodes.iter().map(|node| self.claim_and_stop(node, method));
         let mut stopped = Vec::new();
         let mut evidence = Vec::new();
         for (node, outcome) in nodes.iter().zip(join_all(attempts).await) {
             match outcome {
                 Ok(seen) => {
+                    let seen = match self.record_crash_point(node) {
+                        Some(crash) => format!("{crash}; {seen}"),
+                        None => seen,
+                    };
                     evidence.push(format!("{node}: {seen}"));
                     stopped.push(node.clone());
                 }
@@ -60,18 +62,25 @@ impl Task {
         self.step(FaultStep::Installed, &fault, Some(true), evidence);
         let times = self.restart_loop(&stopped, method, fault.flap(), end).await;
         self.step(FaultStep::Healing, &fault, None, None);
+        let mut evidence = self.crash_in_recovery(&stopped[0]).await;
         let slow_start = match fault {
             Fault::Kill { slow_start, .. } => slow_start,
             _ => None,
         };
         let started = self.coordinator.start(&self.cluster, &stopped, slow_start).await;
-        let (step, evidence) = match started {
-            Ok(evidence) if times > 1 => (FaultStep::Healed, format!("killed {times} times; {evidence}")),
-            Ok(evidence) => (FaultStep::Healed, evidence),
+        let (step, outcome) = match started {
+            Ok(started) if times > 1 => (FaultStep::Healed, format!("killed {times} times; {started}")),
+            Ok(started) => (FaultStep::Healed, started),
             Err(reason) => (FaultStep::Failed, reason.to_string()),
         };
+        evidence.extend(Some(outcome).filter(|outcome| !outcome.is_empty()));
         stopped.iter().for_each(|node| self.coordinator.release(node));
-        self.step(step, &fault, None, Some(evidence));
+        self.step(step, &fault, None, Some(evidence.join("; ")));
+    }
+
+    /// Whether the node's state allows stopping it, and no other fault has claimed it.
+    pub(super) fn may_stop(&self, node: &str, method: StopMethod) -> bool {
+        can_stop(self.cluster.state(node), method) && !self.coordinator.is_claimed(node)
     }
 
     /// Alternately starts and stops nodes until `end`, and leaves them in their last state. Returns how many
@@ -113,7 +122,7 @@ impl Task {
         Ok(outcome?)
     }
 
-    async fn stop_node(&self, node: &str, method: StopMethod) -> Result<String, cluster::Error> {
+    pub(super) async fn stop_node(&self, node: &str, method: StopMethod) -> Result<String, cluster::Error> {
         let cluster = &self.cluster;
         Ok(match method {
             StopMethod::Kill => describe_kill(cluster.kill(node).await?),

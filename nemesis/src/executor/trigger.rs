@@ -1,5 +1,6 @@
 //! Triggers: the events that a fault may wait for.
 
+use super::crash_points::Hit;
 use super::{Task, effect, milliseconds};
 use crate::Trigger;
 use cluster::network::RuleId;
@@ -21,6 +22,8 @@ pub(super) enum Hold {
     Packet(RuleId),
     /// The disk, frozen if requested.
     Disk(Box<dyn NodeBreakpoint>),
+    /// The disk, frozen at a crash point.
+    CrashPoint(Box<Hit>),
     /// New updates from the clients.
     Updates,
 }
@@ -55,6 +58,7 @@ impl Task {
                 then_requests,
                 held,
             } => self.directory_changed(node, *then_requests, *held).await,
+            Trigger::CrashPoint { node, at } => self.crash_point_reached(node, at).await,
             Trigger::Acknowledged => self.update_acknowledged().await,
             Trigger::NewPrimary { then_ms } => self.primary_changed(Duration::from_millis(*then_ms)).await,
             Trigger::Packet {
@@ -153,6 +157,7 @@ impl Task {
         match self.hold.take() {
             Some(Hold::Packet(rule)) => drop(self.cluster.network().heal(rule)),
             Some(Hold::Disk(moment)) => drop(moment),
+            Some(Hold::CrashPoint(hit)) => drop(hit),
             Some(Hold::Updates) => self.clients.hold_updates(false),
             None => {}
         }

@@ -14,19 +14,11 @@ impl Task {
         // The fault sees the event as a stop signal, and heals immediately.
         let (ends, stop) = watch::channel(false);
         let mut end_task = Task {
-            planned: self.planned.clone(),
-            cluster: Arc::clone(&self.cluster),
-            journal: Arc::clone(&self.journal),
-            clients: Arc::clone(&self.clients),
             stop: std::mem::replace(&mut self.stop, stop),
-            coordinator: Arc::clone(&self.coordinator),
-            start: self.start,
-            hold: None,
-            group: None,
-            primary: self.primary.clone(),
             ended_by: Arc::clone(&self.ended_by),
             is_active: self.is_active.clone(),
             waits_for_end: true,
+            ..self.subtask(self.planned.clone())
         };
         let wait_for_event = async {
             match end_task.triggered(event).await {

@@ -23,6 +23,9 @@ pub struct ProcessForm {
 pub enum Mode {
     /// SIGSTOP interrupts the next start of a killed node for a while.
     SlowStart,
+    /// The power fails right before or after disk steps that the run learns. With `disk` in `--nemesis`, the
+    /// default forms of `kill` include this mode.
+    CrashPoint,
     /// Nodes stay down or paused for the whole interval. This mode applies to all forms listed for the kind;
     /// see [`crate::Package::is_steady`].
     Steady,
@@ -31,7 +34,7 @@ pub enum Mode {
 impl Mode {
     fn of_kind(kind: &str) -> &'static [Mode] {
         match kind {
-            "kill" => &[Mode::SlowStart, Mode::Steady],
+            "kill" => &[Mode::SlowStart, Mode::CrashPoint, Mode::Steady],
             "terminate" | "pause" => &[Mode::Steady],
             _ => &[],
         }
@@ -40,6 +43,7 @@ impl Mode {
     fn name(self) -> &'static str {
         match self {
             Mode::SlowStart => "slow-start",
+            Mode::CrashPoint => "crash-point",
             Mode::Steady => STEADY,
         }
     }
@@ -47,6 +51,9 @@ impl Mode {
     fn summary(self) -> &'static str {
         match self {
             Mode::SlowStart => "one node, and SIGSTOP interrupts its next start; opt-in",
+            Mode::CrashPoint => {
+                "one node loses power at a step on disk, rarest steps first; default with disk"
+            }
             Mode::Steady => {
                 "keeps nodes down or paused for the whole interval; alone or with targets; opt-in"
             }

@@ -319,6 +319,47 @@ mod tests {
     }
 
     #[test]
+    fn crash_points_are_validated() {
+        let read_fault = |fields: &str, kill: &str| {
+            read(&format!(
+                r#"{{"faults": [{{"end_ms": 9, {fields}, "fault": {{"kind": "kill", {kill}}}}}]}}"#
+            ))
+        };
+        let point = |request: &str| format!(r#"{{"side": "before", "request": {{"does": {request}}}}}"#);
+        let when = |request: &str| {
+            format!(
+                r#""when": {{"crash-point": {{"node": "n1", "at": {}}}}}"#,
+                point(request)
+            )
+        };
+        let (write, power) = (r#""write", "file": "db""#, r#""nodes": ["n1"], "power": true"#);
+        let (named, explore) = (when(write), r#""explore": true"#.to_owned());
+        let in_recovery = format!(r#""in_recovery": [{}]"#, point(write));
+        for fields in [&named, &explore, &in_recovery] {
+            let schedule = read_fault(fields, power).unwrap();
+            assert!(schedule.faults[0].has_crash_points());
+            assert_eq!(
+                read(&serde_json::to_string(&schedule).unwrap()).unwrap(),
+                schedule
+            );
+            let error = read_fault(fields, r#""nodes": ["n1"]"#).unwrap_err();
+            assert!(error.contains("with `power`"), "{error}");
+        }
+        for (fields, expected) in [
+            (format!("{named}, {explore}"), "chooses its own crash points"),
+            (named.replace("when", "until"), "only for `when`"),
+            (when(r#""start""#), "only for `previous`"),
+            (when(r#""write", "file": "/db""#), "relative to {data}"),
+            (when(r#""rename", "file": "db""#), "`rename` needs `to`"),
+        ] {
+            let error = read_fault(&fields, power).unwrap_err();
+            assert!(error.contains(expected), "{error}");
+        }
+        let error = read_fault(&in_recovery, r#""nodes": ["others"], "power": true"#).unwrap_err();
+        assert!(error.ends_with("a kill of a single node"), "{error}");
+    }
+
+    #[test]
     fn errors_name_the_line() {
         let kill = |rest: &str| format!("{{\"faults\": [\n\n  {{\"start_ms\": 5, {rest}}}\n]}}");
         let cases = [

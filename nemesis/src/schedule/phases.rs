@@ -233,6 +233,11 @@ const MIXED_MS: (u64, u64) = (1_500, 4_500);
 /// Runs with a longer mean interval have no reserved phases, because their faults are isolated anyway.
 const INTERVAL_MS_MAX: u64 = 1_000;
 
+/// Whether the interval is short, and has no named distribution.
+pub fn has_dense_faults(request: &Request<'_>) -> bool {
+    request.interval.mean().as_millis() as u64 <= INTERVAL_MS_MAX && !request.interval.is_distribution()
+}
+
 /// The reserved phases of a run, which are the same for all fault kinds: rotation, isolated fault, rotation,
 /// and so on, as far as the requested kinds allow. Systems with a primary use the phases from `failovers`.
 fn phases(request: &Request<'_>) -> Vec<Phase> {
@@ -243,9 +248,8 @@ fn phases(request: &Request<'_>) -> Vec<Phase> {
     let limit_ms = request.time_limit.as_millis() as u64;
     let has = |kind: &str| request.phased_packages().any(|package| package.kind() == kind);
     let (kills, partitions) = (has("kill"), has("partition"));
-    let is_dense = request.interval.mean().as_millis() as u64 <= INTERVAL_MS_MAX;
     // An isolated fault tests the remaining nodes, so it needs more than one node.
-    if request.is_single_node() || !is_dense || request.interval.is_distribution() || !(kills || partitions) {
+    if request.is_single_node() || !has_dense_faults(request) || !(kills || partitions) {
         return Vec::new();
     }
     let rotates = rotation::is_possible(request);

@@ -22,7 +22,7 @@ impl PlannedFault {
     /// the fault must begin immediately after the trigger fires.
     pub(crate) fn waits_for_primary(&self, nodes: &[String]) -> bool {
         match &self.when {
-            Some(Trigger::Acknowledged) => self.names_primary(nodes),
+            Some(Trigger::Acknowledged | Trigger::CrashPoint { .. }) => self.names_primary(nodes),
             Some(trigger) => trigger_names_role(trigger, nodes),
             None => false,
         }
@@ -84,7 +84,9 @@ impl PlannedFault {
         let mut planned = self.clone();
         for trigger in planned.when.iter_mut().chain(&mut planned.until) {
             match trigger {
-                Trigger::Log { node, .. } | Trigger::DirectoryChange { node, .. } => rename(node),
+                Trigger::Log { node, .. }
+                | Trigger::DirectoryChange { node, .. }
+                | Trigger::CrashPoint { node, .. } => rename(node),
                 Trigger::Packet { from, to, .. } => {
                     rename(from);
                     rename(to);
@@ -112,7 +114,9 @@ impl PlannedFault {
 
 fn trigger_names_role(trigger: &Trigger, nodes: &[String]) -> bool {
     match trigger {
-        Trigger::Log { node, .. } | Trigger::DirectoryChange { node, .. } => is_role(node, nodes),
+        Trigger::Log { node, .. }
+        | Trigger::DirectoryChange { node, .. }
+        | Trigger::CrashPoint { node, .. } => is_role(node, nodes),
         Trigger::Packet { from, to, .. } => is_role(from, nodes) || is_role(to, nodes),
         Trigger::Operations(_) | Trigger::Acknowledged | Trigger::NewPrimary { .. } => false,
     }

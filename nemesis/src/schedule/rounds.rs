@@ -63,7 +63,8 @@ pub fn supports(package: &Package) -> bool {
     if matches!(package, Package::Other(_, forms) if forms.iter().any(is_monotonic)) {
         return false;
     }
-    kinds.contains(&package.kind()) && !package.names_primary() && !package.is_steady()
+    let is_slow = package.names_primary() || package.is_steady() || package.names_crash_points();
+    kinds.contains(&package.kind()) && !is_slow
 }
 
 impl Schedule {

@@ -2,6 +2,7 @@
 //!
 //! This file tests whole schedules, and has the schedule generators that the submodules share.
 
+mod crash_points;
 mod forms;
 mod primary;
 mod timing;

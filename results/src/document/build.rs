@@ -149,6 +149,7 @@ impl Results {
             primary: PrimaryRow::new(history),
             versions: VersionsRow::new(history, &coverage.faults),
             coverage: coverage_row(coverage),
+            crash_points: info.and_then(|info| info.crash_points.clone()),
             model: String::new(),
             consistency: None,
             checks: Vec::new(),
@@ -165,10 +166,11 @@ impl Results {
     }
 }
 
-/// The run info without the program file, which is reported under `system`.
+/// The run info without the program file and the crash points, which have their own sections.
 fn run_row(info: &RunInfo) -> RunInfo {
     RunInfo {
         program_file: None,
+        crash_points: None,
         ..info.clone()
     }
 }

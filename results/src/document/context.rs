@@ -116,7 +116,7 @@ pub fn shown_changes(results: &Results, violation: &ViolationRow) -> (Vec<Change
 
 /// The end of the last update that completed before the counterexample's last operation started, in
 /// milliseconds since its first operation started; 0 if there is no such update.
-fn last_update_ms(violation: &ViolationRow) -> f64 {
+pub fn last_update_ms(violation: &ViolationRow) -> f64 {
     let (Some(first), Some(last)) = (violation.core.first(), violation.core.last()) else {
         return 0.0;
     };

@@ -22,6 +22,7 @@ fn info(id: &str) -> RunInfo {
         program: None,
         program_file: None,
         server_messages: None,
+        crash_points: None,
         observations: Default::default(),
         environment: Environment {
             harness: "0.1.0".into(),

@@ -31,6 +31,7 @@ fn info(options: serde_json::Value, load_max: Option<f64>) -> RunInfo {
         program: None,
         program_file: None,
         server_messages: None,
+        crash_points: None,
         observations: Default::default(),
         environment: Environment {
             harness: "0.1.0".to_owned(),

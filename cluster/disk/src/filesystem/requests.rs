@@ -1,8 +1,10 @@
 //! Translates FUSE requests into volume operations, and their results into replies.
 
 use super::attributes::{attributes, kind, negative_entry, time};
+use super::steps::Action;
 use super::{FuseVolume, REQUEST_BYTES_MAX};
 use crate::fault::Request;
+use crate::step::Operation;
 use crate::volume::{Attributes, Entry, Kind, Owner, Volume};
 use fuser::{
     BsdFileFlags, FileHandle, FileType, Filesystem, FopenFlags, Generation, INodeNo, InitFlags, KernelConfig,
@@ -91,8 +93,9 @@ impl Filesystem for FuseVolume {
             mtime: mtime.map(time),
         };
         let set = |volume: &Volume| volume.set_attributes(inode.0, &change);
-        let stat = if size.is_some() {
-            self.with_faults(Request::Write, |_| (), set)
+        let stat = if let Some(size) = size {
+            let action = Action::Resize { file: inode.0, size };
+            self.step(action, || self.with_faults(Request::Write, |_| (), set))
         } else {
             self.with_power(set)
         };
@@ -146,12 +149,14 @@ impl Filesystem for FuseVolume {
     }
 
     fn unlink(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let removed = self.change_name(|volume| volume.remove(parent.0, name, false));
+        let action = Action::OnName(Operation::Remove, parent.0, name);
+        let removed = self.change_name(action, |volume| volume.remove(parent.0, name, false));
         reply_empty(removed, reply);
     }
 
     fn rmdir(&self, _: &fuser::Request, parent: INodeNo, name: &OsStr, reply: ReplyEmpty) {
-        let removed = self.change_name(|volume| volume.remove(parent.0, name, true));
+        let action = Action::OnName(Operation::Remove, parent.0, name);
+        let removed = self.change_name(action, |volume| volume.remove(parent.0, name, true));
         reply_empty(removed, reply);
     }
 
@@ -166,16 +171,14 @@ impl Filesystem for FuseVolume {
         reply: ReplyEmpty,
     ) {
         let flags = nix::fcntl::RenameFlags::from_bits_retain(flags.bits());
-        let renamed =
-            self.change_name(|volume| volume.rename((parent.0, name), (new_parent.0, new_name), flags));
+        let (from, to) = ((parent.0, name), (new_parent.0, new_name));
+        let renamed = self.change_name(Action::Rename(from, to), |volume| volume.rename(from, to, flags));
         reply_empty(renamed, reply);
     }
 
     fn link(&self, _: &fuser::Request, inode: INodeNo, parent: INodeNo, name: &OsStr, reply: ReplyEntry) {
-        let linked = self.change_name(|volume| {
-            self.faults.check_space(true)?;
-            volume.link(inode.0, parent.0, name)
-        });
+        let action = Action::OnName(Operation::Create, parent.0, name);
+        let linked = self.change_name(action, |volume| volume.link(inode.0, parent.0, name));
         reply_entry(linked, reply);
     }
 
@@ -292,7 +295,9 @@ impl Filesystem for FuseVolume {
     }
 
     fn fsyncdir(&self, _: &fuser::Request, inode: INodeNo, _: FileHandle, _: bool, reply: ReplyEmpty) {
-        let synced = self.with_faults(Request::Sync, |_| (), |volume| volume.sync_dir(inode.0));
+        let synced = self.step(Action::OnFile(Operation::SyncDirectory, inode.0), || {
+            self.with_faults(Request::Sync, |_| (), |volume| volume.sync_dir(inode.0))
+        });
         reply_empty(synced, reply);
     }
 
@@ -386,19 +391,18 @@ impl Filesystem for FuseVolume {
         reply: ReplyEmpty,
     ) {
         let mode = FallocateFlags::from_bits_retain(mode);
-        let allocated = self.with_faults(
-            Request::Write,
-            |_| (),
-            |volume| {
-                if !mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE) {
-                    let grows = offset
-                        .saturating_add(len)
-                        .saturating_sub(volume.size(inode.0)?.max(offset));
-                    self.faults.check_space(grows > 0)?;
-                }
-                volume.allocate(inode.0, mode, offset, len)
-            },
-        );
+        let allocate = |volume: &Volume| {
+            if !mode.contains(FallocateFlags::FALLOC_FL_PUNCH_HOLE) {
+                let grows = offset
+                    .saturating_add(len)
+                    .saturating_sub(volume.size(inode.0)?.max(offset));
+                self.faults.check_space(grows > 0)?;
+            }
+            volume.allocate(inode.0, mode, offset, len)
+        };
+        let allocated = self.step(Action::OnFile(Operation::Allocate, inode.0), || {
+            self.with_faults(Request::Write, |_| (), allocate)
+        });
         reply_empty(allocated, reply);
     }
 

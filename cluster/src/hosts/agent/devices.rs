@@ -85,6 +85,12 @@ impl Devices {
         Ok(mechanism.description())
     }
 
+    fn add_breakpoint(&self, breakpoint: Breakpoint) -> Answer {
+        let number = self.last_breakpoint.fetch_add(1, Ordering::Relaxed);
+        lock(&self.breakpoints).insert(number, Arc::new(breakpoint));
+        Answer::Breakpoint(number)
+    }
+
     /// Executes a disk or clock call. Blocks, and must be called in the context of a Tokio runtime.
     pub fn perform(&self, node: &str, call: DeviceCall) -> Result<Answer, Error> {
         Ok(match call {
@@ -100,12 +106,21 @@ impl Devices {
             DeviceCall::SetBreakpoint {
                 then_requests,
                 freeze,
-            } => {
-                let breakpoint = Arc::new(self.disk()?.breakpoint(then_requests, freeze));
-                let number = self.last_breakpoint.fetch_add(1, Ordering::Relaxed);
-                lock(&self.breakpoints).insert(number, breakpoint);
-                Answer::Breakpoint(number)
+            } => self.add_breakpoint(self.disk()?.breakpoint(then_requests, freeze)),
+            DeviceCall::Aim(aim) => self.add_breakpoint(self.disk()?.aim(aim)),
+            DeviceCall::GetHit(number) => {
+                let hit = lock(&self.breakpoints).get(&number).and_then(|it| it.hit());
+                Answer::Hit(hit.map(Box::new))
             }
+            DeviceCall::RecordSteps => {
+                self.disk()?.record_steps();
+                Answer::Done
+            }
+            DeviceCall::SetRecovering(in_recovery) => {
+                self.disk()?.set_recovering(in_recovery);
+                Answer::Done
+            }
+            DeviceCall::ListSteps => Answer::Steps(self.disk()?.steps()),
             DeviceCall::AwaitBreakpoint(number, progress) => {
                 let breakpoint = lock(&self.breakpoints).get(&number).cloned();
                 let breakpoint = breakpoint.ok_or_else(|| failure!("the breakpoint was removed"))?;

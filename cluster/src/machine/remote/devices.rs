@@ -6,7 +6,7 @@ use crate::hosts::protocol::{Answer, Call, DeviceCall};
 use crate::hosts::{Connection, unexpected_response};
 use crate::machine::{NodeBreakpoint, NodeClock, NodeDisk};
 use crate::threads::run_blocking;
-use disk::{DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress};
+use disk::{Aim, DiskFaultCounters, DiskFaultId, LossPolicy, Lost, Progress, Side, Step};
 use futures_util::future::BoxFuture;
 use history::fault::{ClockEffect, DiskEffect};
 use history::text::visible;
@@ -25,6 +25,16 @@ impl RemoteDevices {
     fn change_clock(&self, call: DeviceCall) -> Result<u64, Error> {
         match self.call(call)? {
             Answer::Jumps(jumps) => Ok(jumps),
+            _ => Err(unexpected_response()),
+        }
+    }
+
+    fn set_breakpoint(&self, call: DeviceCall) -> Result<Box<dyn NodeBreakpoint>, Error> {
+        match self.call(call)? {
+            Answer::Breakpoint(number) => Ok(Box::new(RemoteBreakpoint {
+                devices: self.clone(),
+                number,
+            })),
             _ => Err(unexpected_response()),
         }
     }
@@ -47,16 +57,29 @@ impl NodeDisk for RemoteDevices {
     }
 
     fn breakpoint(&self, then_requests: u32, freeze: bool) -> Result<Box<dyn NodeBreakpoint>, Error> {
-        match self.call(DeviceCall::SetBreakpoint {
+        self.set_breakpoint(DeviceCall::SetBreakpoint {
             then_requests,
             freeze,
-        })? {
-            Answer::Breakpoint(number) => Ok(Box::new(RemoteBreakpoint {
-                devices: self.clone(),
-                number,
-            })),
+        })
+    }
+
+    fn record_steps(&self) -> Result<(), Error> {
+        self.call(DeviceCall::RecordSteps).map(drop)
+    }
+
+    fn set_recovering(&self, in_recovery: bool) -> Result<(), Error> {
+        self.call(DeviceCall::SetRecovering(in_recovery)).map(drop)
+    }
+
+    fn steps(&self) -> Result<Vec<(Step, u64)>, Error> {
+        match self.call(DeviceCall::ListSteps)? {
+            Answer::Steps(steps) => Ok(steps),
             _ => Err(unexpected_response()),
         }
+    }
+
+    fn aim(&self, aim: Aim) -> Result<Box<dyn NodeBreakpoint>, Error> {
+        self.set_breakpoint(DeviceCall::Aim(aim))
     }
 
     fn cut_power(&self) -> Result<(), Error> {
@@ -117,6 +140,13 @@ impl NodeBreakpoint for RemoteBreakpoint {
                 }
             }
         })
+    }
+
+    fn hit(&self) -> Option<(Step, Side)> {
+        match self.devices.call(DeviceCall::GetHit(self.number)) {
+            Ok(Answer::Hit(hit)) => hit.map(|hit| *hit),
+            _ => None,
+        }
     }
 }
 

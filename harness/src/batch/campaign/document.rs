@@ -3,6 +3,7 @@
 //! The format is stable: within `harness.campaign/v1`, fields are only added, and enums may get new values.
 //! `harness schema campaign` prints its JSON Schema.
 
+use super::disk_steps::DiskSteps;
 use super::findings;
 use crate::batch::replay;
 use crate::batch::series::Tally;
@@ -67,6 +68,9 @@ pub struct Campaign {
     pub combinations: Vec<Combination>,
     /// Distinct violations and crashes: the worst first, then the most frequent.
     pub findings: Vec<Finding>,
+    /// For each system with crash points: its disk steps, and whether the power failed there in any run.
+    #[serde(default, skip_serializing_if = "DiskSteps::is_empty")]
+    pub disk_steps: DiskSteps,
     /// The finished runs, in chronological order.
     pub runs: Vec<RunRow>,
 }
@@ -121,6 +125,9 @@ pub struct RunRow {
     pub command: Vec<String>,
     /// Directory of the run, if it was kept. In a stored `campaign.json`, the path is relative to that file.
     pub directory: Option<String>,
+    /// The disk steps of the run, until they are moved to the campaign.
+    #[serde(skip)]
+    pub disk_steps: DiskSteps,
 }
 
 /// A kind of violation or crash in a run.

@@ -24,6 +24,7 @@ pub fn merge(parts: Vec<Campaign>) -> Result<Campaign> {
         let known: HashSet<u64> = merged.runs.iter().map(|run| run.index).collect();
         let new_runs = part.runs.into_iter().filter(|run| !known.contains(&run.index));
         merged.runs.extend(new_runs);
+        merged.disk_steps.add(part.disk_steps);
         merged.took_s += part.took_s;
         merged.complete &= part.complete;
         merged.remarks.extend(part.remarks);

@@ -66,6 +66,7 @@ pub fn plan(options: &CampaignOptions, started: jiff::Timestamp) -> Result<Campa
         time_max_s: options.time.map(|time| time.as_secs_f64()),
         combinations: combinations(options)?,
         findings: Vec::new(),
+        disk_steps: Default::default(),
         runs: Vec::new(),
     };
     jobs(options.jobs, &campaign.combinations)?;

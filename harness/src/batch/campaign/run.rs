@@ -2,6 +2,7 @@
 //! campaign directory unless it is valid and free of crashes.
 
 use super::copy::copy_run;
+use super::disk_steps::DiskSteps;
 use super::document::{Combination, RunRow, ViolationKind};
 use super::summary::name_of_run;
 use crate::batch::child;
@@ -72,6 +73,7 @@ impl Job {
             main_phase_s: None,
             command: Vec::new(),
             directory: None,
+            disk_steps: DiskSteps::default(),
         };
         match results {
             Ok(results) => {
@@ -81,6 +83,9 @@ impl Job {
                 row.crashes = crashes(results);
                 row.main_phase_s = Some(results.duration_s);
                 row.faults = results.faults.len();
+                if let Some(points) = &results.crash_points {
+                    row.disk_steps = DiskSteps::of_run(&row.system, &points.steps);
+                }
             }
             Err(error) => row.sentence = line(&format!("No results: {error:#}.")),
         }

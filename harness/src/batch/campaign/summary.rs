@@ -124,7 +124,7 @@ pub fn headline(campaign: &Campaign) -> String {
     }
 }
 
-/// Seed, shard and duration, then time utilisation, then the remarks.
+/// Seed, shard and duration, then time utilisation and crash points, then the remarks.
 pub fn facts(campaign: &Campaign) -> Vec<String> {
     let part = campaign
         .shard
@@ -136,6 +136,7 @@ pub fn facts(campaign: &Campaign) -> Vec<String> {
     };
     let mut facts = vec![format!("seed {}{part}, {took}", campaign.seed)];
     facts.extend(time_utilisation(campaign));
+    facts.extend(campaign.disk_steps.sentences());
     facts.extend(campaign.remarks.iter().map(|remark| line(remark)));
     facts
 }

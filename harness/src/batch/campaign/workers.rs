@@ -81,7 +81,8 @@ impl Jobs for Runs<'_> {
     fn ended(&mut self, (job, row): Self::Ended) -> Result<()> {
         let campaign = &mut *self.campaign;
         campaign.took_s = self.earlier_s + self.started.elapsed().as_secs_f64();
-        let Some(row) = row else { return Ok(()) };
+        let Some(mut row) = row else { return Ok(()) };
+        campaign.disk_steps.add(std::mem::take(&mut row.disk_steps));
         self.errors = match row.verdict {
             Outcome::Error => self.errors + 1,
             _ => 0,

@@ -19,8 +19,18 @@ pub fn simpler(planned: &PlannedFault, nodes: &[String]) -> Vec<PlannedFault> {
             fault,
             ..planned.clone()
         })
+        .chain(with_fewer_crashes(planned))
         .chain(shorter(planned))
         .collect()
+}
+
+/// The same fault without one of its crash points during recovery.
+fn with_fewer_crashes(planned: &PlannedFault) -> impl Iterator<Item = PlannedFault> {
+    (0..planned.in_recovery.len()).map(|index| {
+        let mut simpler = planned.clone();
+        simpler.in_recovery.remove(index);
+        simpler
+    })
 }
 
 /// The same fault without flapping, slow starts and power failures.

@@ -58,8 +58,14 @@ pub fn without_repeated_fault(case: &Case) -> Vec<Reduction> {
     let is_repetition = |one: &PlannedFault, other: &PlannedFault| {
         let lasts_ms = |planned: &PlannedFault| planned.end_ms.saturating_sub(planned.start_ms);
         lasts_ms(one) == lasts_ms(other)
-            && (&one.fault, &one.files, &one.when, &one.until)
-                == (&other.fault, &other.files, &other.when, &other.until)
+            && (&one.fault, &one.files, &one.when, &one.until, &one.in_recovery)
+                == (
+                    &other.fault,
+                    &other.files,
+                    &other.when,
+                    &other.until,
+                    &other.in_recovery,
+                )
     };
     let mut round: Vec<&PlannedFault> = Vec::new();
     for planned in &case.faults {

@@ -38,15 +38,11 @@ pub fn with_duration(planned: &PlannedFault) -> String {
 
 /// Describes a fault with its time in the run: `at 1.2 s: kill n2 for 400 ms`.
 pub fn timed(planned: &PlannedFault) -> String {
-    let trigger = planned
-        .when
-        .as_ref()
-        .map(|trigger| format!(" {}", describe_trigger(trigger)));
     format!(
         "at {}: {}{}",
         duration(planned.start_ms),
         with_duration(planned),
-        trigger.unwrap_or_default()
+        conditions(planned)
     )
 }
 
@@ -74,7 +70,11 @@ fn clause(planned: &PlannedFault) -> String {
                 (true, 1) => "loses power",
                 (true, _) => "lose power",
             };
-            let again = if flap.is_some() { " repeatedly" } else { "" };
+            let again = match (planned.explore, flap) {
+                (true, _) => " at crash points",
+                (false, Some(_)) => " repeatedly",
+                (false, None) => "",
+            };
             format!("{} {verb}{again}", all(nodes))
         }
         Fault::Pause { nodes } => format!("{} paused for {}", all(nodes), lasts(planned)),
@@ -89,10 +89,15 @@ fn clause(planned: &PlannedFault) -> String {
         },
         _ => with_duration(planned),
     };
-    match &planned.when {
-        Some(trigger) => format!("{event} {}", describe_trigger(trigger)),
-        None => event,
-    }
+    event + &conditions(planned)
+}
+
+/// The trigger of a fault and its crash points during recovery, with a leading space. May be empty.
+fn conditions(planned: &PlannedFault) -> String {
+    let trigger = planned.when.iter().map(|it| format!(" {}", describe_trigger(it)));
+    let points = planned.in_recovery.iter();
+    let again = points.map(|point| format!(", and again during recovery, {}", point.describe()));
+    trigger.chain(again).collect()
 }
 
 fn all(nodes: &[String]) -> String {
@@ -110,6 +115,7 @@ fn describe_trigger(trigger: &Trigger) -> String {
         Trigger::DirectoryChange { node, .. } => {
             format!("once a file name of {} has changed", visible(node, 40))
         }
+        Trigger::CrashPoint { at, .. } => at.describe(),
         Trigger::Packet { from, to, .. } => {
             format!("once {} has sent to {}", visible(from, 40), visible(to, 40))
         }

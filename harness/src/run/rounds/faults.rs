@@ -17,7 +17,7 @@ const PREPARATION_TIMEOUT: Duration = Duration::from_secs(60);
 /// Faults that are active, or due later in the wave.
 pub struct WaveFaults {
     stop: watch::Sender<bool>,
-    executions: Vec<JoinHandle<Schedule>>,
+    executions: Vec<JoinHandle<nemesis::Execution>>,
 }
 
 impl WaveFaults {

@@ -110,6 +110,21 @@ fn disk_and_clock_faults_affect_only_the_nodes() {
 }
 
 #[test]
+#[ignore = "needs namespaces, FUSE, root, sshd, ip, nft"]
+fn crash_points_are_learned_and_hit_on_hosts() {
+    require(&[NAMESPACES, FUSE, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);
+    let lab = Lab::new(3);
+    let results = run_test(&lab, "--nemesis kill:crash-point --time-limit 6 --rate 100");
+    assert_valid_history(&results, &["propose", "read"]);
+    let sentence = results["crash_points"]["crashes"][0]["sentence"].as_str();
+    assert!(
+        sentence.is_some_and(|it| it.starts_with("power failed after ")),
+        "{results}"
+    );
+    assert_eq!(lab.left(), Vec::<String>::new());
+}
+
+#[test]
 #[ignore = "needs namespaces, root, sshd, ip, nft"]
 fn an_ordinary_user_changes_the_monotonic_clock_on_a_host() {
     require(&[NAMESPACES, ROOT_USER, SSHD, IPROUTE2, NFTABLES]);

@@ -3,6 +3,7 @@
 use crate::package::{check_range, clock, disk, packet};
 use crate::role::{self, OTHERS, REST};
 use crate::{Error, PlannedFault, Trigger, invalid};
+use ::disk::{CrashPoint, DiskRequest, Operation};
 use cluster::network::CLIENT;
 use descriptor::compile_pattern;
 use history::fault::{ClientSet, DiskEffect, Link, PacketMatch};
@@ -49,6 +50,11 @@ pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Resu
         if let Trigger::Packet { held: true, .. } | Trigger::DirectoryChange { held: true, .. } = trigger {
             return Err(invalid!("`until` cannot have `held`; remove it"));
         }
+        if matches!(trigger, Trigger::CrashPoint { .. }) {
+            return Err(invalid!(
+                "`until` cannot be `crash-point`, which is only for `when`"
+            ));
+        }
         if *trigger == Trigger::Acknowledged {
             return Err(invalid!(
                 "`until` cannot be `acknowledged`, which is only for `when`"
@@ -62,7 +68,63 @@ pub fn check(planned: &PlannedFault, nodes: &[String], names: &[String]) -> Resu
     if planned.monotonic {
         clock::check_monotonic(&planned.fault)?;
     }
+    check_crash_points(planned, nodes)?;
     check_fault(&planned.fault, nodes, names)
+}
+
+fn check_crash_points(planned: &PlannedFault, nodes: &[String]) -> Result<(), Error> {
+    let (explore, in_recovery) = (planned.explore, &planned.in_recovery);
+    if !explore && in_recovery.is_empty() {
+        return Ok(());
+    }
+    let field = if explore { "explore" } else { "in_recovery" };
+    let Fault::Kill {
+        nodes: targets,
+        power: true,
+        flap: None,
+        slow_start: None,
+    } = &planned.fault
+    else {
+        return Err(invalid!(
+            "`{field}` needs a kill with `power`, and without `flap` and `slow_start`"
+        ));
+    };
+    if explore {
+        return match planned.triggers().next().is_none() && in_recovery.is_empty() {
+            true => Ok(()),
+            false => Err(invalid!(
+                "`explore` chooses its own crash points; remove `when`, `until` and `in_recovery`"
+            )),
+        };
+    }
+    if targets.len() != 1 || is_multi_node_role(&targets[0], nodes) {
+        return Err(invalid!("`in_recovery` needs a kill of a single node"));
+    }
+    in_recovery.iter().try_for_each(check_point)
+}
+
+/// Rejects crash points that no request can match.
+fn check_point(point: &CrashPoint) -> Result<(), Error> {
+    if point.request.does == Operation::Start || point.request.synced {
+        return Err(invalid!(
+            "`start` and `synced` are only for `previous`, not for `request`"
+        ));
+    }
+    let check = |request: &DiskRequest| {
+        if request.file.is_empty() != (request.does == Operation::Start) || request.file.starts_with('/') {
+            return Err(invalid!(
+                "`file` is {:?}; it must be a path relative to {{data}}, or absent for `start`",
+                request.file
+            ));
+        }
+        match request.to.is_empty() != (request.does == Operation::Rename) {
+            true => Ok(()),
+            false => Err(invalid!("`rename` needs `to`, and no other request has it")),
+        }
+    };
+    std::iter::once(&point.request)
+        .chain(&point.previous)
+        .try_for_each(check)
 }
 
 fn check_files(files: &str, fault: &Fault) -> Result<(), Error> {
@@ -99,6 +161,16 @@ fn check_trigger(trigger: &Trigger, fault: &Fault, nodes: &[String], names: &[St
                 ));
             }
             check_range("then_requests", *then_requests, 0, 1_000_000)
+        }
+        Trigger::CrashPoint { node, at } => {
+            check_single_node(node, nodes, names)?;
+            if !is_power_failure_of(fault, node) {
+                return Err(invalid!(
+                    "`crash-point` freezes the disk of {node} until its power fails, so the fault must be a kill of \
+                     {node} with `power`"
+                ));
+            }
+            check_point(at)
         }
         Trigger::Log { node, line } => {
             check_single_node(node, nodes, names)?;

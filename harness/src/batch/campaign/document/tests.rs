@@ -23,6 +23,7 @@ pub fn campaign() -> Campaign {
         time_max_s: None,
         combinations: vec![combination("kill"), combination("none")],
         findings: Vec::new(),
+        disk_steps: Default::default(),
         runs: Vec::new(),
     }
 }
@@ -37,6 +38,7 @@ pub fn run(campaign: &Campaign, index: u64, verdict: Outcome, violations: &[(&st
         signature: None,
     };
     RunRow {
+        disk_steps: Default::default(),
         index,
         seed,
         system: combination.system.clone(),
